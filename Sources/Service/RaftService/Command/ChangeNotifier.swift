@@ -2,7 +2,7 @@ internal import Raft
 package import RaftServer
 
 extension ChangeNotice {
-    /// The environment of the hook.
+    /// The environment variables that describe this change of leader to the `--on-change` hook.
     package var variables: [(name: String, value: String)] {
         [
             ("RAFT_TERM", "\(term)"), ("RAFT_LEADER", leader.map { "\($0)" } ?? ""),
@@ -11,29 +11,39 @@ extension ChangeNotice {
     }
 }
 
-/// Runs the command for changes of leader (the hook), one at a time.
+/// Decides when to run the hook (the command given with `--on-change`) after the leader has
+/// changed.
 ///
-/// If several changes come while a hook runs, the first and the newest are reported, in that order.
-/// The newest is the one that is still true, so it is never lost. A hook that takes too long is
-/// killed. It never delays the peer, even if the kernel cannot end it.
+/// Only one hook runs at a time. If several changes happen in the meantime, the first and the
+/// newest are reported, in that order. The newest change describes the current state, so it is
+/// never dropped.
+///
+/// A hook that takes too long is killed. A hook never delays the peer, even if the kernel cannot
+/// end its process.
 struct ChangeNotifier: Hashable, Sendable {
-    /// How long a hook may take, and how long to wait for its end after it was killed.
+    /// How long the hook may run before it is killed.
     static let limit = Duration.seconds(10)
+    /// How long to wait for the hook's process to exit after it was killed.
     private static let patience = Duration.seconds(1)
 
     private var phase = Phase.idle
     private var waiting: [ChangeNotice] = []
     private var hasGivenUp = false
 
+    /// The state of the hook's process.
     private enum Phase: Hashable, Sendable {
         case idle
         case running(killAt: Instant)
         case killed(giveUpAt: Instant)
-        /// The hook was killed, but is still there: no other starts, and nobody waits for it.
+        /// The hook was killed, but its process has not exited.
+        ///
+        /// No other hook starts in this state, and a shutdown does not wait for the process.
         case stuck
     }
 
-    /// When to kill the running hook, or to stop waiting for its end.
+    /// The time at which to kill the running hook, or to stop waiting for a killed hook to exit.
+    ///
+    /// It is `nil` if the notifier is not waiting for a hook.
     var deadline: Instant? {
         switch phase {
         case .running(let instant), .killed(let instant): instant
@@ -41,25 +51,36 @@ struct ChangeNotifier: Hashable, Sendable {
         }
     }
 
-    /// Whether there is nothing left that can be reported.
-    var isDone: Bool { phase == .idle && waiting.isEmpty || phase == .stuck }
+    /// Whether all changes have been reported, or a stuck hook prevents any further reports.
+    var isDone: Bool {
+        let hasReportedEverything = phase == .idle && waiting.isEmpty
+        return hasReportedEverything || phase == .stuck
+    }
 
+    /// Queues a change of leader for the hook.
+    ///
+    /// If two changes are already queued, the new change replaces the second one.
     mutating func add(_ notice: ChangeNotice) {
         guard !hasGivenUp else { return }
         if waiting.count == 2 { waiting.removeLast() }
         waiting.append(notice)
     }
 
-    /// Ends the running hook at once, and reports nothing from then on.
+    /// Discards all queued and future changes of leader, and arranges for the running hook to be
+    /// killed at once.
     mutating func giveUp(at now: Instant) {
         hasGivenUp = true
         waiting = []
         if case .running = phase { phase = .running(killAt: now) }
     }
 
+    /// Records that the hook has exited or could not be started, so that the next hook may run.
     mutating func end() { phase = .idle }
 
-    /// Does what is due, and returns the action that this requires, if any.
+    /// Starts the next hook or kills an overdue one, and returns the action that the host must
+    /// carry out.
+    ///
+    /// Returns `nil` if the host has nothing to do.
     mutating func advance(at now: Instant) -> HookAction? {
         switch phase {
         case .idle where !waiting.isEmpty:
@@ -75,11 +96,12 @@ struct ChangeNotifier: Hashable, Sendable {
     }
 }
 
-/// An action for the command for changes of leader.
+/// An instruction for `raftd` to start or kill the hook, which is the command given with
+/// `--on-change`.
 package enum HookAction: Hashable, Sendable {
-    /// Run the command, and report its end (``ServiceInput/hookEnded``).
+    /// Run the hook for this change of leader, and report its exit with ``ServiceInput/hookEnded``.
     case run(ChangeNotice)
 
-    /// Kill the running command, with its process group.
+    /// Kill the running hook and its process group.
     case kill
 }

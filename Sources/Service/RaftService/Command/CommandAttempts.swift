@@ -2,50 +2,75 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-/// Records how the command's runs have ended, and decides what follows.
+/// Records how each run of the service has ended, and decides whether the peer restarts the
+/// service, resigns or exits.
+///
+/// `LeaderCommand` passes every exit and every failed start to this type. The result is a
+/// `Consequence`, which normally follows the `--on-exit` policy. Each failure also starts a backoff
+/// that doubles from 100 ms to 10 s, so that a broken service is not restarted in a tight loop.
+///
+/// The counters and the last exit status appear in `raftctl state` and in the metrics.
 struct CommandAttempts: Hashable, Sendable {
     private let settings: CommandSettings
 
-    /// How often the command has ended by itself.
+    /// How often the service has exited or crashed without being asked to, or was stopped because
+    /// its health check failed.
     private(set) var exits: UInt64 = 0
 
-    /// How many of these ends came before the answer, and whether the last end did.
+    /// How many of the `exits` were those of a standby, which is a process that was started ahead
+    /// of time and had no lease yet.
     private(set) var standbyExits: UInt64 = 0
+    /// Whether the last run was still a standby, without a lease, when it ended.
     private(set) var wasStandby = false
 
+    /// The recent failures of the service on this peer, and the backoff before its next start.
     var failures = RunFailures()
 
-    /// The last exit status, as a shell reports it.
+    /// The service's last exit status, in the form that a shell reports.
+    ///
+    /// It is `nil` if no run has ended yet, or if the last run never started a process.
     private(set) var lastStatus: UInt32?
 
-    /// Whether its health check has ended the last run.
+    /// Whether the last run was stopped because its health check failed.
     private(set) var hasFailedCheck = false
 
-    /// Advice on how to start the command, if its last end suggests any.
+    /// A hint for the operator about why the last run ended, such as that the service went into the
+    /// background.
+    ///
+    /// It is `nil` if there is nothing to add to the exit status.
     private(set) var advice: String?
 
-    /// The leadership that renewed its lease too late: once is an accident, but twice is not.
+    /// The term of the last run, if that run was stopped because the lease was renewed too late.
+    ///
+    /// The first late renewal in a term counts as an accident, and the service restarts at once. If
+    /// the next run in that term ends in the same way, the restart is delayed.
     private var lateTerm: Term?
 
-    /// When systemd last had to restart a unit of the present run.
+    /// When systemd last restarted a crashed unit of the current run.
+    ///
+    /// It is `nil` if no unit has crashed during this run.
     private var lastCrash: Instant?
 
-    /// Why the last start failed; each reason is logged once.
+    /// The start failure that was logged last, which is kept so that retries do not log the same
+    /// failure again.
     private var loggedFailure: StartFailure?
 
-    /// The peer's reaction if its command has ended by itself, or cannot be started.
+    /// What the peer does after its service has failed or could not be started.
     enum Consequence: Hashable, Sendable {
+        /// Keep leading, and start the service again after this backoff.
         case restart(after: Duration)
+        /// Hand leadership over to another peer.
         case resign
+        /// Hand leadership over, and exit `raftd` with this status.
         case exit(status: Int32)
     }
 
     init(_ settings: CommandSettings) { self.settings = settings }
 
-    /// Notes the end of a run, and returns the consequence.
+    /// Records the end of a run, logs it, and returns what the peer should do next.
     ///
-    /// Without one, the next start comes at once: the server ordered the end, or a lease was about
-    /// to end for the first time.
+    /// Returns `nil` if the service may start again at once. That is the case if `raftd` ordered
+    /// the stop, or if the lease was renewed too late for the first time.
     mutating func finish(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
         _ turn: inout ServiceTurn
@@ -66,20 +91,22 @@ struct CommandAttempts: Hashable, Sendable {
             end.isInBackground ? "it goes into the background; start it in the foreground" : nil
         if !end.cause.isEmpty { advice = "it \(end.cause)" }
         loggedFailure = nil
-        // Of an address alone, the log has said already that it is removed.
+        // If there is only a floating address and no service, the log already says that the address
+        // was removed.
         guard settings.plan.service != .nothing || end.reason != .ordered else { return next }
         turn.note(.commandEnded(settings, end, then: next))
         return next
     }
 
-    /// How long a run has gone on without a crash.
+    /// Returns the time since the run was ordered, or since one of its units last crashed.
     func uptime(of run: CommandRun, at now: Instant) -> Duration {
         now - (lastCrash ?? run.ordered)
     }
 
-    /// Counts the crash of a unit that systemd restarts.
+    /// Counts the crash of a unit that systemd restarts by itself.
     ///
-    /// The service stays here, but after two such crashes in a row it "keeps failing".
+    /// The service stays on this peer, but after two such crashes in a row it is reported as one
+    /// that "keeps failing".
     mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ turn: inout ServiceTurn) {
         failures.countCrash(after: uptime(of: run, at: turn.now), at: turn.now)
         lastCrash = turn.now
@@ -89,6 +116,8 @@ struct CommandAttempts: Hashable, Sendable {
         turn.note(.commandEnded(settings, end, then: nil))
     }
 
+    /// Decides how the peer reacts to an end that `raftd` did not order, and starts the backoff if
+    /// one is needed.
     private mutating func consequence(
         of end: CommandEnd, in term: Term, _ policy: CommandSettings.ExitPolicy, at now: Instant
     ) -> Consequence? {
@@ -96,18 +125,22 @@ struct CommandAttempts: Hashable, Sendable {
         case .itself, .check:
             exits += 1
             return pause(policy, after: .init(.run, in: term), status: end.statusOfDaemon, at: now)
-        // The machine is to blame, so a restart on it would not help.
+        // The problem lies with the machine, so restarting the service here would not help.
         case .address, .shutdown:
             return pause(.resign, after: .init(.run, in: term), status: 0, at: now)
         case .lease where lateTerm == term:
-            // The network is to blame and not the command, so the pause does not grow.
+            // The problem lies with the network and not with the service, so the backoff does not
+            // grow.
             failures.pauseEnd = now + RunFailures.pauses.lowerBound
             return .restart(after: RunFailures.pauses.lowerBound)
         case .lease, .ordered: return nil
         }
     }
 
-    /// Notes that the command cannot be started, which counts as an end.
+    /// Records that the service could not be started, and returns what the peer should do next.
+    ///
+    /// A failed start is handled like an exit with status 127. Returns `nil` if `raftd` had already
+    /// ordered the run to stop.
     mutating func fail(
         _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceTurn
     ) -> Consequence? {
@@ -118,6 +151,8 @@ struct CommandAttempts: Hashable, Sendable {
         return wasStopping ? nil : next
     }
 
+    /// Starts the backoff after a failure, and returns the consequence that the exit policy calls
+    /// for.
     private mutating func pause(
         _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
         at now: Instant
@@ -131,7 +166,10 @@ struct CommandAttempts: Hashable, Sendable {
         }
     }
 
-    /// Forgets the last failure if this run, which has lasted this long, shows that the service works.
+    /// Clears the peer's last failure once the current run shows that the service works.
+    ///
+    /// The run must have passed its health check or, if there is no check, have lasted 5 s. A
+    /// failure to start is cleared as soon as the service runs.
     mutating func note(_ run: CommandRun, runningFor span: Duration) {
         let works =
             settings.plan.check == nil
@@ -141,10 +179,10 @@ struct CommandAttempts: Hashable, Sendable {
 }
 
 extension CommandEnd {
-    /// The exit status of `raftd` if it has to exit with its command.
+    /// The status with which `raftd` exits after this end of the service, under `--on-exit exit`.
     ///
-    /// A command whose check failed may exit with status 0, and then a service manager would not
-    /// start the peer again.
+    /// A service that is stopped because of its health check may exit with status 0. The status is
+    /// raised to 1 in that case, because a service manager would otherwise not restart `raftd`.
     fileprivate var statusOfDaemon: UInt32 {
         let status = exit?.statusOfShell ?? 1
         return reason == .check ? max(status, 1) : status

@@ -1,45 +1,72 @@
 internal import Raft
 internal import RaftWire
 
-/// One run of the command, for one leadership.
+/// The state of one run of the service, from the order to start it until the guard process reports
+/// its end.
 struct CommandRun: Hashable, Sendable {
-    /// The leadership; zero for a standby, until the guard is told of a lease.
+    /// The term in which the service runs.
+    ///
+    /// It is zero for a standby, which has no lease until `raftd` orders the guard process to give
+    /// it one.
     var term: Term
+    /// When `raftd` ordered the guard process to start this run.
     let ordered: Instant
-    /// Whether the guard has confirmed the lease, so that the command may know its term.
+    /// Whether the guard process has confirmed that the service runs under the lease.
+    ///
+    /// Only then may a standby learn its term.
     var isAnswered = false
-    /// Whether a standby's question waits for its answer.
+    /// Whether the standby has sent a request to lead (`POST /lead`) that is still waiting for its
+    /// response.
     var isAsking = false
-    /// Whether the log says that the standby is ready, or that it takes long.
-    var hasAsked = false, isCalledSlow = false
-    /// Whether the guard has asked the command to end, because its check has failed too often.
+    /// Whether the standby has ever asked to lead.
+    ///
+    /// Only its first request is logged.
+    var hasAsked = false
+    /// Whether the log already warns that the standby is taking a long time to ask to lead.
+    var isCalledSlow = false
+    /// Whether the health check has failed so often in a row that the guard process is stopping the
+    /// service.
     var hasFailedCheck = false
-    /// Whether the check has ever passed, and whether it has since the last restart or pause.
-    var hasPassedCheck = false, isChecked = false
+    /// Whether the health check has passed at least once during this run.
+    var hasPassedCheck = false
+    /// Whether the health check has passed since systemd last restarted a unit, and since
+    /// `raftctl pause` last began or ended.
+    var isChecked = false
+    /// The end of the lease that was last sent to the guard process.
     var leaseUntil: Instant
-    /// Whether this peer has found itself replaced, and no longer trusts `leaseUntil`.
+    /// Whether this peer has learned that another leader replaced it, and so no longer trusts
+    /// `leaseUntil`.
     var isLeaseAbandoned = false
     var stage = Stage.starting
+    /// The id of the service's main process, or `nil` if there is none at the moment.
     var process: UInt32?
-    /// A process of the command that a signal has stopped, if any.
+    /// The id of a process of the service that a signal such as `SIGSTOP` has suspended.
+    ///
+    /// It is `nil` if no process is suspended.
     var stopped: UInt32?
-    /// Why the health check failed the last time, as long as it fails.
+    /// The reason why the latest health check failed.
+    ///
+    /// It is `nil` unless the check is currently failing.
     var checkFailure: String?
     private var isCleaningUp = false
     private var end = End.open
 
+    /// How far a run of the service has progressed.
     enum Stage: Hashable {
         case starting
         case running(isFailingCheck: Bool)
         case stopping
     }
 
+    /// Whether `raftd` is waiting for a run to end, and whether that wait has timed out.
     private enum End: Hashable {
-        /// Nobody has asked the command to end.
+        /// `raftd` has set no deadline for the end of the run.
         case open
-        /// The command will have ended by this instant, if anything can end it.
+        /// The run must have ended by this time, unless its processes cannot be killed.
         case due(Instant)
-        /// Nothing can end the command, for this reason if it is known.
+        /// The service's processes cannot be killed.
+        ///
+        /// The string gives the reason, and is empty if the reason is unknown.
         case overdue(String)
     }
 
@@ -51,12 +78,14 @@ struct CommandRun: Hashable, Sendable {
 
     var isStopping: Bool { stage == .stopping }
 
-    /// Whether the command runs without a lease.
+    /// Whether the service runs as a standby, which means that it was started ahead of time and has
+    /// no lease yet.
     var isStandby: Bool { term == .zero }
 
-    /// A number that no other run on this machine has.
+    /// A number that identifies this run among all runs on this machine.
     var number: UInt64 { ordered.microseconds }
 
+    /// The state of this run as it is reported to clients.
     var state: CommandReport.State {
         switch stage {
         case _ where isStuck || isCleaningUp: .stopping
@@ -66,12 +95,17 @@ struct CommandRun: Hashable, Sendable {
         }
     }
 
-    /// When the command must have ended; `nil` if nobody waits for that.
+    /// The time by which the run must have ended.
+    ///
+    /// It is `nil` if `raftd` is not waiting for the end.
     var limit: Instant? { if case .due(let limit) = end { limit } else { nil } }
 
+    /// Whether the service was killed, but some of its processes have not exited in time.
     var isStuck: Bool { if case .overdue = end { true } else { false } }
 
-    /// The problem that keeps the command from working or from ending, if this run knows one.
+    /// A description for the operator of what keeps the service from working or from ending.
+    ///
+    /// It is `nil` if no problem is known.
     var trouble: String? {
         if case .overdue(let reason) = end { return "it was killed, but \(Self.remainder(reason))" }
         if let stopped {
@@ -80,39 +114,51 @@ struct CommandRun: Hashable, Sendable {
         return checkFailure
     }
 
-    /// Describes the rest of a command that was killed, and the reason if it is known.
+    /// Returns the phrase which says that a part of a killed service still exists, followed by the
+    /// reason unless that is empty.
     static func remainder(_ reason: String) -> String {
         "something of it is still there" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
-    /// Notes that a unit is not active, so that it has to pass its check again.
+    /// Records that systemd is starting or restarting a unit, so that the service has to pass its
+    /// health check again.
     mutating func awaitStart() {
         process = nil
         checkFailure = nil
         isChecked = false
     }
 
-    /// Notes that the command has ended, and that its clean-up runs or its other units stop.
+    /// Records that the service has ended, and that its clean-up is running or its remaining units
+    /// are stopping.
     mutating func cleanUp() {
         process = nil
         isCleaningUp = true
     }
 
-    /// Sets the limit for the end; of two limits, the earlier one counts.
+    /// Sets the deadline by which the run must have ended, unless an earlier deadline is already
+    /// set or the run is stuck.
     mutating func expectEnd(by instant: Instant) {
         if !isStuck { end = .due(min(instant, limit ?? instant)) }
     }
 
+    /// Stops waiting for the end of the run, because its processes cannot be killed.
     mutating func giveUp(because reason: String) { end = .overdue(reason) }
 }
 
+/// The reason why the service could not be started.
 enum StartFailure: Hashable, Sendable, CustomStringConvertible {
-    /// The system refused; `errno` has the reason, with words if the number would mislead.
+    /// The operating system refused to start the service with this `errno`.
+    ///
+    /// If the number alone would be misleading, `because` explains the failure.
     case refused(errno: UInt32, because: String = "")
-    /// There is no guard to start the program, for this reason.
+    /// The guard process, which starts the service, could not be started itself, for the given
+    /// reason.
     case unguarded(String)
 
-    /// Linux has the same numbers on every kind of machine that Swift supports.
+    /// A description of the failure for the log and for `raftctl`.
+    ///
+    /// The `errno` values are written as numbers, because Linux uses the same values on every
+    /// architecture that Swift supports.
     var description: String {
         switch self {
         case .refused(_, let reason) where !reason.isEmpty: reason

@@ -3,34 +3,38 @@ internal import RaftServer
 internal import RaftGuard
 internal import RaftWire
 
-/// A clean-up that has failed, and decides when to repeat it.
+/// The retry schedule for a clean-up that has failed.
 ///
-/// Until it succeeds, this machine may keep what belongs to the leader, such as an address.
+/// The clean-up is the user's command that runs after the service has ended. Until it succeeds,
+/// this machine may still hold resources that belong to the leader, such as an IP address.
 struct FailedCleanup: Hashable, Sendable {
-    /// The leadership whose command it cleans up after; zero for the clean-up at the start.
+    /// The term of the run that is being cleaned up.
+    ///
+    /// It is zero for the clean-up that `raftd` runs when it starts.
     let term: Term
 
-    /// How the last attempt failed, such as `took too long`.
+    /// A description of how the last attempt failed, such as `took too long`.
     var problem: String
 
     private var attempt: Attempt
     private var pause = RunFailures.pauses.lowerBound
 
-    /// The last occasion that has had its attempt.
+    /// The last trigger for which an attempt was made, or `nil` if there has been no trigger yet.
     private var tried: Occasion?
 
+    /// The state of the next or the current attempt to repeat the clean-up.
     private enum Attempt: Hashable {
         case due(Instant)
         case running(limit: Instant)
-        /// The attempt was killed, but something of it is still there.
+        /// The attempt was killed, but some of its processes have not exited.
         case stuck
     }
 
-    /// A reason for one attempt without a pause.
+    /// An event that causes one immediate attempt at the clean-up, regardless of the backoff.
     enum Occasion: Hashable {
-        /// The command is about to start in this term.
+        /// The service is about to start in this term.
         case leading(Term)
-        /// The peer is about to exit.
+        /// `raftd` is about to exit.
         case leaving
     }
 
@@ -42,10 +46,13 @@ struct FailedCleanup: Hashable, Sendable {
 
     var isStuck: Bool { attempt == .stuck }
 
-    /// Whether an attempt was ordered, and something of it may be left.
+    /// Whether an attempt has been ordered and may still have running processes.
     var isUnderWay: Bool { if case .due = attempt { false } else { true } }
 
-    /// When the next attempt is due, or the present one must have ended.
+    /// The time at which the next attempt is due, or by which the running attempt must have ended.
+    ///
+    /// It is `nil` if the attempt is stuck, or if the last attempt before `raftd` exits has been
+    /// made.
     var deadline: Instant? {
         switch attempt {
         case .due(let instant): tried == .leaving ? nil : instant
@@ -54,27 +61,32 @@ struct FailedCleanup: Hashable, Sendable {
         }
     }
 
-    /// Whether this occasion has had its attempt, and nothing of that is left.
-    func hasTried(on occasion: Occasion) -> Bool { tried == occasion && !isUnderWay }
+    /// Returns whether an attempt was made for this trigger, and has ended.
+    func hasTried(on trigger: Occasion) -> Bool { tried == trigger && !isUnderWay }
 
-    /// Returns whether to order an attempt now; one that is under way counts for the occasion.
-    mutating func begin(on occasion: Occasion?, lasting longest: Duration, at now: Instant) -> Bool
-    {
-        let isNew = occasion != nil && occasion != tried
-        tried = occasion ?? tried
-        guard !isUnderWay, isNew || deadline.map({ now >= $0 }) == true else { return false }
+    /// Begins an attempt if the backoff is over or the trigger is new, and returns whether the
+    /// caller must order the clean-up.
+    ///
+    /// If an attempt is already running, it counts as the attempt for the trigger.
+    mutating func begin(on trigger: Occasion?, lasting longest: Duration, at now: Instant) -> Bool {
+        let isNewTrigger = trigger != nil && trigger != tried
+        tried = trigger ?? tried
+        guard !isUnderWay else { return false }
+        let isBackoffOver = deadline.map { now >= $0 } ?? false
+        guard isNewTrigger || isBackoffOver else { return false }
         attempt = .running(limit: now + longest)
         return true
     }
 
-    /// Notes that an attempt has ended without success.
+    /// Records that the running attempt has ended, and schedules the next attempt with twice the
+    /// backoff.
     mutating func end(at now: Instant) {
         guard isUnderWay else { return }
         pause = min(pause * 2, RunFailures.pauses.upperBound)
         attempt = .due(now + pause)
     }
 
-    /// Stops waiting for an attempt that is overdue; returns whether that is news.
+    /// Marks the running attempt as stuck if it is overdue, and returns whether this call did so.
     mutating func giveUpWaiting(at now: Instant) -> Bool {
         guard case .running(let limit) = attempt, now >= limit else { return false }
         attempt = .stuck
@@ -82,23 +94,28 @@ struct FailedCleanup: Hashable, Sendable {
     }
 }
 
-// The repeats of the clean-up, which never run beside a command that has a lease.
+// Retries of a failed clean-up. A retry never runs while the service holds a lease on this machine.
 extension LeaderCommand {
-    /// Whether the guard has nothing else to do, so that it can repeat the clean-up.
+    /// Whether the guard process is ready and runs nothing but a standby, so that it can repeat a
+    /// failed clean-up.
+    ///
+    /// It is always false once repeated signals have made `raftd` exit without waiting.
     var canRepeatCleanup: Bool {
         let isFree = run.map { $0.isStandby && $0.state == .running } ?? true
         return isFree && guarding == .ready && departure != .hurried
     }
 
-    /// Whether a stopping peer still has to make its last attempt, or to wait for the end of that
-    /// attempt or of its standby.
+    /// Whether `raftd` must wait before it exits, because its standby is still running or the last
+    /// attempt at a failed clean-up has not finished.
     var delaysExit: Bool {
         if let run, run.isStandby, !run.isStuck { return true }
         guard let failedCleanup, canRepeatCleanup else { return false }
         return !failedCleanup.isStuck && !failedCleanup.hasTried(on: .leaving)
     }
 
-    /// Notes a failure; each reason is logged once, because the repeats may go on for days.
+    /// Records a failed clean-up, and schedules a retry unless one is already scheduled.
+    ///
+    /// A problem is logged only when it changes, because the retries may go on for days.
     mutating func failCleanup(_ problem: String, _ turn: inout ServiceTurn) {
         if problem != failedCleanup?.problem { turn.note(.cleanupFailed(problem)) }
         failedCleanup =
@@ -106,17 +123,21 @@ extension LeaderCommand {
         failedCleanup?.problem = problem
     }
 
+    /// Records the end of a retry of the clean-up, and forgets the failure if the retry succeeded.
     mutating func endRepeat(hasSucceeded: Bool, _ turn: inout ServiceTurn) {
         failedCleanup?.end(at: turn.now)
         if hasSucceeded, failedCleanup.take() != nil { turn.note(.cleanupSucceeded) }
     }
 
-    /// Orders a repeat if one is due; `term` is the leadership that wants the command, if any.
+    /// Orders the guard process to repeat a failed clean-up if a retry is due.
+    ///
+    /// `term` is the term in which this peer wants to start the service, or `nil` if it does not
+    /// want to.
     mutating func repeatCleanup(before term: Term?, _ turn: inout ServiceTurn) {
         guard canRepeatCleanup, var failed = failedCleanup else { return }
-        let occasion: FailedCleanup.Occasion? =
+        let trigger: FailedCleanup.Occasion? =
             departure == nil ? term.map { .leading($0) } : .leaving
-        if failed.begin(on: occasion, lasting: settings.plan.longestEnd, at: turn.now) {
+        if failed.begin(on: trigger, lasting: settings.plan.longestEnd, at: turn.now) {
             turn.actions.guardOrders.append(.cleanUp(after: failed.term))
         }
         failedCleanup = failed

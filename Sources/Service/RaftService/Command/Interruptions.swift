@@ -1,37 +1,54 @@
 internal import Raft
 internal import RaftWire
 
-/// The runs that a lapsed lease has ended, and the timing that would have spared them.
+/// Records the runs of the service that were stopped because the lease expired.
+///
+/// `raftctl` uses these records to suggest a longer election timeout, which would have kept the
+/// service running.
 struct Interruptions: Hashable, Sendable {
+    /// One run of the service that was stopped because its lease expired.
     private struct Lapse: Hashable {
         let term: Term
         let leaseUntil: Instant
-        /// How long the peer was out of touch with a majority; `nil` while it still is.
+        /// How long the peer was out of contact with a majority.
+        ///
+        /// It is `nil` while the outage lasts.
         var pause: Duration?
     }
 
+    /// The number of interruptions since `raftd` started.
     private(set) var total: UInt64 = 0
     private var lapses: [Lapse] = []
 
-    /// Clients learn of this many lapses at most, each for this long.
-    private static let capacity = 1_000, memory = Duration.seconds(3_600)
+    /// The maximum number of interruptions that are kept for reports to clients.
+    private static let capacity = 1_000
 
+    /// How long an interruption is included in reports to clients.
+    private static let memory = Duration.seconds(3_600)
+
+    /// Records that this run was stopped because its lease expired.
     mutating func add(_ run: CommandRun) {
         total += 1
         if lapses.count == Self.capacity { lapses.removeFirst() }
         lapses.append(Lapse(term: run.term, leaseUntil: run.leaseUntil))
     }
 
-    /// Measures the last pause once the lease is back, or a later term has a leader.
+    /// Measures how long the latest outage lasted, once this peer has its lease back or a later
+    /// term has a leader.
     mutating func follow(_ node: RaftNode, at now: Instant) {
-        guard let last = lapses.last, last.pause == nil, node.leader != nil,
-            node.durable.term > last.term || node.lease(at: now) ?? .zero > node.timing.leaseNotice
-        else { return }
-        // The pause began before the heartbeat after the one that gave the lease.
-        let lead = node.timing.electionTimeout.lowerBound - node.timing.heartbeatInterval
-        lapses[lapses.count - 1].pause = now - (last.leaseUntil - lead)
+        guard let last = lapses.last, last.pause == nil, node.leader != nil else { return }
+        if node.durable.term <= last.term {
+            let leaseLeft = node.lease(at: now) ?? .zero
+            guard leaseLeft > node.timing.leaseNotice else { return }
+        }
+        // The outage began no later than the heartbeat that followed the last renewal of the lease.
+        let timeBeforeExpiry =
+            node.timing.electionTimeout.lowerBound - node.timing.heartbeatInterval
+        lapses[lapses.count - 1].pause = now - (last.leaseUntil - timeBeforeExpiry)
     }
 
+    /// Adds the number of recent interruptions to a report, along with an election timeout that
+    /// would have survived the longest outage.
     func add(to report: inout CommandReport, _ timing: Timing, at now: Instant) {
         let recent = lapses.filter { now < $0.leaseUntil + Self.memory }
         guard let longest = recent.map({ $0.pause ?? Self.memory }).max() else { return }

@@ -3,30 +3,40 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-// The floating addresses, which the guard holds beside the command.
+// The floating IP addresses, which the guard process holds on this machine while the service runs.
 extension LeaderCommand {
+    /// A network problem that is ignored for a short time, because it may go away by itself.
     struct NetworkDoubt: Hashable {
         let problem: String
+        /// The time at which the problem takes effect if it still exists.
         let until: Instant
     }
 
-    /// How long the kernel and the guard can disagree in a hand-over, because they report separately.
+    /// How long the kernel may have a floating address that the guard process does not hold, before
+    /// the address is reported as stray.
+    ///
+    /// The kernel and the guard report separately, so they can disagree briefly during a hand-over.
     private static let strayPatience = Duration.seconds(1)
 
-    /// Notes whether the interfaces allow this machine to serve at the addresses.
+    /// Records whether the network interfaces allow this machine to serve at the floating
+    /// addresses, and logs any change.
     ///
-    /// While this machine has the addresses, a problem counts only if it lasts: a carrier may blink.
+    /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
+    /// effect only if it persists, because a link may lose its carrier for just a moment.
     mutating func noteNetwork(problem: String?, _ turn: inout ServiceTurn) {
         let until = networkDoubt.take()?.until ?? turn.now + settings.plan.networkPatience
         if let problem, holdsAddress, networkProblem == nil, turn.now < until {
-            return networkDoubt = NetworkDoubt(problem: problem, until: until)
+            networkDoubt = NetworkDoubt(problem: problem, until: until)
+            return
         }
         guard problem != networkProblem else { return }
         networkProblem = problem
         turn.note(problem.map { .addressUnusable($0) } ?? .addressUsable)
     }
 
-    /// Notes whether this machine has the addresses; a renewal is no news.
+    /// Records whether the guard process holds the floating addresses, and logs any change.
+    ///
+    /// The guard also reports each renewal of the addresses, which is ignored.
     mutating func noteAddress(isHeld: Bool, _ turn: inout ServiceTurn) {
         guard isHeld != holdsAddress else { return }
         holdsAddress = isHeld
@@ -35,10 +45,12 @@ extension LeaderCommand {
         turn.note(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
     }
 
+    /// Adds the state of the floating addresses and of their network to a report for clients.
     func addAddresses(to report: inout CommandReport, at now: Instant) {
         guard settings.plan.holdsAddress else { return }
         report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
-        report.hasStrayAddress = !holdsAddress && now >= (addressSeen ?? now) + Self.strayPatience
+        let presentSince = addressSeen ?? now
+        report.hasStrayAddress = !holdsAddress && now >= presentSince + Self.strayPatience
         report.holdsAddresses = holdsAddress || report.hasStrayAddress
         guard let networkProblem else { return }
         report.isUnfit = true

@@ -3,20 +3,34 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-// The peer's place in the order of leaders, and the check of `--check-on all`.
+// The peer's fitness, which ranks it among the possible leaders, and the health check that every
+// peer runs under `--check-on all`.
 extension LeaderCommand {
+    /// The state of the health check that runs on every peer under `--check-on all`.
     struct MachineCheck: Hashable {
-        /// `nil` until the first check has ended.
+        /// The latest result of the check, or `nil` until the first check has finished.
         var result: CheckResult?
-        /// The last term in which the check has passed.
+        /// The last term in which the check passed.
         var passedIn = Term.zero
     }
 
+    /// Returns this peer's fitness, which tells the other peers how well the service would work
+    /// here.
+    ///
+    /// The fitness includes the term of the service's last failure on this peer. A peer without a
+    /// failure ranks first, and an older failure ranks before a newer one, so the peers take turns.
+    ///
+    /// Suppose that the service runs with `--on-exit resign`, and fails on peer 1 in term 5 and
+    /// then on peer 2 in term 6. Peer 3 has no failure, so it leads next. If the service fails
+    /// there too, in term 7, peer 3 hands over to peer 1, whose failure is the oldest. Without this
+    /// ranking, peers 1 and 2 could pass the service back and forth, and peer 3, where it might
+    /// work, would never get its turn.
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
         var fitness =
             inability ?? Fitness(readiness(on: peer, at: now), failure: attempts.failures.last)
         fitness.hasFailedLately = now < attempts.failures.unpreferredUntil
-        // Such a peer never preempts. It still leads as a last resort, because a start may work.
+        // A peer that expects its start to fail never preempts the leader. It still leads as a last
+        // resort, because the start may work after all.
         if obstacleToStart != nil, !settings.isStandby {
             fitness.failure = fitness.failure ?? Fitness.Failure(.start)
             fitness.hasFailedLately = true
@@ -24,20 +38,28 @@ extension LeaderCommand {
         return fitness
     }
 
-    /// The fitness of a peer that knows without leading that it cannot serve.
+    /// The fitness of this peer if it knows, without having to start the service, that it cannot
+    /// serve.
+    ///
+    /// It is `nil` if the peer knows of no such problem.
     private var inability: Fitness? {
         guard networkProblem == nil else { return .unable(.network) }
         guard work != .stuck else { return .unable(.stuck) }
-        // One failure is a reason not to get the address, but not yet a reason to move it.
+        // A single failed check keeps a peer from getting the service, but is not enough to move a
+        // running service away.
         guard let machineCheck, case .failing(let count, _, _) = machineCheck.result,
             run == nil || count >= failureLimit
         else { return nil }
         return .unable(.check, since: machineCheck.passedIn)
     }
 
+    /// How many health checks must fail in a row before the service is moved.
     private var failureLimit: UInt32 { settings.plan.check?.failures ?? 1 }
 
-    /// Has the guard check this machine as long as the peer may lead.
+    /// Orders the guard process to start or stop the health check of `--check-on all`.
+    ///
+    /// The check runs on every peer that may lead. A witness (a peer with priority 0) runs it only
+    /// while it is the leader.
     mutating func checkMachine<Machine>(of peer: RaftServer<Machine>, _ turn: inout ServiceTurn) {
         guard settings.checkScope == .all, guarding == .ready else { return }
         if machineCheck?.result == .passing { machineCheck?.passedIn = peer.node.durable.term }
@@ -47,14 +69,17 @@ extension LeaderCommand {
         turn.actions.guardOrders.append(.checkMachine(isWanted))
     }
 
+    /// Records and logs a result of the health check that runs under `--check-on all`.
     mutating func noteMachine(_ result: CheckResult, _ turn: inout ServiceTurn) {
         machineCheck?.result = result
         apply(result, at: turn.now)
-        // A server may be down for days, which must not fill the log.
+        // The checked server may be down for days, and its failures must not fill the log.
         if case .failing(let count, _, _) = result, count > failureLimit { return }
         turn.note(.commandChecked(settings.name, result))
     }
 
+    /// Adds the result of the `--check-on all` health check to a report, if the service is not
+    /// running on this peer.
     func addMachineCheck(to report: inout CommandReport) {
         guard let machineCheck, run == nil else { return }
         report.isUnchecked = machineCheck.result == nil
@@ -63,7 +88,10 @@ extension LeaderCommand {
 }
 
 extension ServiceServer {
-    /// How long no leader should hand over to this peer for its priority alone.
+    /// Returns how much longer a leader should avoid handing over to this peer merely because of
+    /// its priority.
+    ///
+    /// The result is zero unless the service has recently failed here.
     package func unpreferred(at now: Instant) -> Duration {
         max(.zero, (command?.attempts.failures.unpreferredUntil ?? .zero) - now)
     }

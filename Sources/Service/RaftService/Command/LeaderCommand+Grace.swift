@@ -3,19 +3,24 @@ internal import RaftGuard
 internal import RaftServer
 
 extension LeaderCommand {
-    /// Tells the guard whether the first pass of the check may end the grace period.
+    /// Tells the guard process whether the health check's grace period must last its full time,
+    /// instead of ending at the first pass.
     ///
     /// Suppose that a server answers one check, and then stalls for 30 s while it loads its data.
     /// Peer 1 stops it after three failures, and is then marked as failing. If the first pass ended
-    /// the grace period on the next leader too, the server would never finish loading anywhere.
+    /// the grace period on the next leader too, the server would never finish loading anywhere. So
+    /// the grace period lasts its full time whenever the service has failed on this peer or on a
+    /// follower.
     mutating func updateGracePolicy(_ node: RaftNode, _ turn: inout ServiceTurn) {
         guard settings.plan.check != nil, settings.checkScope == .leader, guarding == .ready else {
             return
         }
-        // With `--on-exit exit`, a failing peer hands over and exits, and its mark is lost with it.
-        let mayHaveLostMark =
+        // With `--on-exit exit`, a failing peer hands over and exits, so it can no longer report
+        // its failure.
+        let mayHaveMissedFailure =
             settings.exitPolicy == .exit && node.isLeader && node.cause == .leadershipTransfer
-        let keepsGrace = attempts.failures.last != nil || node.hasFailingFollower || mayHaveLostMark
+        let keepsGrace =
+            attempts.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
         guard keepsGrace != doesGuardKeepGrace else { return }
         doesGuardKeepGrace = keepsGrace
         turn.actions.guardOrders.append(.keepGrace(keepsGrace))
@@ -23,10 +28,11 @@ extension LeaderCommand {
 }
 
 extension RaftNode {
-    /// Whether this peer leads, and a follower reports that the service has failed there.
+    /// Whether this peer is the leader, and one of its followers reports that the service has
+    /// failed on that follower.
     ///
-    /// A witness does not count. Nor does a failure in the term zero, which stands for a missing
-    /// program or unit that was never started.
+    /// A witness (a peer with priority 0) does not count. Neither does a failure in term zero,
+    /// which stands for a missing program or unit that was never started.
     fileprivate var hasFailingFollower: Bool {
         guard isLeader else { return false }
         return others.contains { peer in

@@ -2,29 +2,40 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-// A leader that wakes from a pause in which its clocks stood still, and the leader that replaced it.
+// Handles a leader that wakes up after its machine was frozen, and the leader that has replaced it.
 //
-// Suppose that the hypervisor pauses peer 1 for a minute, with 2.9 s of its lease left. Peer 2 takes
-// over. When peer 1 wakes, its clock still shows 2.9 s of lease, so its service runs, and its machine
-// answers for the floating address. Only the other peers can tell it otherwise.
+// Suppose that the hypervisor freezes peer 1 and its clocks for a minute, with 2.9 s of its lease
+// left. Peer 2 takes over. When peer 1 wakes, its clock still shows 2.9 s of lease, so its service
+// keeps running, and its machine answers for the floating address. Only a message from another peer
+// can show peer 1 that it was replaced.
 extension LeaderCommand {
-    /// Gives up the rest of the lease if this peer finds itself replaced long before its end.
+    /// Gives up the rest of the lease if this peer learns that it was replaced long before the
+    /// lease ends.
     ///
-    /// The addresses go at once, and the service gets the notice that it has at the end of a lease.
-    /// That also cuts a planned stop short. An ordinary hand-over never gets here, because the next
-    /// term begins only when the run has ended or is stuck.
+    /// The floating addresses are removed at once, and the service gets only the short time to stop
+    /// that it has when a lease expires. This also cuts a planned stop short.
+    ///
+    /// Suppose that peer 1 leads term 5, and wakes from a freeze with 2.9 s of lease left on its
+    /// clock. It then receives a heartbeat from peer 2, which leads term 6 and already runs the
+    /// service. Without this rule, the service on peer 1 could take the whole 2.9 s to stop, and
+    /// both machines would answer for the floating address during that time.
+    ///
+    /// An ordinary hand-over never triggers this rule, because the next term begins only after the
+    /// run has ended or is stuck.
     mutating func abandonLeaseIfReplaced<Machine>(
         on peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
     ) {
         guard let run, !run.isStandby, !run.isLeaseAbandoned, !run.isStuck else { return }
-        // A later term alone proves nothing: a failed candidate can bring one, and this peer may
-        // then be elected again. But waiting for the successor's heartbeat can take a second, if its
-        // kernel has given up on this machine and has to look up the Ethernet address again.
+        // A later term alone proves nothing, because a failed candidate can cause one, and this
+        // peer may then be elected again. However, waiting for the new leader's heartbeat can take
+        // a second, if the new leader's kernel has given up on this machine and has to look up its
+        // Ethernet address again.
         guard peer.node.durable.term > run.term, !peer.node.mayLeadSoon(at: turn.now) else {
             return
         }
         let leaseLeft = run.leaseUntil - turn.now
-        // With working clocks, followers replace a silent leader just before its lease ends.
+        // Even with working clocks, followers replace a silent leader shortly before its lease
+        // ends.
         guard leaseLeft > max(Timing.electionHeadStart, settings.plan.noticeBeforeEnd) else {
             return
         }
@@ -32,17 +43,19 @@ extension LeaderCommand {
         turn.note(.leaseAbandoned(settings.name, in: run.term, leaseLeft: leaseLeft))
         if settings.plan.holdsAddress {
             turn.actions.guardOrders.append(.releaseAddress)
-            // The successor announces when it hears this peer. A peer that is shutting down might
-            // otherwise exit without having sent it anything.
+            // The new leader announces the addresses again when it hears from this peer. Without
+            // the probe, a peer that is shutting down might exit before it has sent anything.
             peer.probeOthers(&turn.peer)
         }
         stop(by: turn.now + settings.plan.notice, &turn)
     }
 
-    /// Announces the addresses again when a silent peer returns.
+    /// Orders the guard process to announce the floating addresses again when the leader hears from
+    /// a peer that had been silent.
     ///
-    /// That peer may be a woken leader. Before it heard of the later term, its guard may have
-    /// announced the addresses, or its kernel may have answered a client that asked for them.
+    /// That peer may be a former leader that has woken from a freeze. Before it learned of the
+    /// later term, its guard may have announced the addresses, or its kernel may have answered a
+    /// client that looked them up.
     mutating func announceIfPeerReturned<Machine>(
         to peer: RaftServer<Machine>, _ turn: inout ServiceTurn
     ) {

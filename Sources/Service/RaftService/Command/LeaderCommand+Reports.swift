@@ -2,9 +2,12 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-// The guard's reports.
+// The handling of reports from the guard process, which runs the service on behalf of `raftd`.
 extension LeaderCommand {
-    /// Handles a report of the guard, and returns the consequence for the peer.
+    /// Updates the state of the service from a report of the guard process, and returns what the
+    /// peer should do next.
+    ///
+    /// Returns `nil` if the peer does not have to react.
     mutating func take(_ report: GuardReport, _ turn: inout ServiceTurn) -> CommandAttempts
         .Consequence?
     {
@@ -25,12 +28,14 @@ extension LeaderCommand {
             return fail(.refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
         case .cleaning(run?.term), .deactivating: run?.cleanUp()
         case .ended(run?.term, let end):
-            // The guard may have begun this end just before the pause.
-            let stays = isPaused && (settings.plan.service == .units || end.reason == .check)
-            return finish(end, stays ? .restart : settings.exitPolicy, &turn)
+            // While the peer is paused, a stopped unit or a failed check must not move the service.
+            // The guard may have begun to stop the service just before the pause.
+            let isExcusedByPause = settings.plan.service == .units || end.reason == .check
+            let staysOnThisPeer = isPaused && isExcusedByPause
+            return finish(end, staysOnThisPeer ? .restart : settings.exitPolicy, &turn)
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
         case .stopped(let process): noteStop(of: process, &turn)
-        // That was another run.
+        // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
@@ -45,9 +50,10 @@ extension LeaderCommand {
         return nil
     }
 
-    /// Notes that the guard is gone, and the command with it.
+    /// Handles the exit of the guard process, which also ends the service.
     ///
-    /// If there is a clean-up, the command has ended when the next guard is ready.
+    /// If a clean-up is configured, the run counts as ended only when the next guard is ready,
+    /// because that guard runs the clean-up first.
     mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         guarding = .awaited
         machineCheck = nil
@@ -63,7 +69,8 @@ extension LeaderCommand {
         return nil
     }
 
-    /// Notes that no guard can be started, for this reason, so there is no clean-up to wait for.
+    /// Records that no new guard process can be started, and ends the current run without waiting
+    /// for its clean-up.
     mutating func failGuard(_ reason: String, _ turn: inout ServiceTurn) -> CommandAttempts
         .Consequence?
     {
@@ -72,17 +79,25 @@ extension LeaderCommand {
         return finishLost(&turn)
     }
 
-    /// Notes why the command has no socket for the store; `nil` if it has one again.
+    /// Records and logs the state of the socket through which the service reaches the store.
+    ///
+    /// `problem` says why the socket cannot be created, and is `nil` if the socket has been
+    /// restored.
     mutating func noteSocket(problem: String?, _ turn: inout ServiceTurn) {
         socketProblem = problem
         turn.note(problem.map { .socketFailed($0) } ?? .socketRestored)
     }
 
-    /// Ends the run of a lost guard, if any; the command is not to blame, so it starts again.
+    /// Ends the current run, if there is one, after its guard process has died.
+    ///
+    /// The service is not at fault, so it is restarted regardless of the exit policy.
     private mutating func finishLost(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         finish(CommandEnd(.signal(9), because: .itself), .restart, &turn)
     }
 
+    /// Handles the guard's report that the service is running.
+    ///
+    /// `process` is the id of its main process, or 0 if it has none.
     private mutating func noteStart(_ process: UInt32, _ turn: inout ServiceTurn) {
         guard let run else { return }
         switch run.stage {
@@ -99,12 +114,16 @@ extension LeaderCommand {
         self.run?.process = process == 0 ? nil : process
         guard !run.isStandby else { return turn.note(.standbyStarted(settings.name, process)) }
         self.run?.isAnswered = true
-        // The machine is the leader's again, and the end of this run has its own clean-up.
+        // The service runs on this machine again, so the earlier clean-up is obsolete. The end of
+        // this run has its own clean-up.
         failedCleanup = nil
         guard settings.plan.service != .nothing else { return }
         turn.note(.commandStarted(settings.name, process, run.term))
     }
 
+    /// Records and logs that a signal has suspended a process of the service.
+    ///
+    /// `process` is `nil` if no process is suspended any longer.
     private mutating func noteStop(of process: UInt32?, _ turn: inout ServiceTurn) {
         guard let run, run.stopped != process else { return }
         self.run?.stopped = process
@@ -112,6 +131,10 @@ extension LeaderCommand {
             process.map { .commandStopped(settings.name, $0) } ?? .commandResumed(settings.name))
     }
 
+    /// Records and logs a result of the running service's health check.
+    ///
+    /// When the failures reach the limit, the guard process stops the service by itself, so this
+    /// method only marks the run.
     private mutating func check(_ result: CheckResult, _ turn: inout ServiceTurn) {
         guard case .running = run?.stage else { return }
         apply(result, at: turn.now)
@@ -121,7 +144,9 @@ extension LeaderCommand {
         turn.note(.commandChecked(settings.name, result))
     }
 
-    /// Makes the result of a check the state of the command, if that runs.
+    /// Marks the running service as healthy or failing, according to the result of a health check.
+    ///
+    /// Does nothing if the service is not running.
     mutating func apply(_ result: CheckResult, at now: Instant) {
         guard case .running(let wasFailing) = run?.stage else { return }
         let isFailing = result != .passing
@@ -132,6 +157,8 @@ extension LeaderCommand {
         run?.isChecked = true
     }
 
+    /// Ends the current run, if any, because the service could not be started, and returns what the
+    /// peer should do next.
     mutating func fail(_ failure: StartFailure, in term: Term, _ turn: inout ServiceTurn)
         -> CommandAttempts
         .Consequence?
@@ -141,6 +168,9 @@ extension LeaderCommand {
         return attempts.fail(failure, in: term, wasStopping: wasStopping, &turn)
     }
 
+    /// Ends the current run, and returns what the peer should do next under the given exit policy.
+    ///
+    /// A standby that ends is always restarted.
     private mutating func finish(
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceTurn
     ) -> CommandAttempts.Consequence? {
@@ -151,14 +181,20 @@ extension LeaderCommand {
         return next
     }
 
-    /// Whether a lapsed lease has ended a service that had begun.
+    /// Returns whether the current run had started its work and was then stopped because the lease
+    /// expired.
     ///
-    /// After a pause of the machine, the daemon may stop or kill the service before the guard wakes.
+    /// Usually the guard process reports that reason itself. But after the machine was frozen,
+    /// `raftd` may stop or kill the service before the guard wakes up, so such an end counts too if
+    /// it comes at the end of the lease.
     func isLapse(_ end: CommandEnd, at now: Instant) -> Bool {
-        guard let run, !run.isStandby, run.isAnswered || end.exit != nil else { return false }
-        let noticed = run.isStopping ? since : now
-        let isByDaemon = end.reason == .ordered || end.reason == .itself && end.exit == .signal(9)
-        return end.reason == .lease
-            || isByDaemon && noticed >= run.leaseUntil - settings.plan.noticeBeforeEnd
+        guard let run, !run.isStandby else { return false }
+        let hadStarted = run.isAnswered || end.exit != nil
+        guard hadStarted else { return false }
+        if end.reason == .lease { return true }
+        let wasKilled = end.reason == .itself && end.exit == .signal(9)
+        let wasEndedByDaemon = end.reason == .ordered || wasKilled
+        let stopTime = run.isStopping ? since : now
+        return wasEndedByDaemon && stopTime >= run.leaseUntil - settings.plan.noticeBeforeEnd
     }
 }

@@ -3,23 +3,30 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-/// The answer to a command that asks to lead.
+/// The response to a service that asks for permission to act as the leader, with `POST /lead` or
+/// `raftctl lead`.
 package enum LeadAnswer: Hashable, Sendable {
-    /// The question has to wait.
+    /// The service has no confirmed lease yet, so its request keeps waiting.
     case notYet
-    /// The guard has confirmed the lease of this term.
+    /// The service may act as the leader in this term, because the guard process enforces the
+    /// lease.
     case granted(Term)
-    /// The command was asked to end.
+    /// The service must not act as the leader, because it is being stopped or its lease is about to
+    /// expire.
     case fenced
 }
 
-// With `--standby`, the command starts without a lease, and asks for one when it is warm.
+// With `--standby`, the service starts on every peer without a lease. Such a standby warms up, asks
+// to lead with `POST /lead`, and gets the response when its peer holds the lease.
 extension LeaderCommand {
-    /// How long a standby may warm up before the log says that it has not asked to lead.
+    /// How long a standby may run without asking to lead before a warning is logged.
     static let longWarming = Duration.seconds(60)
 
-    /// Starts a standby, or ends it, or puts it under the lease; returns `false` if the command has
-    /// a lease already, or needs one to start.
+    /// Starts or stops the standby (the service running without a lease), or promotes it when this
+    /// peer holds the lease.
+    ///
+    /// Returns `false`, and does nothing, if `--standby` is off or the service already has a lease.
+    /// The caller must then call `followLease` instead.
     mutating func standBy<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceTurn) -> Bool
     {
         guard settings.isStandby, run?.isStandby != false else { return false }
@@ -37,6 +44,8 @@ extension LeaderCommand {
         return true
     }
 
+    /// Orders the guard process to start the service without a lease, unless a backoff or a
+    /// clean-up is still in progress.
     private mutating func startStandby(_ turn: inout ServiceTurn) {
         guard turn.now >= attempts.failures.pauseEnd, failedCleanup?.isUnderWay != true else {
             return
@@ -51,7 +60,10 @@ extension LeaderCommand {
         }
     }
 
-    /// Tells the guard of the lease if the standby waits for one; its report is the answer.
+    /// Sends the lease to the guard process if the standby has asked to lead and this peer holds a
+    /// long enough lease.
+    ///
+    /// The standby gets its response only after the guard has confirmed the lease.
     private mutating func lead(_ run: CommandRun, _ node: RaftNode, _ turn: inout ServiceTurn) {
         let term = node.durable.term
         guard run.isWaiting, let lease = leaseForStart(of: node, at: turn.now),
@@ -63,6 +75,8 @@ extension LeaderCommand {
         turn.actions.guardOrders.append(.lead(term, leaseUntil: turn.now + lease))
     }
 
+    /// Logs a warning, once per run, if the standby has not asked to lead within
+    /// `slowWarmUpThreshold`.
     private mutating func noteSlowWarming(_ turn: inout ServiceTurn) {
         guard let run, !run.hasAsked, !run.isCalledSlow, turn.now >= run.ordered + Self.longWarming
         else { return }
@@ -70,23 +84,28 @@ extension LeaderCommand {
         turn.note(.standbySlow(settings.name, Self.longWarming))
     }
 
-    /// Notes whether a question of this run waits.
-    mutating func note(isAsking: Bool, run number: UInt64, _ turn: inout ServiceTurn) {
+    /// Records whether the standby with this run number has a request to lead that is waiting for
+    /// its response.
+    mutating func note(isAsking isPending: Bool, run number: UInt64, _ turn: inout ServiceTurn) {
         guard let run, run.number == number else { return }
         guard run.isStandby else {
-            // The guard has the lease already, and the command would hold it without ever working.
-            if !isAsking, !run.isStopping { stop(&turn) }
+            // The request was withdrawn after the lease went to the guard. The service would hold
+            // the lease without ever learning of it, so it is stopped.
+            if !isPending, !run.isStopping { stop(&turn) }
             return
         }
-        self.run?.isAsking = isAsking
+        self.run?.isAsking = isPending
         enter(run.stage, at: turn.now)
-        // A standby may ask and withdraw without a pause, so only its first question is logged.
-        guard isAsking, !run.hasAsked else { return }
+        // A standby may ask and withdraw in a tight loop, so only its first request is logged.
+        guard isPending, !run.hasAsked else { return }
         self.run?.hasAsked = true
         turn.note(.standbyReady(settings.name, after: turn.now - run.ordered))
     }
 
-    /// Notes that the standby has ended before the guard read the order to lead, if that is so.
+    /// Turns the run back into a standby if the report shows that it ended before the guard process
+    /// read the order to promote it.
+    ///
+    /// Such a report carries term zero, and would otherwise not match the run.
     mutating func withdrawLease(after report: GuardReport) {
         guard run?.isAnswered == false else { return }
         switch report {
@@ -95,28 +114,31 @@ extension LeaderCommand {
         }
     }
 
-    /// The answer if the command asks to lead now.
+    /// Returns the response that the service gets if it asks to lead at this time.
     func leadAnswer(at now: Instant) -> LeadAnswer {
         guard let run, run.state != .stopping, !run.hasFailedCheck else { return .fenced }
-        // Without `--standby`, only the guard can have started the process that asks.
+        // Without `--standby`, the guard starts the service only under a lease, so there is no
+        // confirmation to wait for.
         guard run.isAnswered || !settings.isStandby else { return .notYet }
         return now < run.leaseUntil - settings.plan.noticeBeforeEnd ? .granted(run.term) : .fenced
     }
 
-    /// How soon the command would work if this peer led.
+    /// Returns how soon the service could start working if this peer became the leader.
     func readiness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness.Readiness {
         guard settings.checkScope == .leader else {
             return isPaused || machineCheck?.result == .passing ? .ready : .warming
         }
         guard settings.isStandby else { return .cold }
         guard let run, !peer.shunsLeadership(at: now) else { return .warming }
-        return (run.isStandby ? run.isWaiting : run.state != .stopping) ? .ready : .warming
+        let isReady = run.isStandby ? run.isWaiting : run.state != .stopping
+        return isReady ? .ready : .warming
     }
 
-    /// The state of the command as clients see it, with that of its standby.
+    /// Returns the state of the service for clients such as `raftctl`, including the state of its
+    /// standby.
     ///
-    /// Before the answer, the state is `idle`: an earlier `raftctl` knows no other word for it, and
-    /// an alert about the service must not fire for a standby.
+    /// A standby that has no lease yet is reported as `idle`. An older `raftctl` knows no better
+    /// state for it, and an alert about the service must not fire for a standby.
     func report<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport {
         var report = report(of: peer.node, isWanted: peer.wantsWork, at: now)
         guard settings.isStandby, !peer.isWitness else { return report }
@@ -152,15 +174,18 @@ extension LeaderCommand {
 }
 
 extension CommandRun {
-    /// Whether a standby has asked to lead, and could go on at once.
+    /// Whether the standby has asked to lead, and is running normally so that it could start
+    /// working at once.
     fileprivate var isWaiting: Bool { isAsking && state == .running && stopped == nil }
 }
 
 extension ServiceServer {
-    /// The number of the command's present run, which names a standby's socket; `nil` if none runs.
+    /// The number of the service's current run, which is used as the name of a standby's socket.
+    ///
+    /// It is `nil` if the service is not running.
     package var run: UInt64? { command?.run?.number }
 
-    /// The answer if the command asks to lead now.
+    /// Returns the response that the service gets if it asks to lead at this time.
     package func leadAnswer(at now: Instant) -> LeadAnswer {
         command?.leadAnswer(at: now) ?? .fenced
     }

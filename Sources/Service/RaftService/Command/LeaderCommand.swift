@@ -3,69 +3,137 @@ package import RaftGuard
 internal import RaftWire
 internal import RaftServer
 
-/// Decides when the leader's command starts, how long its lease is, and when it must end.
+/// Decides when the user's service starts and stops on this peer, so that it runs only while the
+/// peer holds the leader's lease.
 ///
-/// A guard runs the command, and remembers the end of the last lease that it was told.
+/// The lease is the period during which no other peer can act as the leader. The service itself is
+/// run by the guard, a separate process that stops it before the lease ends even if `raftd` hangs
+/// or dies. This type does no I/O. `ServiceServer` calls it in every step, and it appends orders
+/// for the guard to the step's actions:
+///
+/// - `followLease` orders the start when the lease begins, passes on every extension, and orders
+///   the stop when leadership is lost. With `--standby`, `manageStandby` starts the service ahead
+///   of time.
+/// - `handleGuardReport` processes what the guard reports back.
+/// - `work` and `fitness` tell the peer whether a hand-over has to wait for the service, and how
+///   suitable this peer is as a leader.
+///
+/// ## From a failing health check to a hand-over
+///
+/// Suppose that peer 1 leads term 5 with `--on-exit resign`, and its service stops responding.
+///
+/// 1. The guard runs the check, and reports each failure as `.checked(.failing)`.
+///    `handleGuardReport` passes the result to `handleCheckResult`, which marks the run as failing.
+///    Peer 1 keeps leading.
+/// 2. After three failures in a row (the default), the guard stops the service without waiting for
+///    an order. It runs the clean-up, and reports `.ended` with the reason `.check`.
+/// 3. `finishRun` passes that end to `CommandExitTracker.recordEnd`, which records a failure in
+///    term 5, starts a backoff, and returns the consequence `.resign`. With `--on-exit restart`, it
+///    would return `.restart`, and the service would start again on peer 1 after the backoff.
+/// 4. `ServiceServer.applyConsequence` calls `RaftServer.resign()`. Then
+///    `ServiceServer.syncPeerAndCommand` tells the peer that `work` has ended, and that its
+///    `fitness` now includes the failure.
+/// 5. The `RaftServer` transfers leadership to the fittest follower that ranks above peer 1, say
+///    peer 2. Once peer 2 holds the lease of term 6, its own `followLease` starts the service. If
+///    no follower qualifies, peer 1 keeps leading and restarts the service after the backoff.
+///
+/// With `--check-on all`, the guard only reports the results, and `handleMachineCheckResult`
+/// receives them. Enough failures lower this peer's `fitness`, the `RaftServer` plans a hand-over
+/// if a follower is fitter, and `syncPeerAndCommand` orders the stop.
 struct LeaderCommand: Hashable, Sendable {
     let settings: CommandSettings
     var phase = Phase.idle
-    /// When the phase began, or the stage of the run.
+    /// When the current phase began, or when the current run entered its stage.
     private(set) var since: Instant
     var guarding = Guarding.awaited
     var attempts: CommandAttempts
     var interruptions = Interruptions()
-    /// When the server last checked for a start; one that was due before is no deadline.
+    /// When this peer last checked whether to start the service.
+    ///
+    /// `deadline(of:)` ignores start times up to this one, or the event loop would spin.
     var lookedAt: Instant
-    /// The part of an earlier run that could not be ended, in words, until another run has started.
+    /// A description of a process from an earlier run that could not be killed.
+    ///
+    /// It is `nil` if there was no such process, or if another run has started since.
     var survivor: String?
-    /// The clean-up that has to be repeated, until it succeeds or another run has started.
+    /// The failed clean-up that has to be retried.
+    ///
+    /// It becomes `nil` when a retry succeeds or the service starts again under a lease.
     var failedCleanup: FailedCleanup?
-    /// How the peer exits; `nil` while it runs on.
+    /// How urgently `raftd` is exiting, or `nil` if it is not exiting.
     var departure: Departure?
-    /// Why the command has no socket for the store; `nil` if it has one.
+    /// The reason why the socket through which the service reaches the store cannot be created.
+    ///
+    /// It is `nil` if the socket works.
     var socketProblem: String?
-    /// Why this machine could not serve at the floating addresses; `nil` if it could.
+    /// The reason why this machine cannot serve at the floating addresses.
+    ///
+    /// It is `nil` if the network is usable.
     var networkProblem: String?
-    /// A problem of the network that may still pass, and when it begins to count.
+    /// A network problem that has not lasted long enough to take effect, or `nil` if there is none.
     var networkDoubt: NetworkDoubt?
-    /// Whether this machine has the floating addresses, as the guard has reported.
+    /// Whether the guard process has reported that it holds the floating addresses on this machine.
     var holdsAddress = false
-    /// The check of `--check-on all`; `nil` unless the guard has the order to run it.
+    /// The state of the health check that every peer runs under `--check-on all`.
+    ///
+    /// It is `nil` unless the guard process has been ordered to run that check.
     var machineCheck: MachineCheck?
-    /// When the kernel got one of the addresses, or the guard last let go; `nil` if it has none.
+    /// When the kernel reported one of the floating addresses on this machine, or when the guard
+    /// process last added or removed them, whichever is later.
+    ///
+    /// It is `nil` if the kernel has none of the addresses.
     var addressSeen: Instant?
-    /// The peers that this leader does not hear, while it has the addresses.
+    /// The peers from which this leader has not heard for an election timeout.
+    ///
+    /// The list is empty unless this peer leads and holds the floating addresses.
     var silentPeers: [NodeID] = []
-    /// What this machine's files say about the service and its gates.
+    /// The latest findings about the service's program and systemd units on this machine.
     var inspection = ServiceInspection()
-    /// Whether the peer is paused, and whether the present guard has been told so.
-    var isPaused = false, isGuardPaused = false
-    /// Whether the present guard has the order to keep the whole grace period of the check.
+    /// Whether the operator has paused this peer's management of the service with `raftctl pause`.
+    var isPaused = false
+    /// Whether the current guard process has been ordered to pause.
+    var isGuardPaused = false
+    /// Whether the current guard process has been ordered to let the health check's grace period
+    /// last its full time.
     var doesGuardKeepGrace = false
-    /// When this peer may next hand over because it has no socket.
+    /// The earliest time at which this peer may resign again because the store's socket is missing.
     private var nextSocketResignation = Instant.zero
 
-    /// The command starts only if it may run for at least this long without a renewal.
+    /// How long the service must be able to run without a renewal of the lease, for a start to be
+    /// worthwhile.
     private static let leastRun = Duration.milliseconds(40)
 
-    /// The guard is told of a longer lease only if it is longer by this span: without other peers,
-    /// the lease is longer at every instant.
+    /// The smallest extension of the lease that is sent to the guard process.
+    ///
+    /// In a cluster with a single peer, the lease grows continuously, so every step would otherwise
+    /// send an order.
     private static let leastExtension = Duration.milliseconds(10)
 
-    /// How often a peer without a socket hands over: if no peer has one, the command must not move
-    /// all the time.
+    /// The minimum time between two resignations because the store's socket is missing.
+    ///
+    /// If the socket is missing on every peer, the service must not keep moving from peer to peer.
     private static let socketResignation = Duration.seconds(600)
 
+    /// Whether the service is running on this peer and, if it is not, the reason why.
     enum Phase: Hashable {
         case idle
+        /// The guard process was ordered to start this run, and has not reported its end.
         case ordered(CommandRun)
+        /// The last run has failed, and the next start waits for a backoff.
         case backingOff
         case cannotStart(StartFailure)
     }
 
-    enum Guarding: Hashable { case awaited, ready, impossible(StartFailure) }
+    /// Whether a guard process is available to run the service.
+    enum Guarding: Hashable {
+        /// The guard process has not yet reported that it is ready.
+        case awaited
+        case ready
+        case impossible(StartFailure)
+    }
 
-    /// A hurried peer does not wait for a repeat of the clean-up.
+    /// Whether an exiting `raftd` waits for the retry of a failed clean-up (`orderly`) or skips it
+    /// (`hurried`).
     enum Departure: Hashable { case orderly, hurried }
 
     init(_ settings: CommandSettings, at now: Instant) {
@@ -75,22 +143,30 @@ struct LeaderCommand: Hashable, Sendable {
         attempts = CommandAttempts(settings)
     }
 
-    /// The run that was ordered and has not ended since; entering another phase ends it.
+    /// The run of the service that was ordered and has not ended, or `nil` if there is none.
+    ///
+    /// Assigning `nil` has no effect. To end the run, enter another phase.
     var run: CommandRun? {
         get { if case .ordered(let run) = phase { run } else { nil } }
         set { if let newValue { phase = .ordered(newValue) } }
     }
 
-    /// Whether nothing can end the command or its clean-up, so that no other one starts and nobody
-    /// waits for it.
+    /// Whether the service or its clean-up has processes that cannot be killed.
+    ///
+    /// Nothing new starts on this machine in that state, and a hand-over does not wait for those
+    /// processes.
     var isStuck: Bool { run?.isStuck == true || failedCleanup?.isStuck == true }
 
-    /// The command as the peer sees it; a standby does nothing that a hand-over has to wait for.
+    /// The state of the service as far as it matters for a hand-over, which has to wait while the
+    /// service is running.
+    ///
+    /// A standby has no lease, so it counts as ended.
     var work: Work {
         guard run?.isStandby != true else {
             return failedCleanup?.isStuck == true ? .stuck : .ended
         }
-        return run?.isStuck == false ? .running : isStuck ? .stuck : .ended
+        if let run, !run.isStuck { return .running }
+        return isStuck ? .stuck : .ended
     }
 
     mutating func enter(_ next: Phase, at now: Instant) {
@@ -103,7 +179,10 @@ struct LeaderCommand: Hashable, Sendable {
         since = now
     }
 
-    /// When the command may start or must have ended, if nothing else wakes the server before.
+    /// Returns the next time at which the service may start, a run must have ended, or a failed
+    /// clean-up needs attention.
+    ///
+    /// Returns `nil` if nothing is scheduled.
     func deadline(of node: RaftNode) -> Instant? {
         if let run, !canRepeatCleanup { return run.limit }
         let cleanup = canRepeatCleanup ? failedCleanup?.deadline : nil
@@ -113,15 +192,20 @@ struct LeaderCommand: Hashable, Sendable {
         return start.orEarlier(cleanup)
     }
 
-    /// When the pause is over and every earlier lease has expired, if this peer leads.
+    /// Returns the time at which the backoff is over and the leases of all earlier leaders have
+    /// expired.
     ///
-    /// A standby starts on every peer, and needs no lease for that.
+    /// Returns `nil` if this peer does not lead. The exception is the start of a standby, which
+    /// needs no lease and so waits only for the backoff.
     private func earliestStart(of node: RaftNode) -> Instant? {
         guard !settings.isStandby || run != nil else { return attempts.failures.pauseEnd }
         return node.leaseFreeFrom.map { max(attempts.failures.pauseEnd, $0) }
     }
 
-    /// What is left of the lease, if that is enough for the command to begin its work.
+    /// Returns the time that is left of the lease, if that is enough for the service to start its
+    /// work.
+    ///
+    /// Returns `nil` if the lease is too short or this peer has none.
     func leaseForStart(of node: RaftNode, at now: Instant) -> Duration? {
         node.lease(at: now).flatMap {
             $0 >= settings.plan.noticeBeforeEnd + Self.leastRun ? $0 : nil
@@ -129,13 +213,13 @@ struct LeaderCommand: Hashable, Sendable {
     }
 }
 
-// Orders to the guard.
+// Orders to the guard process.
 extension LeaderCommand {
-    /// Keeps the command in step with the lease of this peer, and returns the consequence if it
-    /// cannot be started.
+    /// Starts the service when the lease begins, sends each extension of the lease to the guard
+    /// process, and stops the service when leadership is lost.
     ///
-    /// The command starts when a lease begins and it is wanted, and ends when the leadership is
-    /// gone. In between, the guard is told of every extension.
+    /// The service starts only if `isWanted` is true. The result says what the peer should do if
+    /// the service cannot be started, and is `nil` otherwise.
     mutating func follow(
         _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceTurn
     ) -> CommandAttempts.Consequence? {
@@ -150,20 +234,25 @@ extension LeaderCommand {
             if !run.isStopping { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
             turn.now + lease >= run.leaseUntil + Self.leastExtension,
-            // After that, the guard has already asked the command to end.
+            // Any later, the guard has already asked the service to stop, and ignores extensions.
             turn.now < run.leaseUntil - settings.plan.noticeBeforeEnd
         {
             self.run?.leaseUntil = turn.now + lease
             turn.actions.guardOrders.append(.extend(until: turn.now + lease))
         } else if turn.now >= run.leaseUntil, settings.plan.service == .units {
-            // A long `ExecStop=` outlasts the guard, so no report says that the unit lingers.
+            // A long `ExecStop=` outlasts the guard, so no report would say that the unit is still
+            // stopping.
             let limit = turn.now + settings.plan.longestEnd
             self.run?.expectEnd(by: limit)
         }
         return nil
     }
 
-    /// Orders the start of the command if there is a lease for it; fails if there can be no guard.
+    /// Orders the guard process to start the service, if the backoff is over and the lease is long
+    /// enough.
+    ///
+    /// If no guard can be started, the start fails, and the result says what the peer should do.
+    /// The result is `nil` otherwise.
     private mutating func start(
         _ node: RaftNode, _ turn: inout ServiceTurn
     ) -> CommandAttempts.Consequence? {
@@ -184,12 +273,14 @@ extension LeaderCommand {
         }
     }
 
-    /// Asks the command to end, within its grace.
+    /// Orders the guard process to stop the service, allowing the full grace period of a planned
+    /// stop.
     mutating func stop(_ turn: inout ServiceTurn) {
         stop(by: turn.now + settings.plan.plannedGrace, &turn)
     }
 
-    /// Asks the command to end, and has it killed if it still runs at `limit`.
+    /// Orders the guard process to stop the service, and to kill it if it is still running at
+    /// `limit`.
     mutating func stop(by limit: Instant, _ turn: inout ServiceTurn) {
         guard let run else { return }
         if !run.isStopping { enter(.stopping, at: turn.now) }
@@ -198,7 +289,8 @@ extension LeaderCommand {
         turn.actions.guardOrders.append(.stop(by: limit))
     }
 
-    /// Tells the guard when a pause begins or ends, and forgets the earlier results of the check.
+    /// Tells the guard process when `raftctl pause` begins or ends, and discards the earlier
+    /// results of the health check.
     mutating func pause(_ isPaused: Bool, _ turn: inout ServiceTurn) {
         if isPaused != self.isPaused {
             self.isPaused = isPaused
@@ -212,7 +304,10 @@ extension LeaderCommand {
         turn.actions.guardOrders.append(.pause(isPaused))
     }
 
-    /// Stops the command if it has no socket, and resigns for that.
+    /// Stops the service and returns `.resign` if the service has no socket to reach the store.
+    ///
+    /// Returns `nil` if the socket works, if no service runs under a lease, or if this peer has
+    /// recently resigned for the same reason.
     mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
         guard socketProblem != nil, let run, !run.isStandby, turn.now >= nextSocketResignation
         else {
@@ -224,6 +319,7 @@ extension LeaderCommand {
         return .resign
     }
 
+    /// Marks the run or the retry of the clean-up as stuck if it has not ended by its deadline.
     mutating func giveUpWaiting(_ turn: inout ServiceTurn) {
         if let limit = run?.limit, turn.now >= limit {
             giveUp(
@@ -235,6 +331,7 @@ extension LeaderCommand {
         }
     }
 
+    /// Marks the run as stuck and logs that, so that a hand-over no longer waits for it.
     mutating func giveUp(because reason: String, _ turn: inout ServiceTurn) {
         guard !isStuck else { return }
         run?.giveUp(because: reason)
@@ -244,7 +341,8 @@ extension LeaderCommand {
 
 // Reports for clients.
 extension LeaderCommand {
-    /// The state of this peer's command, as clients see it.
+    /// Returns the state of the service on this peer for clients such as `raftctl`, without the
+    /// details of a standby.
     func report(of node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
         let nextTry = isWanted ? earliestStart(of: node).map { max(.zero, $0 - now) } : nil
         var report = CommandReport(
@@ -279,7 +377,8 @@ extension LeaderCommand {
             report.reason = "\(failure)"
         }
         report.failing = node.fitness.reason
-        // A unit that finishes its `ExecStop=` may already be running beside its successor.
+        // A unit that is still executing its `ExecStop=` may overlap with the service on the next
+        // leader.
         if settings.plan.service == .units, !node.isLeader, let run, now >= run.leaseUntil {
             report.failing = .stuck
         }
@@ -316,28 +415,38 @@ extension LeaderCommand {
     }
 }
 
-/// A command that runs only on the leader.
+/// The settings of the service that `raftd` runs on the leader.
 package struct CommandSettings: Hashable, Sendable {
     package typealias ExitPolicy = RaftGuard.ExitPolicy
 
-    /// The name of the command in the log: its program, its units, or else its addresses.
+    /// The name of the service in the log.
+    ///
+    /// It is made from the program or the systemd units or, if there are neither, from the floating
+    /// addresses.
     package let name: String
 
-    /// The name without `.service`, if the service consists of one systemd unit.
+    /// The name of the service's systemd unit, without `.service`.
+    ///
+    /// It is `nil` unless the service consists of exactly one unit.
     package var unit: String?
 
+    /// What the peer does when the service exits by itself or fails its health check (`--on-exit`).
     package let exitPolicy: ExitPolicy
+    /// The settings with which the guard process runs, checks and stops the service.
     package let plan: GuardPlan
 
-    /// Whether the command starts on every peer, and asks for the lease when it is warm.
+    /// Whether the service starts on every peer ahead of time, and asks to lead once it has warmed
+    /// up (`--standby`).
     package var isStandby: Bool
 
-    /// Whether the command may start processes as another user, which this peer may not kill.
+    /// Whether the service may start processes as another user, which `raftd` has no permission to
+    /// kill.
     package var mayEscape = false
 
+    /// Whether the health check runs only on the leader or on all peers (`--check-on`).
     package var checkScope = CheckScope.leader
 
-    /// The floating addresses, without prefixes and interfaces.
+    /// The floating IP addresses, without their prefix lengths and interface names.
     package var addresses: [String] = []
 
     package init(

@@ -97,6 +97,7 @@ extension LogLine {
             "\(settings.name) \(end.description(under: settings.plan))\(consequence)")
     }
 
+    /// Returns the phrase for the log that says how many health checks have failed in a row.
     private static func describe(failures count: UInt32) -> String {
         count == 0 ? "which does not count during --check-grace" : "\(count) times in a row"
     }
@@ -116,6 +117,8 @@ extension LogLine {
         }
     }
 
+    /// Returns the phrase for the log that says how a health check or a clean-up failed, such as
+    /// `took too long`.
     static func text(_ failure: TaskFailure) -> String {
         switch failure {
         case .ended(let end): "\(end)"
@@ -174,7 +177,9 @@ extension LogLine {
 }
 
 extension CheckResult {
-    /// Why the check failed, short enough for a reply to a client; `nil` if it passed.
+    /// The reason why the health check failed, shortened to fit into a reply to a client.
+    ///
+    /// It is `nil` if the check passed.
     var failure: String? {
         guard case .failing(_, let failure, let output) = self else { return nil }
         return LogLine.text(failure) + (output.isEmpty ? "" : ": \(output.prefix(80))")
@@ -182,7 +187,8 @@ extension CheckResult {
 }
 
 extension LogLine {
-    /// The guarded command cannot reach the store.
+    /// Returns the log line which says that the service has no socket through which to reach the
+    /// store.
     static func socketFailed(_ reason: String) -> LogLine {
         LogLine(
             .error, "socketFailed", [.detail(reason)],

@@ -2,55 +2,75 @@ internal import Raft
 internal import RaftServer
 internal import RaftWire
 
-/// What this machine's files say about the service, whether or not it runs here.
+/// The findings from inspecting the service's program and systemd units on this machine.
+///
+/// Every peer inspects its own files, whether or not it runs the service, so that problems show up
+/// before a failover. Several findings concern a unit's gate, which is the drop-in that keeps
+/// systemd from starting the unit without the lease.
 package struct ServiceInspection: Hashable, Sendable {
-    /// Why a start would fail, such as `app.service is masked`; `nil` if nothing says that it would.
+    /// The reason why a start of the service would fail, such as `app.service is masked`.
+    ///
+    /// It is `nil` if the inspection found no such reason.
     package var obstacle: String?
 
-    /// Whether a unit could start without the lease.
+    /// Whether one of the service's systemd units has no gate, so that it could start without the
+    /// lease.
     package var lacksGate = false
 
-    /// A unit without a gate that does the work of one with a gate.
+    /// The name of a unit that has no gate but does the actual work for a gated unit, as
+    /// `postgresql@15-main` does for `postgresql`.
+    ///
+    /// Such a unit could run without the lease. The value is `nil` if there is none.
     package var ungatedUnit: String?
 
-    /// Whether a gate runs as root without need, or may not open in its unit's sandbox.
+    /// Whether a unit's gate (its check for the lease) runs as root unnecessarily, or may fail to
+    /// open inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// If a gate has to run as root: a path through which another user can steer it.
+    /// A path through which another user could control a gate that has to run as root.
+    ///
+    /// It is `nil` if there is no such path.
     package var pathThatExposesRoot: String?
 
-    /// How long systemd lets the units stop, one after the other; `nil` if that is unknown.
+    /// The total time that systemd allows for stopping the service's units one after the other.
+    ///
+    /// It is `nil` if that time is unknown.
     package var longestStop: Duration?
 
     package init(obstacle: String? = nil) { self.obstacle = obstacle }
 }
 
 extension LeaderCommand {
-    /// Why this peer could not start the service; `nil` while the service runs here anyway.
+    /// The reason why this peer could not start the service, according to the last inspection.
+    ///
+    /// It is `nil` if there is no known reason, or if the service is running here anyway.
     var obstacleToStart: String? { run == nil ? inspection.obstacle : nil }
 
-    /// Records an inspection, and logs a new obstacle or its repair.
+    /// Stores the findings of a new inspection, and logs when a reason that blocks the service's
+    /// start appears or disappears.
     mutating func update(_ new: ServiceInspection, _ turn: inout ServiceTurn) {
         let hasChanged = new.obstacle != inspection.obstacle
         inspection = new
         guard hasChanged else { return }
-        if let obstacle = new.obstacle {
-            return turn.note(.commandMissing(settings.name, obstacle))
+        if let blocker = new.obstacle {
+            return turn.note(.commandMissing(settings.name, blocker))
         }
         turn.note(.commandFound(settings.name))
-        // The obstacle was the cause of the failed start, so this peer is a spare again.
+        // The blocker was the cause of the failed start, so this peer is fit to run the service
+        // again.
         if case .cannotStart(.refused) = phase {
             enter(.idle, at: turn.now)
             attempts.failures.last = nil
         }
     }
 
+    /// Adds the findings of the last inspection to a report for clients.
     func addInspection(to report: inout CommandReport) {
         report.lacksGate = inspection.lacksGate
         report.ungatedUnit = inspection.ungatedUnit?.cut(to: 64)
         report.hasOutdatedGate = inspection.hasOutdatedGate
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.cut(to: 64)
-        // A failed start has a more exact reason.
+        // If a start has already failed, the report has a more precise reason.
         guard let obstacleToStart, report.state != .cannotStart else { return }
         report.state = .cannotStart
         report.reason = obstacleToStart.cut(to: 120)

@@ -2,19 +2,42 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-/// Writes the leader's will, which its guard sends when the leader is dead.
+/// Prepares the leader's last will: the datagrams that its guard process sends if `raftd` dies.
 ///
-/// It orders the best successor to take over. If the others cannot notice the death sooner, it also
-/// orders the next best, a little later.
+/// The last will orders the best successor to start an election at once. If the followers do not
+/// probe the leader, and so cannot quickly notice its death, it also orders the second-best
+/// successor a little later. The guard knows nothing about Raft and cannot sign datagrams, so
+/// `raftd` signs them in advance, and replaces the last will whenever its inputs change.
+///
+/// Suppose that peer 1 leads term 5, peer 2 is its best successor, and `raftd` on peer 1 is killed.
+/// Without a last will, the next leader would have to assume that the service still runs on peer 1,
+/// and wait until the lease has expired. With a last will, the guard kills the service, and then
+/// sends peer 2 a `TimeoutNow` which says that no lease is in use. Peer 2 wins term 6 and starts
+/// the service right away.
+///
+/// The guard picks the first of up to three versions that is true at the time of sending:
+///
+/// 1. The service has ended, and nobody relies on a lease. The successor does not wait.
+/// 2. The service has ended, but a client was promised the lease for, say, another 200 ms, or the
+///    lease of an earlier leader is still running. The successor waits for that time.
+/// 3. Nothing is promised, for example because the service has not exited yet. The successor waits
+///    for the full lease.
 struct WillWriter: Hashable, Sendable {
+    /// The inputs from which the current last will was made.
     private var written = Subject()
+    /// The longest round trip to a successor in `term`, rounded up to a multiple of
+    /// `roundTripIncrement`.
     private var roundTrip = WillWriter.step
     private var term = Term.zero
 
-    /// Everything that a will depends on.
+    /// All the values that the last will depends on.
+    ///
+    /// A new last will is written whenever one of them changes.
     private struct Subject: Hashable {
+        /// The leader's term, or `nil` if the last will is empty.
         var term: Term?
         var successors: [NodeID] = []
+        /// The time from which neither an earlier leader nor a client relies on a lease.
         var freeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
@@ -23,37 +46,48 @@ struct WillWriter: Hashable, Sendable {
 
     private static let step = Duration.milliseconds(20)
 
-    /// The latest time for a message: after that, the others have long noticed the death.
+    /// The longest useful delay for a message of the last will.
+    ///
+    /// By then, the followers have long since noticed the leader's death by themselves.
     private static let latest = Duration.milliseconds(500)
 
-    /// The longest round trip in this term; it grows in steps, because each causes a new will.
-    private mutating func longestRoundTrip(after span: Duration, in term: Term) -> Duration {
+    /// Records a round trip, and returns the longest round trip of this term, rounded up to a
+    /// multiple of 20 ms.
+    ///
+    /// The value grows in coarse increments, because every change causes a new last will to be
+    /// written.
+    private mutating func longestRoundTrip(after sample: Duration, in term: Term) -> Duration {
         if term != self.term {
             self.term = term
             roundTrip = Self.step
         }
-        while roundTrip < span, roundTrip < Self.latest { roundTrip += Self.step }
+        while roundTrip < sample, roundTrip < Self.latest { roundTrip += Self.step }
         return roundTrip
     }
 
-    /// Writes a new will if the last one is outdated; it is empty if this peer does not lead.
+    /// Sends the guard process a new last will if the previous one is out of date.
+    ///
+    /// The last will is empty if this peer does not lead.
     mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn) {
         guard peer.node.isLeader || written.term != nil else { return }
-        let subject = subject(of: peer, peer.node, at: turn.now)
-        guard subject != written else { return }
-        written = subject
+        let inputs = subject(of: peer, peer.node, at: turn.now)
+        guard inputs != written else { return }
+        written = inputs
         var messages: [Will.Message] = []
-        for (successor, address) in zip(subject.successors, subject.addresses) {
+        for (successor, address) in zip(inputs.successors, inputs.addresses) {
             guard let address else { continue }
             messages.append(
                 Will.Message(
-                    to: Array("\(address)".utf8), after: delays(of: successor, subject),
-                    versions: versions(for: successor, subject, by: &peer, at: turn.now)))
+                    to: Array("\(address)".utf8), after: delays(of: successor, inputs),
+                    versions: versions(for: successor, inputs, by: &peer, at: turn.now)))
         }
         turn.actions.guardOrders.append(.will(Will(messages)))
     }
 
-    /// The node is an argument, because a local constant would copy it in each turn.
+    /// Collects the current values that the last will depends on.
+    ///
+    /// The node is passed as an argument, because a local constant would copy it in every iteration
+    /// of the event loop.
     private mutating func subject<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
     ) -> Subject {
@@ -61,48 +95,53 @@ struct WillWriter: Hashable, Sendable {
             !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
         else { return Subject() }
-        // If the others probe, they notice the death by themselves as soon as the guard has closed
-        // the socket. A second order would only keep the socket open for longer, and could split
-        // the votes.
-        let told = Array(successors.prefix(node.timing.isProbing ? 1 : 2))
-        let roundTrip = told.compactMap { node.roundTrip(to: $0) }.max() ?? Self.latest
+        // If the followers probe the leader, they notice its death by themselves as soon as the
+        // guard has closed the socket. A second order would only keep the socket open for longer,
+        // and could split the votes.
+        let recipients = Array(successors.prefix(node.timing.isProbing ? 1 : 2))
+        let roundTrip = recipients.compactMap { node.roundTrip(to: $0) }.max() ?? Self.latest
         return Subject(
-            term: node.durable.term, successors: told, freeFrom: max(leaseFreeFrom, peer.toldUntil),
+            term: node.durable.term, successors: recipients,
+            freeFrom: max(leaseFreeFrom, peer.toldUntil),
             roundTrip: longestRoundTrip(after: roundTrip, in: node.durable.term),
-            addresses: told.map { peer.endpoint(of: $0, at: now) },
-            signatures: told.map { peer.signingBasis(with: $0) })
+            addresses: recipients.map { peer.endpoint(of: $0, at: now) },
+            signatures: recipients.map { peer.signingBasis(with: $0) })
     }
 
-    /// When to tell a successor after the death; several times, because datagrams get lost.
+    /// Returns the delays after the leader's death at which the order is sent to this successor.
     ///
-    /// The next best successor is told when the best one has certainly won, or has not heard the
-    /// order. If both stood for election at the same time, they would split the votes.
-    private func delays(of successor: NodeID, _ subject: Subject) -> [Duration] {
-        guard successor != subject.successors.first else {
+    /// There are several, because datagrams can get lost.
+    ///
+    /// The second-best successor gets its order only when the best one has either won the election
+    /// or missed its order. If both started an election at the same time, they would split the
+    /// votes.
+    private func delays(of successor: NodeID, _ inputs: Subject) -> [Duration] {
+        guard successor != inputs.successors.first else {
             return [.zero, .milliseconds(5), .milliseconds(15)]
         }
-        let start = max(subject.roundTrip * 2, .milliseconds(100))
+        let start = max(inputs.roundTrip * 2, .milliseconds(100))
         return start > Self.latest ? [] : [start, start + .milliseconds(10)]
     }
 
-    /// The versions of the order, the best one first.
+    /// Signs and returns the versions of the order to take over, with the best version first.
     ///
-    /// The best one says that no lease is running. It is valid only when every earlier lease has
-    /// expired, and when no client can still rely on this leader's lease. The guard itself sees
-    /// whether the command has ended.
+    /// The best version says that no lease is in use. It is valid only when every earlier lease has
+    /// expired, and no client can still rely on this leader's lease. The guard process checks by
+    /// itself whether the service has ended.
     private func versions<Machine>(
-        for successor: NodeID, _ subject: Subject, by peer: inout RaftServer<Machine>,
+        for successor: NodeID, _ inputs: Subject, by peer: inout RaftServer<Machine>,
         at now: Instant
     ) -> [Will.Version] {
-        let left = subject.freeFrom - now
-        // The best version is signed last: a successor that has accepted one accepts none that was
-        // signed before it, so a better version can still follow a worse one.
+        let leaseLeft = inputs.freeFrom - now
+        // The best version is signed last. A successor that has accepted one version rejects all
+        // that were signed before it, so this order lets a better version follow a worse one.
         let unknown = peer.order(to: successor, lease: nil, at: now)
             .map { Will.Version($0, needsEnd: false) }
-        let running = (left > .zero ? peer.order(to: successor, lease: left, at: now) : nil)
+        let running =
+            (leaseLeft > .zero ? peer.order(to: successor, lease: leaseLeft, at: now) : nil)
             .map { Will.Version($0, needsEnd: true) }
         let free = peer.order(to: successor, lease: .zero, at: now)
-            .map { Will.Version($0, validFrom: subject.freeFrom, needsEnd: true) }
+            .map { Will.Version($0, validFrom: inputs.freeFrom, needsEnd: true) }
         return [free, running, unknown].compactMap(\.self)
     }
 }

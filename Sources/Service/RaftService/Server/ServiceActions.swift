@@ -2,38 +2,52 @@ internal import Raft
 package import RaftGuard
 package import RaftServer
 
-/// The actions of `raftd` after a step, to be done in the order of the properties.
+/// The actions that `raftd` must carry out after a step of its server, in the order in which the
+/// properties are declared.
 package struct ServiceActions: HeldActions {
-    /// The orders to the guard, which must know of a lease before anybody relies on that lease.
+    /// The orders for the guard process.
+    ///
+    /// They come first, because the guard must know about a lease before anybody relies on that
+    /// lease.
     package internal(set) var guardOrders: [GuardOrder] = []
 
+    /// The actions of the Raft peer itself, such as sending datagrams.
     package var peer = ServerActions()
 
-    /// The answers to the clients of the socket, and their lists of keys as JSON.
+    /// The results of reads and changes for clients of the store's Unix socket.
     package internal(set) var answers: [ClientAnswer] = []
+    /// The finished key listings, in JSON, for clients of the store's Unix socket.
     package internal(set) var listings: [FinishedListing] = []
 
+    /// A key listing to produce on another thread, or `nil` if none has to be started.
     package internal(set) var listingJob: ListingJob?
+    /// The instructions to start or kill the `--on-change` hook.
     package internal(set) var hook: [HookAction] = []
 
-    /// Whether to read the configuration and the key file again, and to report what they contain.
+    /// Whether `raftd` must read the cluster file and the key file again, and pass their contents
+    /// to the server.
     package internal(set) var readsFiles = false
 
+    /// The notifications for systemd.
     package internal(set) var notifications: [ServiceNotification] = []
+    /// The status with which `raftd` must exit, or `nil` if it keeps running.
     package internal(set) var exitStatus: Int32?
 
     package init() {}
 
+    /// A set of actions that contains only the exit of `raftd`, or `nil` if `raftd` keeps running.
     package var exit: ServiceActions? {
         var exit = ServiceActions()
         exit.exitStatus = exitStatus
         return exitStatus == nil ? nil : exit
     }
 
-    /// Takes the orders to the guard.
+    /// Removes and returns the orders for the guard process, which must not wait for the disk.
     ///
-    /// A late order could start a command, or extend its lease, after the leadership was handed
-    /// over.
+    /// Returns `nil` if there are none.
+    ///
+    /// A delayed order could start the service, or extend its lease, after leadership has been
+    /// handed over.
     package mutating func takeUrgent() -> ServiceActions? {
         guard !guardOrders.isEmpty else { return nil }
         var urgent = ServiceActions()
@@ -42,33 +56,39 @@ package struct ServiceActions: HeldActions {
     }
 }
 
+/// The result of one step of ``ServiceServer``.
 package typealias ServiceOutput = ServerOutput<ServiceActions>
 
-/// A notification for the service manager.
+/// A status message that `raftd` sends to systemd with the `sd_notify` protocol.
 package enum ServiceNotification: Hashable, Sendable {
     case ready
     case status(String)
     case stopping
-    /// The start or the stop of `raftd` waits this long for units, whatever its own unit allows.
+    /// Asks systemd to extend the start or stop timeout of `raftd`, which has to wait this long for
+    /// the service's units.
     case needs(Duration)
 
+    /// The message in the format of `sd_notify`.
     package var text: String {
         switch self {
         case .ready: "READY=1"
         case .status(let status): "STATUS=\(status)"
         case .needs(let span): "EXTEND_TIMEOUT_USEC=\((span + .seconds(50)).microseconds)"
-        // A stop disarms the watchdog until its next sign of life, and a unit may still run.
+        // `STOPPING=1` disarms systemd's watchdog until the next keep-alive. The watchdog is still
+        // needed, because a unit may still be running.
         case .stopping: "STOPPING=1\nWATCHDOG=1"
         }
     }
 }
 
-/// A step that the server of `raftd` is taking: that of its peer, and its own actions so far.
+/// The context of one step of `ServiceServer`: the step of its Raft peer, and the actions that have
+/// been collected so far.
 struct ServiceTurn {
     var peer: Turn
     var actions = ServiceActions()
 
     var now: Instant { peer.now }
 
+    /// Adds a line to the log output of this step, unless the line is `nil`.
     mutating func note(_ line: LogLine?) { peer.note(line) }
 }

@@ -1,67 +1,92 @@
 package import RaftGuard
 package import RaftServer
 
-/// Everything that can happen to the server of `raftd`.
+/// An event that ``ServiceServer`` handles, such as a datagram, a signal or a report from the guard
+/// process.
 package enum ServiceInput: Hashable, Sendable {
     case peer(ServerInput)
     case signal(ServerSignal)
 
-    /// Why the command cannot be started, as far as that shows without starting it, and how the
-    /// clean-up before the start failed, such as `exited with status 1`.
+    /// The results of the checks that `raftd` makes when it starts.
+    ///
+    /// `commandProblem` says why the service cannot be started, as far as that is known without
+    /// trying. `cleanupProblem` says how the initial clean-up failed, such as `exited with status
+    /// 1`. Each is `nil` if there was no problem.
     case prepared(commandProblem: String?, cleanupProblem: String?)
 
-    /// A client of the socket wants a command applied; ``ServiceActions/answers`` has the outcome.
+    /// A client of the store's socket wants this encoded transaction applied.
+    ///
+    /// The outcome appears in ``ServiceActions/responses`` with the same ticket.
     case command([UInt8], ticket: UInt64)
 
-    /// A client of the socket wants to read the store, when ``ServiceActions/answers`` allows it.
+    /// A client of the store's socket wants to read.
+    ///
+    /// It may do so when its ticket appears as readable in ``ServiceActions/responses``.
     case read(ticket: UInt64)
 
-    /// A standby wants to read this peer's copy; the answer is `busy` until the peer has caught up.
+    /// A standby (a service without a lease) wants to read this peer's possibly stale copy of the
+    /// store.
+    ///
+    /// The result is `busy` until the peer has caught up with a leader.
     case readStale(ticket: UInt64)
 
-    /// Whether the standby of this run has a question that waits for the lease.
+    /// The standby with this run number has sent a request to lead (`true`), or no longer has such
+    /// a request waiting (`false`).
     case asksToLead(Bool, run: UInt64)
 
-    /// A client of the socket that may read wants a list of keys (``ServiceActions/listings``).
+    /// A client of the store's socket, whose read has already been allowed, wants a key listing.
+    ///
+    /// The result appears in ``ServiceActions/listings``.
     case list(SocketListing)
 
-    /// A client of the socket no longer waits for its list of keys.
+    /// A client of the store's socket has disconnected, and no longer needs its key listing.
     case withdrawn(SocketListing)
 
-    /// The ``ListingJob`` has made this list of keys.
+    /// The running ``ListingJob`` has finished, and has produced this encoded key listing.
     case listed([UInt8])
 
     case guardReport(GuardReport)
 
-    /// The guard has ended, and the command with it.
+    /// The guard process has exited, which also ends the service.
     case guardGone
 
-    /// Another guard could not be started, for this reason; the next attempt follows.
+    /// A new guard process could not be started, for the given reason.
+    ///
+    /// `raftd` will try again.
     case guardFailed(String)
 
-    /// The command's socket for the store cannot be made, for this reason, or was made again.
+    /// The socket through which the service reaches the store cannot be created, for the given
+    /// reason.
     case socketFailed(String)
+    /// The socket through which the service reaches the store has been created again.
     case socketRestored
 
-    /// Why this machine could not serve at the floating addresses; `nil` if it can again.
+    /// The network of the floating addresses has changed.
+    ///
+    /// `problem` says why this machine cannot serve at the addresses, and is `nil` if it can again.
     case networkChanged(problem: String?)
 
-    /// Whether the kernel has any of the floating addresses, whichever program has added it.
+    /// The kernel reports whether this machine has any of the floating addresses, regardless of
+    /// which program added them.
     case addressChanged(isPresent: Bool)
 
-    /// The files of the service, or its units and their gates, have changed.
+    /// The service's program or systemd units have changed, and a new inspection has these
+    /// findings.
     case inspected(ServiceInspection)
 
-    /// The machine boots, has booted, or shuts down; a shutdown is reported before its signal.
+    /// The machine is booting, has finished booting, or is shutting down.
+    ///
+    /// A shutdown is reported before the signal that it causes.
     case systemStateChanged(SystemState)
 
-    /// The command for changes of leader has ended, successfully or not.
+    /// The `--on-change` hook has exited, whether or not it succeeded.
     case hookEnded
 
-    /// The command for changes of leader could not be started, for this reason.
+    /// The `--on-change` hook could not be started, for the given reason.
     case hookFailed(String)
 }
 
+/// A Unix signal that `raftd` handles.
 package enum ServerSignal: String, Hashable, Sendable, CaseIterable {
     case terminate = "SIGTERM"
     case interrupt = "SIGINT"

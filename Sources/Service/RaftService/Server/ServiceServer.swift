@@ -4,26 +4,46 @@ package import RaftServer
 internal import RaftStore
 internal import RaftWire
 
-/// The server of `raftd` and of the simulator: a peer, the policy of its command, and the front of
-/// its store.
+/// The decision logic of `raftd`, which combines a Raft peer with the management of the user's
+/// service and with the key-value store.
 ///
-/// The peer knows nothing of the other two. They follow its lease, and it waits for the command's
-/// end before it hands over.
+/// This type does no I/O. The event loop passes it a batch of ``ServiceInput`` values and the
+/// current time, and the host carries out the ``ServiceActions`` that it returns. The simulator
+/// therefore runs the same code as `raftd`.
+///
+/// The server consists of these parts:
+///
+/// - `RaftServer` is the peer. It elects the leader, replicates the log, and holds the lease,
+///   during which no other peer can act as the leader.
+/// - `LeaderCommand` decides when the service starts and stops. Its orders go to the guard, a
+///   separate process that runs the service.
+/// - `StoreRequestHandler` turns clients' requests into proposals and reads.
+/// - `LastWillWriter` prepares the datagrams that the guard sends if `raftd` dies.
+/// - `LeaderChangeNotifier` runs the `--on-change` hook.
+///
+/// The peer knows nothing about the other parts. They follow its lease, and `syncPeerAndCommand`
+/// tells the peer whether the service is still running, so that a hand-over waits for the service
+/// to end.
 package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     package var peer: RaftServer<Machine>
+    /// The state of the user's service, or `nil` if this peer has no service configured.
     var command: LeaderCommand?
     var front = StoreFront()
     private var will = WillWriter()
 
-    /// `nil` if no command runs on a change of leader.
+    /// The scheduler of the `--on-change` hook, or `nil` if no hook is configured.
     var notifier: ChangeNotifier?
+    /// The progress of the shutdown, or `nil` if `raftd` is not shutting down.
     var shutdown: Shutdown?
     var systemState = SystemState.running
 
-    /// When this peer may preempt even if its machine is still booting.
+    /// The time from which this peer may preempt the leader even if its machine is still booting.
     private let bootLimit: Instant
 
-    /// Starts a peer with the state that it saved before; the arguments are those of `RaftServer`.
+    /// Creates the server from the state that the peer saved before its last exit.
+    ///
+    /// `command` describes the user's service, and `hasHook` says whether `--on-change` is set. The
+    /// other arguments are passed on to `RaftServer`.
     package init(
         _ settings: ServerSettings, command: CommandSettings? = nil, hasHook: Bool = false,
         restoring durable: DurableState, log: Log = Log(), snapshot: Snapshot? = nil,
@@ -51,7 +71,9 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             .orEarlier(shutdown?.wait?.deadline)
     }
 
-    /// When the command has certainly ended, even if this process dies.
+    /// The time by which the service will certainly have ended, even if `raftd` dies.
+    ///
+    /// It is zero if the service is not running under a lease.
     package var commandUntil: Instant { command?.run?.leaseUntil ?? .zero }
 
     package static func input(_ input: ServerInput) -> ServiceInput { .peer(input) }
@@ -65,6 +87,8 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         return end(&turn)
     }
 
+    /// Runs the first half of a step, which handles the inputs and then starts, extends or stops
+    /// the service as needed.
     @_specialize(where Machine == Store)
     private mutating func begin(with inputs: [ServiceInput], _ turn: inout ServiceTurn) {
         for input in inputs {
@@ -72,8 +96,8 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             align(&turn)
             turn.peer.input += 1
         }
-        if let doubt = command?.networkDoubt {
-            take(.networkChanged(problem: doubt.problem), &turn)
+        if let pending = command?.networkDoubt {
+            take(.networkChanged(problem: pending.problem), &turn)
         }
         command?.interruptions.follow(peer.node, at: turn.now)
         command?.attempts.failures.forgetIfOutdated(peer.node, at: turn.now)
@@ -97,6 +121,8 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         align(&turn)
     }
 
+    /// Runs the second half of a step, which advances the shutdown, replies to the store's clients
+    /// and updates the last will.
     @_specialize(where Machine == Store)
     private mutating func end(_ turn: inout ServiceTurn) -> ServiceOutput {
         align(&turn)
@@ -107,6 +133,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         return turn.peer.end(adding: turn.actions)
     }
 
+    /// Passes one input to the part of the server that is responsible for it.
     private mutating func take(_ input: ServiceInput, _ turn: inout ServiceTurn) {
         switch input {
         case .peer(let input):
@@ -154,7 +181,11 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         }
     }
 
-    /// Tells the peer and the values beside it what has changed on the other side.
+    /// Brings the Raft peer and the state of the service up to date with each other.
+    ///
+    /// This stops the service if the peer is about to hand over, and tells the peer whether the
+    /// service is still running and how fit this machine is to lead. It also passes changes of
+    /// leader on to systemd and to the `--on-change` hook.
     private mutating func align(_ turn: inout ServiceTurn) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&turn)
@@ -170,19 +201,26 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         turn.peer.changes = []
     }
 
+    /// Returns how suitable this peer is as a leader, given the state of its service and whether
+    /// its machine is still booting.
     private func fitness(at now: Instant) -> Fitness {
         var fitness =
             command?.fitness(on: peer, at: now)
             ?? (peer.lacksCommand ? .unable(.noService) : Fitness())
-        // The service may need a unit that is still starting. This flag only prevents preemption,
-        // and leaders of earlier releases obey it too.
+        // While the machine boots, the service may depend on a unit that is still starting. This
+        // flag only prevents preemption, and leaders that run earlier releases respect it too.
         if systemState == .starting, now < bootLimit { fitness.hasFailedLately = true }
         return fitness
     }
 
-    private mutating func accept(_ next: CommandAttempts.Consequence?, _ turn: inout ServiceTurn) {
+    /// Makes the peer resign or exit if a failure of the service calls for that.
+    ///
+    /// Does nothing if the peer is already handing over or stopping.
+    private mutating func accept(
+        _ consequence: CommandAttempts.Consequence?, _ turn: inout ServiceTurn
+    ) {
         guard peer.wantsWork else { return }
-        switch next {
+        switch consequence {
         case nil, .restart: break
         case .resign: peer.resign()
         case .exit(let status): leave(status: status, &turn)
@@ -190,41 +228,49 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 }
 
-// The runs of the service, for `raftctl history`.
+// Records when the service starts and ends, for `raftctl history`.
 extension ServiceServer {
+    /// Records the start or the end of the service for `raftctl history`, if the guard's report
+    /// describes one.
     private mutating func remember(_ report: GuardReport, at now: Instant) {
         if case .started(let term, _) = report, term != .zero {
             peer.noteWorkStarted(in: term, at: now)
         }
         if case .cannotStart(command?.run?.term, _, _) = report { rememberEnd(.failed, at: now) }
         guard case .ended(command?.run?.term, let end) = report else { return }
-        switch command?.isLapse(end, at: now) == true ? .lease : end.reason {
+        let isLeaseInterruption = command?.isLapse(end, at: now) == true
+        switch isLeaseInterruption ? .lease : end.reason {
         case .itself, .check, .address: rememberEnd(.failed, at: now)
         case .lease: rememberEnd(.lease, at: now)
         case .ordered, .shutdown: rememberEnd(.stopped, at: now)
         }
     }
 
-    /// A peer that was paused learns of the end late, but no run outlives its lease.
+    /// Records the end of the current run for `raftctl history`.
+    ///
+    /// A peer that was frozen learns of the end late. No run outlives its lease, so the recorded
+    /// time is never later than the end of the lease.
     private mutating func rememberEnd(_ cause: ServiceGap.Cause, at now: Instant) {
         guard let run = command?.run else { return }
         peer.noteWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
     }
 }
 
-// Clients that ask by datagram.
+// Queries that clients such as `raftctl` send in datagrams.
 extension ServiceServer {
+    /// Handles a client's query for the peer's state, its metrics or its store.
     private mutating func answer(_ query: ClientQuery, _ turn: inout ServiceTurn) {
         switch query {
         case .state(let asksForLease, let client):
             peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)
         case .metrics(let line, let client):
             peer.reply(prometheus(at: turn.now), afterLine: line, to: client, &turn.peer)
-        case .store(let inquiry, let client): front.take(inquiry, of: client, by: &peer, &turn)
+        case .store(let datagram, let client): front.take(datagram, of: client, by: &peer, &turn)
         }
     }
 
-    /// The peer's view of the cluster, with the state of its command and its store.
+    /// Returns this peer's view of the cluster, together with the state of its service and its
+    /// store.
     func state(at now: Instant) -> StateReport {
         var report = peer.state(at: now)
         report.command = command?.report(on: peer, at: now)
@@ -232,6 +278,7 @@ extension ServiceServer {
         return report
     }
 
+    /// Returns the metrics of the peer, its store and its service in the text format of Prometheus.
     func prometheus(at now: Instant) -> PrometheusText {
         var text = peer.prometheus(at: now)
         front.addMetrics(of: peer.machine?.store, to: &text)
@@ -246,7 +293,8 @@ extension ServiceServer {
 }
 
 extension ChangeNotice {
-    /// The change in words for the service manager, as this peer sees it.
+    /// Returns the status text for systemd that describes this change of leader from the viewpoint
+    /// of the peer `id`.
     fileprivate func status(of id: NodeID) -> String {
         switch leader {
         case nil: "no leader in term \(term)"

@@ -2,26 +2,32 @@ internal import RaftGuard
 internal import Raft
 internal import RaftServer
 
-/// The orderly end of `raftd`.
+/// The progress of an orderly shutdown of `raftd`.
 struct Shutdown: Hashable, Sendable {
+    /// The status with which `raftd` will exit.
     let status: Int32
     var stage = Stage.peer
 
-    /// The wait for the leader's service, which runs during ``Stage/hook``; `nil` if there is none.
+    /// A follower's wait for the leader to stop its service, which takes place during the
+    /// `finalTasks` stage.
+    ///
+    /// It is `nil` if this peer is not waiting.
     var wait: ShutdownWait?
 
-    /// What `raftd` waits for.
+    /// The stages of a shutdown, in the order in which `raftd` goes through them.
     enum Stage: Hashable {
-        /// The command ends, and the peer hands over.
+        /// The service is stopping, and the peer is handing over leadership.
         case peer
-        /// The last change of leader is being reported, and a failed clean-up gets its last attempt.
+        /// The `--on-change` hook reports the last change of leader, and a failed clean-up gets its
+        /// last attempt.
         case hook
-        /// The server has stopped, but its last actions may still wait for the disk.
+        /// The server has stopped, but its last actions may still be waiting for the disk.
         case nothing
     }
 }
 
 extension ServiceServer {
+    /// Logs a signal, and shuts down or reloads the configuration if the signal asks for that.
     mutating func take(_ signal: ServerSignal, _ turn: inout ServiceTurn) {
         turn.note(.signalReceived(signal, hasKeys: peer.settings.keys != nil))
         switch signal {
@@ -31,7 +37,9 @@ extension ServiceServer {
         }
     }
 
-    /// Begins an orderly end; a second signal kills the command, and one more ends all waits.
+    /// Begins an orderly shutdown, or speeds up a shutdown that has already begun.
+    ///
+    /// A second signal kills the service, and one more ends all remaining waits.
     private mutating func hasten(_ turn: inout ServiceTurn) {
         if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: turn.now, &turn) }
         switch shutdown?.stage {
@@ -45,6 +53,7 @@ extension ServiceServer {
         }
     }
 
+    /// Begins an orderly shutdown, at the end of which `raftd` exits with the given status.
     mutating func leave(status: Int32, _ turn: inout ServiceTurn) {
         shutdown = Shutdown(status: status)
         turn.actions.notifications.append(.stopping)
@@ -55,12 +64,14 @@ extension ServiceServer {
         command?.departure = .orderly
     }
 
-    /// Advances the shutdown as far as it can go.
+    /// Moves the shutdown on to its next stages once the peer has handed over, and sets the exit
+    /// status when nothing is left to wait for.
     mutating func advanceShutdown(_ turn: inout ServiceTurn) {
         guard peer.hasLeft else { return }
         if shutdown?.stage == .peer {
             shutdown?.stage = .hook
-            // No other peer can take over, so this is the last news about the leader.
+            // If this peer still leads, no other peer could take over, so the hook's last report
+            // says that there is no leader.
             let term = peer.node.durable.term
             if peer.node.isLeader {
                 notifier?.add(
@@ -73,9 +84,9 @@ extension ServiceServer {
         if shutdown?.stage == .hook {
             if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
             if var wait = shutdown?.wait {
-                let goesOn = wait.advance(on: &peer, &turn)
-                shutdown?.wait = goesOn ? wait : nil
-                if goesOn { return }
+                let keepsWaiting = wait.advance(on: &peer, &turn)
+                shutdown?.wait = keepsWaiting ? wait : nil
+                if keepsWaiting { return }
             }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }
             turn.note(.stopped)

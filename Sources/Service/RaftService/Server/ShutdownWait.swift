@@ -2,34 +2,46 @@ internal import Raft
 internal import RaftGuard
 internal import RaftServer
 
-/// Keeps a follower answering while its machine shuts down, in case the leader's machine does too.
+/// Keeps a follower running while its machine shuts down, in case the leader's machine is shutting
+/// down too.
 ///
 /// Suppose that a UPS shuts down peers 1, 2 and 3, and that the database on leader 1 needs a minute
-/// to save. If peers 2 and 3 exited at once, peer 1 would lose its lease and kill the database. So
-/// they stay until peer 1 no longer says that it is stopping the service.
+/// to save its data. If peers 2 and 3 exited at once, peer 1 would lose its lease and kill the
+/// database. So they keep running until peer 1 no longer reports that it is stopping the service.
 struct ShutdownWait: Hashable, Sendable {
-    /// When the wait ends, whatever the leader says.
+    /// The time at which the wait ends, regardless of what the leader reports.
     private let limit: Instant
     private var term: Term
-    /// Until when the leader may still begin its stop.
+    /// The time until which the follower waits for the leader to begin stopping its service.
     private var initialEnd: Instant
-    /// Until when the leader's last report of a stop counts; `nil` before the first one.
+    /// The time until which the leader's last report that it is stopping the service remains valid.
+    ///
+    /// It is `nil` until the first such report arrives.
     private var reportEnd: Instant?
     private var nextQuery: Instant
 
-    /// How long to wait for a stop to begin, because machines do not get their signals together.
+    /// How long to wait for the leader to begin stopping its service, because the machines do not
+    /// get their signals at the same moment.
     static let initialWait = Duration.seconds(4)
 
-    /// Only the answer to the latest query counts, so this is longer than any round trip.
+    /// The interval between queries to the leader.
+    ///
+    /// Only the reply to the latest query counts, so the interval is longer than any round trip.
     static let queryInterval = Duration.milliseconds(500)
 
-    /// The time on top of the service's own limit, for the initial wait and for dependent units.
+    /// The time that is added to the service's own stop timeout, to allow for the initial wait and
+    /// for dependent units.
     static let margin = Duration.seconds(30)
 
-    /// The limit if the service has none or is unknown; systemd forces a shutdown after this time.
+    /// The stop timeout to assume if the service's own timeout is unlimited or unknown.
+    ///
+    /// After this time, systemd forces the shutdown anyway.
     static let longestStop = Duration.seconds(1_800)
 
-    /// Begins the wait; `longestStop` is the time that the service has to stop, if this peer knows.
+    /// Begins the wait.
+    ///
+    /// `longestStop` is the time that the service may take to stop, or `nil` if this peer does not
+    /// know it.
     init(in term: Term, longestStop: Duration?, at now: Instant) {
         self.term = term
         limit = now + min(longestStop ?? Self.longestStop, Self.longestStop) + Self.margin
@@ -41,9 +53,10 @@ struct ShutdownWait: Hashable, Sendable {
 
     var deadline: Instant { min(end, nextQuery) }
 
-    /// Asks the leader if that is due.
+    /// Asks the leader whether it is stopping its service, if the next query is due.
     ///
-    /// This must happen before the peer finishes its turn, because a signature needs random numbers.
+    /// This must happen before the peer finishes its step, because signing the query needs random
+    /// numbers.
     mutating func askLeader<Machine>(of peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn)
     {
         guard turn.now >= nextQuery else { return }
@@ -51,7 +64,7 @@ struct ShutdownWait: Hashable, Sendable {
         peer.askForLeaderService(&turn.peer)
     }
 
-    /// Handles the leader's answer, and returns whether the wait goes on.
+    /// Handles the leader's latest reply, and returns whether the follower must keep waiting.
     mutating func advance<Machine>(on peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn)
         -> Bool
     {
@@ -66,7 +79,8 @@ struct ShutdownWait: Hashable, Sendable {
         case .notStopping?: if reportEnd != nil { reportEnd = turn.now }
         case .stopping?:
             if reportEnd == nil { turn.note(.shutdownDelayed) }
-            // A few answers may get lost. After an election timeout of silence, the lease is over.
+            // A few replies may get lost. After an election timeout of silence, the leader's lease
+            // is over.
             let silence = peer.node.timing.electionTimeout.lowerBound
             reportEnd = turn.now + silence + Self.queryInterval * 4
             // This keeps systemd from killing `raftd` at the `TimeoutStopSec=` of its own unit.
@@ -77,7 +91,8 @@ struct ShutdownWait: Hashable, Sendable {
 }
 
 extension LeaderCommand {
-    /// How long a planned stop of the service may take, according to this machine's settings.
+    /// The longest time that a planned stop of the service may take, according to this machine's
+    /// settings.
     var longestStop: Duration {
         let grace = settings.plan.plannedGrace
         return min(grace, inspection.longestStop ?? grace) + settings.plan.longestEnd

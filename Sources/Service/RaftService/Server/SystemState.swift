@@ -1,14 +1,19 @@
 internal import Raft
 
-/// Whether the machine boots or shuts down; the names are those of `systemctl is-system-running`.
+/// Whether the machine is booting, running or shutting down.
+///
+/// The names are those that `systemctl is-system-running` prints.
 package enum SystemState: String, Hashable, Sendable {
     case starting
-    /// Also a machine with failed units, and one whose state is unknown.
+    /// The machine has booted, even if some units have failed.
+    ///
+    /// This case is also used if the state is unknown.
     case running
     case stopping
 
-    /// How long a boot keeps a peer from preempting, because a job may hang forever.
+    /// The longest time for which a booting machine keeps its peer from preempting the leader.
     ///
-    /// The leader then waits 30 s more, so the service returns after 3 min at the latest.
+    /// The limit exists because a boot job may hang forever. The leader then waits another 30 s, so
+    /// the service returns to this machine after 3 min at the latest.
     static let longestBoot = Duration.seconds(150)
 }

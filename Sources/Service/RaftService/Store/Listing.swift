@@ -2,37 +2,43 @@ package import Raft
 internal import RaftJSON
 package import RaftStore
 
-/// A client's wish for a list of keys.
+/// A client's request for a list of the store's keys, which arrived through the Unix socket or in
+/// datagrams.
 enum Listing: Hashable, Sendable {
     case socket(SocketListing)
     case datagram(ticket: UInt64, StoreQuestion)
 }
 
-/// The list of keys that a client of the socket wants.
+/// A request for a list of the store's keys from a client of the Unix socket.
 package struct SocketListing: Hashable, Sendable {
-    /// The leadership of the socket, and the client's number there.
+    /// The term that the client's socket belongs to, or zero for the socket of a standby.
     let term: Term
+    /// The number that identifies this request among those on the same socket.
     let ticket: UInt64
 
     let question: StoreQuestion
 
-    /// The prefix that the client may have meant, if it has written a space as a plus.
+    /// The prefix with each `+` replaced by a space, which the client may have meant.
+    ///
+    /// It is `nil` if the prefix contains no `+`.
     let withSpaces: [UInt8]?
 
-    /// Whether the list comes from a standby's copy; its socket has no leadership yet.
+    /// Whether the client is a standby (a service without a lease), which reads this peer's
+    /// possibly outdated copy of the store.
     package var isStale: Bool { term == .zero }
 
-    /// Forms, and so curl and Python, encode a space as `+`.
+    /// The hint for a client that seems to have encoded a space as `+`, as HTML forms, curl and
+    /// Python do.
     package static let plusAdvice = "+ is a plus here, so write a space as %20"
 
-    package init(_ question: StoreQuestion, in term: Term, ticket: UInt64, withSpaces: [UInt8]?) {
-        self.question = question
+    package init(_ request: StoreQuestion, in term: Term, ticket: UInt64, withSpaces: [UInt8]?) {
+        self.question = request
         self.term = term
         self.ticket = ticket
         self.withSpaces = withSpaces
     }
 
-    /// The list as a line of JSON.
+    /// Returns the requested keys of the store as one line of JSON.
     package func json(from store: Store) -> [UInt8] {
         guard case .keys(let listing) = store.answer(to: question) else { return [] }
         var writer = JSONWriter()
@@ -46,21 +52,23 @@ package struct SocketListing: Hashable, Sendable {
     }
 }
 
-/// A list of keys to make on another thread, because that takes long if the store is large.
+/// The work of listing a store's keys, which runs on another thread because it is slow for a large
+/// store.
 package struct ListingJob: Hashable, Sendable {
     let listing: Listing
     let store: Store
 
-    /// Makes the list in the client's format.
+    /// Produces the listing in the client's format, and returns the input that delivers it to the
+    /// server.
     package func run() -> ServiceInput {
         switch listing {
         case .socket(let request): .listed(request.json(from: store))
-        case .datagram(_, let question): .listed(store.answer(to: question).encoded)
+        case .datagram(_, let request): .listed(store.answer(to: request).encoded)
         }
     }
 }
 
-/// The list of keys for a client of the socket.
+/// A completed list of keys in JSON, together with the socket client's request for it.
 package struct FinishedListing: Hashable, Sendable {
     package let request: SocketListing
     package let json: [UInt8]

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftServer
 internal import RaftStore
 
-// Messages about the store.
+// Log lines about the store.
 extension LogLine {
     static func storeFull(keys: Int, bytes: Int) -> LogLine {
         LogLine(

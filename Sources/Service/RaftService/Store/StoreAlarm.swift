@@ -2,33 +2,42 @@ internal import Raft
 internal import RaftServer
 internal import RaftStore
 
-/// Tells the leader's log why clients of the store fail while the cluster looks healthy.
+/// Detects when the store is full or cannot commit, so that the leader's log explains why clients
+/// fail although the cluster looks healthy.
 struct StoreAlarm: Hashable, Sendable {
-    /// The commit index at which entries wait, and since when; `nil` if none waits.
+    /// The leader's current wait for entries to commit, or `nil` if no entry is waiting.
     private var waiting: Wait?
 
+    /// The time before which a full store is not logged again.
     private var silentUntil = Instant.zero
 
+    /// A period during which the leader has uncommitted entries and its commit index does not
+    /// advance.
     private struct Wait: Hashable {
         let commitIndex: LogIndex
         let since: Instant
         var isLogged = false
     }
 
-    /// How long entries may wait: the line is in the log before `raftctl` gives up, after 5 s.
+    /// How long the commit index may stand still before the stall is logged.
+    ///
+    /// The log line should appear before `raftctl` gives up, which it does after 5 s.
     static let patience = Duration.seconds(3)
 
-    /// A service may retry without a pause, so a full store is logged at most this often.
+    /// The minimum interval between two log lines about a full store, because a service may retry
+    /// in a tight loop.
     static let pause = Duration.seconds(60)
 
-    /// Whether to log that the store had no room for a change, by the answers of a turn.
+    /// Returns whether to log that the store is full, because one of these answers says so and the
+    /// last such log line is old enough.
     mutating func isFull(by answers: [ClientAnswer], at now: Instant) -> Bool {
         guard now >= silentUntil, answers.contains(where: \.isAboutFullStore) else { return false }
         silentUntil = now + Self.pause
         return true
     }
 
-    /// Looks at the log, and returns a line if commits have stopped, or go on again.
+    /// Checks the leader's commit index, and returns a log line if commits have just stalled or
+    /// resumed.
     mutating func watch(_ node: RaftNode, at now: Instant) -> LogLine? {
         let isWaiting = node.isLeader && node.commitIndex < node.log.last.index
         guard isWaiting, let wait = waiting, wait.commitIndex == node.commitIndex else {

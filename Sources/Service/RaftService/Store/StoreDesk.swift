@@ -3,100 +3,122 @@ internal import RaftServer
 internal import RaftStore
 internal import RaftWire
 
-/// Joins the pieces of questions about the store that come in datagrams, and keeps the answers.
+/// Reassembles store requests that arrive in datagrams, and keeps their responses for clients that
+/// retry.
 ///
-/// Each question has a number, so a repeated datagram does not ask again. When the desk has
-/// forgotten a question, the client begins again, and the store recognizes its request.
+/// Clients such as `raftctl` split a long request into pieces, and fetch a long response piece by
+/// piece. When a request is complete, `handleDatagram` gives it a ticket and returns it to
+/// `StoreRequestHandler`, which later hands in the result with `complete` or `fail`.
+///
+/// Every datagram carries the number of its request, so a repeated datagram does not execute the
+/// request again. A request is forgotten 5 s after its last datagram, or earlier if its space is
+/// needed. If the client then starts over, the store itself recognizes a transaction that it has
+/// already applied.
 struct StoreDesk: Hashable, Sendable {
-    /// The limits on questions at a time, and on the bytes of all questions and answers together.
+    /// The maximum number of requests that are tracked at the same time.
     static let count = 256
+    /// The maximum total size of all tracked requests and responses, in bytes.
     static let mostBytes = 16 << 20
 
-    /// How long after its last datagram a question is forgotten.
+    /// How long a request is remembered after its last datagram.
     static let patience = Duration.seconds(5)
 
-    /// How long a long answer is kept for a silent client, if others need the room.
+    /// How long a response with several pieces is kept for a silent client when other requests need
+    /// the space.
     fileprivate static let pause = Duration.seconds(1)
 
+    /// What the caller must do after a datagram has been handled.
     enum Step: Hashable {
+        /// Send this reply to the client.
         case reply(StoreReply)
-        /// Find the answer, and hand it in under this ticket.
+        /// Execute this complete request, and hand in its result under this ticket.
         case ask(StoreQuestion, ticket: UInt64)
     }
 
+    /// A client's request that is being received, is being executed, or has been answered.
     fileprivate struct Question: Hashable {
         let number: UInt64
         var askedAt: Instant
         var state: State
-        /// The client that asked last, while there is no answer.
+        /// The client to which the response will be sent.
+        ///
+        /// It is `nil` until the complete request is passed on for execution.
         var client: Correspondent?
 
         enum State: Hashable {
             case incomplete(JoinedPieces)
             case asked(StoreQuestion, ticket: UInt64)
             case answered([UInt8])
+            /// The leadership ended during the request, so it is unknown whether a change took
+            /// effect.
             case undecided
         }
     }
 
-    /// The questions; that of the client that was silent for longest comes first.
+    /// The tracked requests, ordered so that the one whose client has been silent longest comes
+    /// first.
     private var questions: [Question] = []
     private var lastTicket: UInt64 = 0
 
-    /// When the next question can be forgotten.
+    /// The time at which the oldest request expires, or `nil` if there are no requests.
     var deadline: Instant? { questions.first.map { $0.askedAt + Self.patience } }
 
+    /// Forgets the requests whose clients have been silent for longer than `retention`.
     mutating func forget(at now: Instant) {
         while let deadline, deadline <= now { questions.removeFirst() }
     }
 
-    /// Handles a datagram about a question; a refusal is the reply to a new question.
+    /// Handles a datagram that carries a piece of a request or asks for a piece of its response.
+    ///
+    /// If `refusal` is not `nil`, a new request is rejected with that reply. Requests that are
+    /// already known are still served.
     mutating func take(
-        _ inquiry: StoreDatagram, from client: Correspondent, unless refusal: StoreReply?,
+        _ datagram: StoreDatagram, from client: Correspondent, unless refusal: StoreReply?,
         at now: Instant
     ) -> Step {
-        var question: Question
-        if let known = questions.firstIndex(where: { $0.number == inquiry.number }) {
-            question = questions.remove(at: known)
+        var request: Question
+        if let known = questions.firstIndex(where: { $0.number == datagram.number }) {
+            request = questions.remove(at: known)
         } else {
-            // The desk remembers a question for longer than its client repeats it, so this one is
+            // A request is remembered for longer than its client repeats it, so this request is
             // new.
-            guard case .question(let piece) = inquiry.part else { return .reply(.unknownQuestion) }
+            guard case .question(let piece) = datagram.part else { return .reply(.unknownQuestion) }
             if let refusal { return .reply(refusal) }
             guard piece.wholeBytes <= Applier.longestCommand else {
                 return .reply(.answer(Piece(of: StoreAnswer.notUnderstood.encoded, at: 0)))
             }
             guard makeRoom(for: piece.wholeBytes, at: now) else { return .reply(.busy) }
-            question = Question(
-                number: inquiry.number, askedAt: now,
+            request = Question(
+                number: datagram.number, askedAt: now,
                 state: .incomplete(JoinedPieces(wholeBytes: piece.wholeBytes)))
         }
-        question.askedAt = now
-        defer { questions.append(question) }
-        return advance(&question, by: inquiry.part, from: client)
+        request.askedAt = now
+        defer { questions.append(request) }
+        return advance(&request, by: datagram.part, from: client)
     }
 
+    /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
     private mutating func advance(
-        _ question: inout Question, by part: StoreDatagram.Part, from client: Correspondent
+        _ request: inout Question, by part: StoreDatagram.Part, from client: Correspondent
     ) -> Step {
-        switch (question.state, part) {
+        switch (request.state, part) {
         case (.incomplete(var pieces), .question(let piece)):
             pieces.add(piece)
-            question.state = .incomplete(pieces)
+            request.state = .incomplete(pieces)
             guard let whole = pieces.whole else { return .reply(.incomplete) }
-            guard let asked = StoreQuestion(whole) else {
-                question.state = .answered(StoreAnswer.notUnderstood.encoded)
-                return advance(&question, by: part, from: client)
+            guard let decoded = StoreQuestion(whole) else {
+                request.state = .answered(StoreAnswer.notUnderstood.encoded)
+                return advance(&request, by: part, from: client)
             }
             lastTicket += 1
-            question.client = client
-            question.state = .asked(asked, ticket: lastTicket)
-            return .ask(asked, ticket: lastTicket)
+            request.client = client
+            request.state = .asked(decoded, ticket: lastTicket)
+            return .ask(decoded, ticket: lastTicket)
         case (.incomplete, .answer): return .reply(.incomplete)
         case (.asked, _):
-            // The answer goes to the source of the last datagram, because an earlier port may be
-            // gone.
-            question.client = client
+            // The response goes to the source of the latest datagram, because the client's earlier
+            // port may be closed.
+            request.client = client
             return .reply(.pending)
         case (.answered(let answer), .question): return .reply(.answer(Piece(of: answer, at: 0)))
         case (.answered(let answer), .answer(let from)):
@@ -106,18 +128,23 @@ struct StoreDesk: Hashable, Sendable {
         }
     }
 
-    /// The question with this ticket; `nil` if the desk has forgotten it.
+    /// Returns the request that is being executed under this ticket, or `nil` if it has been
+    /// forgotten.
     func question(with ticket: UInt64) -> StoreQuestion? {
-        guard let index = index(of: ticket), case .asked(let question, _) = questions[index].state
+        guard let index = index(of: ticket), case .asked(let request, _) = questions[index].state
         else { return nil }
-        return question
+        return request
     }
 
-    /// Notes an answer, and returns the reply for the client that waits.
+    /// Stores the encoded response to a request, and returns the reply to send to the waiting
+    /// client.
+    ///
+    /// The reply carries the first piece of the response, or is `busy` if there is no space for a
+    /// long response. Returns `nil` if the request has been forgotten.
     mutating func answer(
         _ bytes: [UInt8], to ticket: UInt64, at now: Instant
     ) -> (client: Correspondent, report: StoreReply)? {
-        // The outcome of a change is short, and the client always learns it.
+        // The outcome of a change fits into one piece, so its client always learns it.
         guard bytes.count <= Limits.pieceBytes || makeRoom(for: bytes.count, at: now) else {
             return end(ticket, with: .busy)
         }
@@ -126,7 +153,10 @@ struct StoreDesk: Hashable, Sendable {
         return questions[index].client.map { ($0, .answer(Piece(of: bytes, at: 0))) }
     }
 
-    /// Notes why there is no answer, and returns the reply for the client that waits.
+    /// Ends a request that has no response, and returns the reply that tells the waiting client
+    /// why.
+    ///
+    /// Returns `nil` if the request has been forgotten.
     mutating func end(
         _ ticket: UInt64, with report: StoreReply
     ) -> (client: Correspondent, report: StoreReply)? {
@@ -144,7 +174,8 @@ struct StoreDesk: Hashable, Sendable {
         questions.firstIndex { if case .asked(_, ticket) = $0.state { true } else { false } }
     }
 
-    /// Forgets questions that need no more replies until there is room; false if there is none.
+    /// Evicts finished requests until there is space for this many more bytes, and returns whether
+    /// that succeeded.
     private mutating func makeRoom(for bytes: Int, at now: Instant) -> Bool {
         var held = questions.reduce(bytes) { $0 + $1.bytes }
         while questions.count >= Self.count || held > Self.mostBytes {
@@ -158,6 +189,7 @@ struct StoreDesk: Hashable, Sendable {
 }
 
 extension StoreDesk.Question {
+    /// The number of bytes that this request counts against the handler's memory limit.
     fileprivate var bytes: Int {
         switch state {
         case .incomplete(let pieces): pieces.wholeBytes
@@ -166,7 +198,8 @@ extension StoreDesk.Question {
         }
     }
 
-    /// Whether its client most likely has everything that it wants.
+    /// Returns whether this request may be evicted, because its client has most likely received the
+    /// whole response.
     fileprivate func isExpendable(at now: Instant) -> Bool {
         switch state {
         case .incomplete, .asked: false

@@ -3,15 +3,20 @@ internal import RaftServer
 package import RaftStore
 internal import RaftWire
 
-/// A state machine that may hold the store; the simulator also runs one that does not.
+/// A state machine that may contain the key-value store.
+///
+/// The simulator also runs a state machine that does not.
 package protocol StoreKeeper: StateMachine {
+    /// The key-value store, or `nil` if this state machine has none.
     var store: Store? { get }
 }
 
 extension Store: StoreKeeper {
     package var store: Store? { self }
 
-    /// The state of the service's data on this peer; `nil` as long as nothing was written.
+    /// Returns the size and revision of the store and of the Raft log, for `raftctl state`.
+    ///
+    /// Returns `nil` while the log is empty.
     func report(in node: RaftNode) -> StoreReport? {
         guard node.log.last > .zero else { return nil }
         return StoreReport(
@@ -21,8 +26,15 @@ extension Store: StoreKeeper {
     }
 }
 
-/// Turns the questions of the store's clients into proposals and reads of the peer, and the peer's
-/// answers into replies.
+/// Turns the requests of the store's clients into Raft proposals and reads, and turns the results
+/// into replies.
+///
+/// Clients reach the store in two ways. The service uses HTTP on a Unix socket, and its requests
+/// arrive as `ServiceInput` values. `raftctl` sends datagrams, which `StoreDatagramHandler`
+/// reassembles. Both kinds of client wait in `WaitingClients` until the peer has a result for them.
+///
+/// `ServiceServer` calls `deliverResults` at the end of every step. Listing the keys of a large
+/// store is slow, so that work goes to another thread as a `ListingJob`.
 struct StoreFront: Hashable, Sendable {
     var room = WaitingRoom()
     var desk = StoreDesk()
@@ -30,24 +42,32 @@ struct StoreFront: Hashable, Sendable {
 
     var deadline: Instant? { desk.deadline }
 
-    /// Handles a datagram with a part of a question, and replies at once if possible.
+    /// Handles a datagram from a client of the store, and either replies at once or passes the
+    /// completed request to the Raft peer.
     mutating func take<Machine: StoreKeeper>(
-        _ inquiry: StoreDatagram, of client: Correspondent, by peer: inout RaftServer<Machine>,
+        _ datagram: StoreDatagram, of client: Correspondent, by peer: inout RaftServer<Machine>,
         _ turn: inout ServiceTurn
     ) {
         let refusal: StoreReply? =
-            peer.machine?.store == nil
-            ? .noStore : peer.node.isLeader ? nil : .notLeader(peer.node.leader)
-        switch desk.take(inquiry, from: client, unless: refusal, at: turn.now) {
+            if peer.machine?.store == nil {
+                .noStore
+            } else if peer.node.isLeader {
+                nil
+            } else {
+                .notLeader(peer.node.leader)
+            }
+        switch desk.take(datagram, from: client, unless: refusal, at: turn.now) {
         case .reply(let report): peer.reply(report, to: client, &turn.peer)
         case .ask(.change(let request), let ticket):
             peer.propose(request.encoded, ticket: room.admit(.datagram(ticket)), &turn.peer)
-        // That includes the position: with an old one, the store may have forgotten too much.
+        // Even a request for the log position is a linearizable read. With an outdated position,
+        // the store might reject the client's transaction as too old.
         case .ask(_, let ticket): peer.read(ticket: room.admitReader(.datagram(ticket)), &turn.peer)
         }
     }
 
-    /// Passes the peer's answers of this turn to their clients, and begins the next list of keys.
+    /// Delivers the results of this step's proposals and reads to their clients, and starts the
+    /// next key listing.
     mutating func serve<Machine: StoreKeeper>(
         by peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
     ) {
@@ -67,17 +87,18 @@ struct StoreFront: Hashable, Sendable {
             }
         }
         guard room.hasListingDue, let store = peer.machine?.store else { return }
-        let listing = room.beginListing { [desk] listing in
+        let handler = desk
+        let listing = room.beginListing { listing in
             switch listing {
             case .socket(let request) where request.isStale: true
             case .socket(let request): peer.node.isLeader && request.term == peer.node.durable.term
-            case .datagram(let ticket, _): desk.question(with: ticket) != nil
+            case .datagram(let ticket, _): handler.question(with: ticket) != nil
             }
         }
         turn.actions.listingJob = listing.map { ListingJob(listing: $0, store: store) }
     }
 
-    /// Passes a finished list of keys to its client.
+    /// Delivers a finished key listing to the client that requested it.
     mutating func finish<Machine>(
         _ listing: [UInt8], by peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
     ) {
@@ -91,7 +112,10 @@ struct StoreFront: Hashable, Sendable {
         }
     }
 
-    /// The reply to a question at the desk; `nil` if it has to wait, or if its client is gone.
+    /// Returns the reply to a datagram client whose proposal or read has this outcome.
+    ///
+    /// Returns `nil` if the client has to wait for a key listing, or if its request has been
+    /// forgotten.
     private mutating func reply(
         to ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ store: Store?, at now: Instant
     ) -> (client: Correspondent, report: StoreReply)? {
@@ -100,13 +124,13 @@ struct StoreFront: Hashable, Sendable {
             let answer = StoreOutcome(response).map { StoreAnswer.outcome($0) } ?? .notUnderstood
             return desk.answer(answer.encoded, to: ticket, at: now)
         case .readable:
-            guard let question = desk.question(with: ticket), let store else {
+            guard let request = desk.question(with: ticket), let store else {
                 return desk.end(ticket, with: .noStore)
             }
-            guard case .keys = question else {
-                return desk.answer(store.answer(to: question).encoded, to: ticket, at: now)
+            guard case .keys = request else {
+                return desk.answer(store.answer(to: request).encoded, to: ticket, at: now)
             }
-            room.queue(.datagram(ticket: ticket, question))
+            room.queue(.datagram(ticket: ticket, request))
             return nil
         case .refused(.notLeader(let leader)): return desk.end(ticket, with: .notLeader(leader))
         case .refused(.transferUnderWay), .refused(.tooLong), .busy:

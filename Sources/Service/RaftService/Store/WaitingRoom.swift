@@ -2,64 +2,81 @@ internal import Raft
 internal import RaftServer
 internal import RaftStore
 
-/// The clients of the store that wait for the leader or for a list of keys, in the order of their
-/// arrival, whether they came through the socket or by datagram.
+/// The store's clients that are waiting for a result from the Raft peer or for a key listing.
+///
+/// Clients of the Unix socket and clients that send datagrams share one sequence of tickets, and
+/// are served in the order of their arrival.
 struct WaitingRoom: Hashable, Sendable {
+    /// Identifies a waiting client by the way in which its request arrived.
     enum Client: Hashable, Sendable {
-        /// A client of the socket, with its own ticket.
+        /// A client of the Unix socket, with the ticket that the socket gave to its request.
         case socket(UInt64)
-        /// A question at the ``StoreDesk``, with the desk's ticket.
+        /// A client that sends datagrams, with the ticket that `StoreDatagramHandler` gave to its
+        /// request.
         case datagram(UInt64)
     }
 
+    /// A read or a change that was passed to the Raft peer, and the client that waits for its
+    /// result.
     private struct Seat: Hashable {
         let client: Client
         let isChange: Bool
     }
 
-    /// The clients that wait for the leader, by the peer's tickets.
+    /// The operations that wait for a result, keyed by the tickets under which they were passed to
+    /// the Raft peer.
     private var seats: [UInt64: Seat] = [:]
     private var lastTicket: UInt64 = 0
 
     private var listings: [Listing] = []
 
-    /// The list that is being made; one at a time, because each holds a copy of the store.
+    /// The key listing that is being produced, or `nil` if there is none.
+    ///
+    /// Only one is produced at a time, because each holds a copy of the store.
     private var served: Listing?
 
-    /// The outcomes of the changes that clients of this leader asked for.
+    /// How many of the changes that clients sent to this peer ended with each outcome, for the
+    /// metrics.
     private(set) var outcomes: [ChangeOutcome: UInt64] = [:]
 
-    /// Admits a client that wants a change, and returns the ticket for the peer.
+    /// Registers a client that wants to change the store, and returns the ticket to use for the
+    /// proposal.
     mutating func admit(_ client: Client) -> UInt64 { seat(Seat(client: client, isChange: true)) }
 
+    /// Registers a client that wants to read the store, and returns the ticket to use for the read.
     mutating func admitReader(_ client: Client) -> UInt64 {
         seat(Seat(client: client, isChange: false))
     }
 
-    private mutating func seat(_ seat: Seat) -> UInt64 {
+    private mutating func seat(_ operation: Seat) -> UInt64 {
         lastTicket += 1
-        seats[lastTicket] = seat
+        seats[lastTicket] = operation
         return lastTicket
     }
 
-    /// The client that waits for this answer of the peer.
+    /// Removes and returns the client that is waiting for this answer from the Raft peer.
+    ///
+    /// Returns `nil` if no client has the answer's ticket.
     mutating func call(_ answer: ClientAnswer) -> Client? {
-        guard let seat = seats.removeValue(forKey: answer.ticket) else { return nil }
-        if seat.isChange { outcomes[ChangeOutcome(answer.outcome), default: 0] += 1 }
-        return seat.client
+        guard let operation = seats.removeValue(forKey: answer.ticket) else { return nil }
+        if operation.isChange { outcomes[ChangeOutcome(answer.outcome), default: 0] += 1 }
+        return operation.client
     }
 
-    /// Queues a client for a list of keys, after the leader has allowed it to read.
+    /// Queues a request for a key listing, after the leader has allowed the client to read.
     ///
-    /// Its turn comes with a later state of the store, which is committed too, so the list is still
-    /// linearizable.
+    /// The listing is made from a later state of the store. That state is committed too, so the
+    /// listing is still linearizable.
     mutating func queue(_ listing: Listing) { listings.append(listing) }
 
+    /// Removes a queued request for a key listing, because its client has disconnected.
     mutating func withdraw(_ listing: Listing) { listings.removeAll { $0 == listing } }
 
+    /// Whether a key listing is queued and no other listing is being produced.
     var hasListingDue: Bool { !listings.isEmpty && served == nil }
 
-    /// Begins the next list that a client still waits for, if there is one.
+    /// Makes the next queued key listing the active one and returns it, skipping those whose
+    /// clients are no longer waiting.
     mutating func beginListing(isAwaited: (Listing) -> Bool) -> Listing? {
         while hasListingDue, case let next = listings.removeFirst() {
             if isAwaited(next) { served = next }
@@ -67,10 +84,14 @@ struct WaitingRoom: Hashable, Sendable {
         return served
     }
 
+    /// Clears the active key listing, and returns its request.
     mutating func endListing() -> Listing? { served.take() }
 }
 
-/// The outcome of a change; all but the last two come from an applied entry.
+/// The outcome of a change to the store, as a label for the metrics.
+///
+/// `busy` means that the leader did not accept the change, and `unknown` that the change may or may
+/// not have been made. The other outcomes come from an applied log entry.
 enum ChangeOutcome: String, CaseIterable {
     case done, conflict, full, fenced, busy, unknown
 
