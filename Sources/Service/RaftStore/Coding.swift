@@ -1,13 +1,15 @@
 internal import Raft
 
-// The bytes of commands, snapshots, questions and answers: numbers of eight bytes, little-endian,
-// and texts after their length.
+// The binary format of the store's log commands, snapshots, requests and responses. A number takes
+// eight bytes in little-endian order, and a byte string is preceded by its length.
 
-/// Encodes numbers and texts, one after the other.
+/// Encodes a sequence of numbers and length-prefixed byte strings in the store's binary format.
 struct ByteWriter {
     private(set) var bytes: [UInt8] = []
 
-    /// By default, most commands and outcomes need a single allocation.
+    /// Creates an empty writer.
+    ///
+    /// The default capacity holds most transactions and outcomes in a single allocation.
     init(capacity: Int = 216) { bytes.reserveCapacity(capacity) }
 
     mutating func add(_ number: UInt64) {
@@ -20,17 +22,18 @@ struct ByteWriter {
     }
 }
 
-/// The bytes end too early, or have a value that is not allowed.
+/// The error that is thrown when encoded data ends too early or contains an invalid value.
 struct Malformed: Error {}
 
-/// Decodes numbers and texts, one after the other.
+/// Decodes a sequence of numbers and length-prefixed byte strings that `ByteWriter` has encoded.
 struct ByteReader {
     private let bytes: [UInt8]
     private var position = 0
 
     var isAtEnd: Bool { position == bytes.count }
 
-    /// The value that `read` finds in these bytes; `nil` if they are malformed.
+    /// Decodes a value from the bytes with the closure `read`, and returns `nil` if the bytes are
+    /// malformed.
     static func decode<Value>(
         _ bytes: [UInt8], _ read: (inout ByteReader) throws -> Value
     ) -> Value? {
@@ -51,7 +54,7 @@ struct ByteReader {
         return Array(bytes[position..<position + Int(count)])
     }
 
-    /// A value that is encoded in a text of its own.
+    /// Reads a length-prefixed byte string, and converts it to a value with `decode`.
     mutating func text<Value>(as decode: ([UInt8]) -> Value?) throws -> Value {
         guard let value = decode(try text()) else { throw Malformed() }
         return value
@@ -59,7 +62,7 @@ struct ByteReader {
 
     mutating func key() throws -> StoreKey { try text { StoreKey($0) } }
 
-    /// Elements up to the end of the bytes.
+    /// Reads one element after another until the end of the data.
     mutating func rest<Element>(_ read: (inout ByteReader) throws -> Element) throws -> [Element] {
         var elements: [Element] = []
         while !isAtEnd { elements.append(try read(&self)) }

@@ -2,13 +2,17 @@ package import Raft
 
 // The store as the state machine of the replicated log.
 extension Store: StateMachine {
-    /// Applies a request; the response is its outcome, or empty if the command is no valid request.
+    /// Applies an encoded transaction from the Raft log, and returns its encoded outcome.
+    ///
+    /// The result is empty if the command is not a valid transaction.
     package mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
         guard let request = StoreTransaction(command) else { return [] }
         return apply(request, at: position).encoded
     }
 
-    /// The whole store as bytes, which are the same on all peers.
+    /// Encodes the whole store.
+    ///
+    /// The keys are sorted, so every peer produces the same bytes for the same state.
     package func snapshot() -> [UInt8] {
         var writer = ByteWriter(capacity: size + 64 * outcomes.requests.count)
         writer.add(revision.number)
@@ -29,7 +33,7 @@ extension Store: StateMachine {
         return writer.bytes
     }
 
-    /// Restores the store from a snapshot; `nil` if the bytes are no valid snapshot.
+    /// Restores a store from a snapshot, or returns `nil` if the bytes are not a valid snapshot.
     package init?(snapshot: [UInt8]) {
         guard let store = ByteReader.decode(snapshot, Self.read) else { return nil }
         self = store
@@ -37,14 +41,18 @@ extension Store: StateMachine {
 
     private static func read(_ reader: inout ByteReader) throws -> Store {
         var store = Store()
-        (store.revision, store.position) = try (reader.index(), reader.index())
+        store.revision = try reader.index()
+        store.position = try reader.index()
         store.outcomes = RememberedOutcomes(lastForgotten: try reader.index())
         for _ in try 0..<reader.number() {
-            let (number, index) = try (reader.number(), reader.index())
+            let number = try reader.number()
+            let index = try reader.index()
             store.outcomes.add(try reader.text { StoreOutcome($0) }, of: number, at: index)
         }
         while !reader.isAtEnd {
-            let (key, revision, value) = try (reader.key(), reader.index(), reader.text())
+            let key = try reader.key()
+            let revision = try reader.index()
+            let value = try reader.text()
             store.size += StoreLimits.cost(of: key, value)
             store.entries[key] = Entry(value: value, revision: revision)
         }

@@ -1,16 +1,28 @@
 package import Raft
 
-/// A few keys and values that a service still needs after its leadership has moved.
+/// A small replicated key-value store, for the data that a service still needs after it has moved
+/// to another machine.
 ///
-/// All peers apply the same commands in the same order, and so have the same store. That works only
-/// because its answers depend on nothing else: no clock, no random number, no setting of one
-/// machine.
+/// The store is the state machine of `raftd`. Each command in the Raft log is a
+/// ``StoreTransaction``, and applying it yields a ``StoreOutcome``. All peers apply the same
+/// commands in the same order, and so have the same store. That works only because an outcome
+/// depends on nothing else, such as a clock, a random number or the settings of one machine.
+///
+/// Every key has a revision, which is the index of the log entry that last wrote it. A transaction
+/// can be guarded in three ways:
+///
+/// - Conditions on the revisions of keys provide compare-and-swap.
+/// - A term fences off a service whose peer is no longer the leader.
+/// - An idempotency token lets a client retry without applying its changes twice.
+///
+/// Reads do not go through the log. The leader answers them with ``response(to:)``. The size of the
+/// store is bounded by ``StoreLimits``.
 package struct Store: Hashable, Sendable {
-    /// A value and its revision.
+    /// The value of a key, together with the revision at which it was written.
     package struct Entry: Hashable, Sendable {
         package let value: [UInt8]
 
-        /// The index of the log entry that wrote it.
+        /// The index of the log entry that wrote this value.
         package let revision: LogIndex
 
         package init(value: [UInt8], revision: LogIndex) {
@@ -21,59 +33,66 @@ package struct Store: Hashable, Sendable {
 
     package internal(set) var entries: [StoreKey: Entry] = [:]
 
-    /// The revision of the last change of any key, including deletes.
+    /// The index of the last log entry that changed or deleted any key.
     package internal(set) var revision = LogIndex.zero
 
-    /// The index of the last request, whatever its outcome; ``StoreTransaction/Once`` names it.
+    /// The log index of the last transaction that was applied, whatever its outcome.
+    ///
+    /// A client puts this index into a ``StoreTransaction/IdempotencyToken``.
     package internal(set) var position = LogIndex.zero
 
-    /// The outcomes of the last requests, which may arrive again.
+    /// The outcomes of recent transactions, which are kept to recognize a client's retries.
     var outcomes = RememberedOutcomes()
 
-    /// How many bytes count against ``StoreLimits/storeBytes``.
+    /// The number of bytes that count against ``StoreLimits/storeBytes``.
     package internal(set) var size = 0
 
-    /// An empty store.
+    /// Creates an empty store.
     package init() {}
 
-    /// The keys that begin with a prefix, in the order of their bytes.
+    /// Returns the keys that begin with the prefix, sorted by their bytes.
     package func keys(withPrefix prefix: StoreKey.Prefix = "") -> [StoreKey] {
         entries.keys.filter { $0.bytes.starts(with: prefix.bytes) }.sorted()
     }
 
-    /// Makes all changes of a request, or none.
+    /// Applies a transaction atomically, making either all of its changes or none.
     ///
-    /// A request that arrives again changes nothing, and returns the outcome of the first time.
+    /// A repeated transaction with an idempotency token changes nothing, and returns the original
+    /// outcome.
     ///
     /// - Parameters:
-    ///   - request: The changes and their conditions.
-    ///   - position: The position of its log entry.
-    /// - Returns: The outcome, the same on all peers.
+    ///   - transaction: The changes and their conditions.
+    ///   - position: The index and term of the log entry that contains the transaction.
+    /// - Returns: The outcome, which is the same on all peers.
     package mutating func apply(
-        _ request: StoreTransaction, at position: LogPosition
+        _ transaction: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         self.position = position.index
-        guard let once = request.once else { return change(request, at: position) }
-        if let outcome = outcomes.outcome(of: once) { return outcome }
-        let outcome = change(request, at: position)
-        outcomes.add(outcome, of: once.number, at: position.index)
+        guard let token = transaction.once else { return change(transaction, at: position) }
+        if let outcome = outcomes.outcome(of: token) { return outcome }
+        let outcome = change(transaction, at: position)
+        outcomes.add(outcome, of: token.number, at: position.index)
         return outcome
     }
 
+    /// Checks a transaction's term, its conditions and the store's size limit, and makes its
+    /// changes if all checks pass.
     private mutating func change(
-        _ request: StoreTransaction, at position: LogPosition
+        _ transaction: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
-        if let term = request.term, term != position.term { return .fenced(position.term) }
-        for condition in request.conditions {
+        if let term = transaction.term, term != position.term { return .fenced(position.term) }
+        for condition in transaction.conditions {
             let found = entries[condition.key]?.revision ?? .zero
             guard condition.isMet(by: found) else { return .conflict(condition.key, found) }
         }
-        let growth = growth(by: request.changes)
+        let growth = growth(by: transaction.changes)
         guard growth <= 0 || size + growth <= StoreLimits.storeBytes else { return .full }
-        for change in request.changes { make(change, at: position.index) }
+        for change in transaction.changes { make(change, at: position.index) }
         return .done(revision)
     }
 
+    /// Returns the number of bytes by which these changes would grow the store, which is negative
+    /// if the store would shrink.
     private func growth(by changes: [StoreChange]) -> Int {
         changes.reduce(0) { growth, change in
             let old = entries[change.key].map { StoreLimits.cost(of: change.key, $0.value) } ?? 0
@@ -97,40 +116,58 @@ package struct Store: Hashable, Sendable {
     }
 }
 
-/// The outcomes of the last requests, which may arrive again.
+/// The outcomes of the most recent transactions, which let the store apply a retried transaction
+/// only once.
 ///
-/// This needs neither sessions nor a clock. The client reads a position of the log before it makes
-/// a request, and every copy of the request names that position. So all copies are later entries.
-/// If all requests since that position are remembered, a request that is not among them is new. If
-/// some are forgotten, nobody can tell, and the request does nothing.
+/// This needs neither sessions nor a clock. Before it creates a transaction, the client reads the
+/// store's log position, and every copy of the transaction carries that position. All copies are
+/// therefore in later log entries. If the store remembers all transactions since that position, a
+/// transaction that is not among them is new. If some have been forgotten, the store cannot tell,
+/// and rejects the transaction.
+///
+/// Suppose that a client reads position 100, and sends a transaction with the random number 7 that
+/// sets `cursor` to `a`. Peer 1 commits it at index 101, and dies before it replies. Another client
+/// sets `cursor` to `b` at index 103. The first client then retries with peer 2, which appends the
+/// copy at index 104. Applying the copy would overwrite `b`. Instead, the store finds number 7,
+/// changes nothing, and returns the outcome of index 101.
+///
+/// If 4,096 other transactions with tokens came in between, the outcome of index 101 would be gone.
+/// The copy's position 100 would then be lower than `lastForgotten`, so the store would return
+/// `forgotten`, and again change nothing.
 struct RememberedOutcomes: Hashable, Sendable {
-    /// How many requests are remembered: a copy may arrive after this many others.
+    /// The number of transactions whose outcomes are remembered, which bounds how late a retry may
+    /// arrive.
     static let count = 4_096
 
-    /// One request that was applied.
+    /// The token number and the log index of a transaction that was applied.
     struct Applied: Hashable {
         let number: UInt64
         let index: LogIndex
     }
 
-    /// The last requests, the oldest first.
+    /// The remembered transactions, with the oldest first.
     private(set) var requests: [Applied] = []
 
-    /// Their outcomes, by their numbers.
+    /// The outcomes of the remembered transactions, keyed by the numbers of their tokens.
     private(set) var outcomes: [UInt64: StoreOutcome] = [:]
 
-    /// The last request that is no longer remembered.
+    /// The log index of the newest transaction that is no longer remembered, or zero if none has
+    /// been forgotten.
     private(set) var lastForgotten = LogIndex.zero
 
     init(lastForgotten: LogIndex = .zero) { self.lastForgotten = lastForgotten }
 
-    /// The outcome of a request that must not be applied; `nil` if the request is new.
-    func outcome(of once: StoreTransaction.Once) -> StoreOutcome? {
-        if let outcome = outcomes[once.number] { return outcome }
-        return once.since < lastForgotten ? .forgotten : nil
+    /// Returns the outcome for a transaction that must not be applied, because it is a repeat or is
+    /// too old to tell.
+    ///
+    /// Returns `nil` if the transaction is new.
+    func outcome(of token: StoreTransaction.Once) -> StoreOutcome? {
+        if let outcome = outcomes[token.number] { return outcome }
+        return token.since < lastForgotten ? .forgotten : nil
     }
 
-    /// Remembers the outcome of a new request, and forgets the oldest one if there are too many.
+    /// Remembers the outcome of a new transaction, and forgets the oldest transaction if the table
+    /// is full.
     mutating func add(_ outcome: StoreOutcome, of number: UInt64, at index: LogIndex) {
         if requests.count == Self.count {
             let oldest = requests.removeFirst()

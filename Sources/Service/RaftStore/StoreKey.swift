@@ -1,22 +1,24 @@
-/// The name of a value: 1 to 256 bytes of UTF-8 without control characters.
+/// A key of the store, which consists of 1 to 256 bytes of UTF-8 without control characters.
 ///
-/// Keys are compared by their bytes, as a shell does it. Swift would take two spellings of one
-/// letter for the same text.
+/// Keys are compared byte by byte, as a shell compares them. Swift's `String` would treat two
+/// Unicode spellings of the same letter as equal.
 package struct StoreKey: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// The UTF-8 of the key.
+    /// The key's bytes, in UTF-8.
     package let bytes: [UInt8]
 
-    /// Makes a key of these bytes; `nil` if they are no valid key.
+    /// Creates a key from its bytes, or returns `nil` if they are not a valid key.
     package init?(_ bytes: [UInt8]) {
-        guard (1...StoreLimits.keyBytes).contains(bytes.count),
-            bytes.allSatisfy({ 0x20..<0x7F ~= $0 })
-                || String(validating: bytes, as: UTF8.self)?.unicodeScalars
-                    .contains(where: \.isControl) == false
-        else { return nil }
+        guard (1...StoreLimits.keyBytes).contains(bytes.count) else { return nil }
+        let isPrintableASCII = bytes.allSatisfy { 0x20..<0x7F ~= $0 }
+        if !isPrintableASCII {
+            guard let text = String(validating: bytes, as: UTF8.self),
+                !text.unicodeScalars.contains(where: \.isControl)
+            else { return nil }
+        }
         self.bytes = bytes
     }
 
-    /// Makes a key of this name; `nil` if it is no valid key.
+    /// Creates a key from a string, or returns `nil` if the string is not a valid key.
     package init?(_ name: String) { self.init(Array(name.utf8)) }
 
     package static func < (one: StoreKey, other: StoreKey) -> Bool {
@@ -25,7 +27,9 @@ package struct StoreKey: Hashable, Comparable, Sendable, CustomStringConvertible
 
     package var description: String { String(decoding: bytes, as: UTF8.self) }
 
-    /// The beginning of some keys; it may be empty, or end in the middle of a letter.
+    /// A prefix that selects keys.
+    ///
+    /// Unlike a key, it may be empty, or end in the middle of a UTF-8 character.
     package struct Prefix: Hashable, Sendable, ExpressibleByStringLiteral {
         package let bytes: [UInt8]
 
@@ -39,28 +43,34 @@ extension Unicode.Scalar {
     fileprivate var isControl: Bool { value < 0x20 || 0x7F...0x9F ~= value }
 }
 
-/// The limits of a store, which are the same on all peers.
+/// The size limits of the store, which are the same on all peers.
 package enum StoreLimits {
-    /// The longest key, in bytes.
+    /// The maximum length of a key, in bytes.
     package static let keyBytes = 256
 
-    /// The longest value, in bytes.
+    /// The maximum length of a value, in bytes.
     package static let valueBytes = 65_536
 
-    /// The keys and values of one request, in bytes: the request has to fit into one command of the
-    /// log.
+    /// The maximum total size of the keys and values in one transaction, in bytes.
+    ///
+    /// A transaction has to fit into a single command of the Raft log.
     package static let requestBytes = 131_072
 
-    /// The conditions and changes of one request.
+    /// The maximum number of conditions and changes in one transaction.
     package static let requestParts = 256
 
-    /// All keys and values, in bytes: a follower without a log receives them in less than a second.
+    /// The maximum size of the whole store, in bytes.
+    ///
+    /// It is small enough for a follower with an empty log to receive the store in less than a
+    /// second.
     package static let storeBytes = 4 << 20
 
-    /// The cost of a key besides its name and its value, in bytes: about the memory that it needs.
+    /// The number of bytes that each entry counts in addition to its key and value.
+    ///
+    /// This approximates the memory that an entry needs.
     package static let overhead = 64
 
-    /// How many bytes of the store's limit a key uses.
+    /// Returns the number of bytes that a key and its value count against ``storeBytes``.
     package static func cost(of key: StoreKey, _ value: [UInt8]) -> Int {
         key.bytes.count + value.count + overhead
     }

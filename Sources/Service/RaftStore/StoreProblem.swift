@@ -1,35 +1,37 @@
 internal import RaftJSON
 package import Raft
 
-/// The error of a request, for clients over HTTP and for `raftctl`.
+/// An error from a request to the store, in the form that HTTP clients and `raftctl` receive.
 package struct StoreProblem: Error, Hashable, Sendable {
-    /// The kind of an error, in one word for programs.
+    /// The category of a store error, as a single word that programs can match.
     ///
-    /// All kinds except ``unknown`` mean that certainly nothing was changed.
+    /// Every kind except ``unknown`` guarantees that nothing was changed.
     package enum Kind: String, Hashable, Sendable {
         case badRequest, notFound, methodNotAllowed, forbidden, conflict, tooLarge, full
-        /// The leadership that the request belongs to is over.
+        /// The request belongs to a term of leadership that has ended.
         case fenced
-        /// The request comes from a standby, which has no leadership yet.
+        /// The request comes from a standby, which is a service that has no lease yet.
         case standby
-        /// The leader is busy: try again.
+        /// The leader cannot take the request at the moment, and the client should try again.
         case busy
-        /// The changes may have been made, or not.
+        /// The changes may or may not have been made.
         case unknown
     }
 
     package let kind: Kind
 
-    /// A sentence for people, with the remedy if that is not clear.
+    /// A description of the error for people, which includes the remedy unless that is obvious.
     package var message: String
 
-    /// The key that the error is about, if there is one.
+    /// The key that caused the error, or `nil` if the error is not about a particular key.
     package var key: StoreKey?
 
-    /// The revision that was found; zero if the key is not there.
+    /// The key's actual revision in a conflict, which is zero if the key does not exist.
+    ///
+    /// It is `nil` for other errors.
     package var revision: LogIndex?
 
-    /// The limit that was exceeded.
+    /// The size limit that was exceeded, or `nil` if the error is not about a limit.
     package var limit: Int?
 
     package init(
@@ -43,7 +45,7 @@ package struct StoreProblem: Error, Hashable, Sendable {
         self.limit = limit
     }
 
-    /// The error as a JSON object.
+    /// The error, encoded as a JSON object.
     package var object: [UInt8] {
         var writer = JSONWriter()
         writer.write(kind.rawValue, "error")
@@ -56,19 +58,19 @@ package struct StoreProblem: Error, Hashable, Sendable {
 }
 
 extension StoreProblem {
-    /// The store has no such key.
+    /// Returns the error for a key that does not exist in the store.
     package static func missing(_ key: StoreKey) -> StoreProblem {
         StoreProblem(.notFound, "the store has no key \("\(key)".quoted)", key: key)
     }
 
-    /// The error for something that exceeds its limit.
+    /// Returns the error for a key, a value or a request that exceeds its size limit.
     package static func tooLarge(_ subject: String, limit: Int, _ unit: String = "bytes") -> Self {
         StoreProblem(.tooLarge, "\(subject) has at most \(limit) \(unit)", limit: limit)
     }
 }
 
 extension StoreOutcome {
-    /// Why the request has not taken effect; `nil` if it has.
+    /// The error that explains why the transaction did not take effect, or `nil` if it succeeded.
     package var problem: StoreProblem? {
         switch self {
         case .done: nil
@@ -100,7 +102,7 @@ extension StoreOutcome {
 }
 
 extension StoreTransaction {
-    /// Why the request must not be proposed; `nil` if it may be.
+    /// The error that makes this transaction invalid, or `nil` if the transaction may be proposed.
     package var problem: StoreProblem? {
         if let repeatedKey {
             return StoreProblem(
@@ -119,9 +121,9 @@ extension StoreTransaction {
 }
 
 extension StoreKey {
-    /// Makes a key of these bytes.
+    /// Creates a key from its bytes.
     ///
-    /// - Throws: The reason why they are no valid key.
+    /// - Throws: An error that explains why the bytes are not a valid key.
     package init(checking bytes: [UInt8]) throws(StoreProblem) {
         guard bytes.count <= StoreLimits.keyBytes else {
             throw .tooLarge("a key", limit: StoreLimits.keyBytes)

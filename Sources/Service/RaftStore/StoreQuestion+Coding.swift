@@ -1,8 +1,9 @@
 internal import Raft
 
-// The format for datagrams, which is coded like the log.
+// The encoding of requests and responses in datagrams, which uses the same binary format as the
+// log.
 extension StoreQuestion {
-    /// The question as bytes.
+    /// The request in the binary format that is sent in datagrams.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
         switch self {
@@ -22,10 +23,10 @@ extension StoreQuestion {
         return writer.bytes
     }
 
-    /// Decodes a question; `nil` if it is not valid, or exceeds a limit.
+    /// Decodes a request, or returns `nil` if it is malformed or exceeds a limit.
     package init?(_ bytes: [UInt8]) {
-        guard let question = ByteReader.decode(bytes, Self.read) else { return nil }
-        self = question
+        guard let request = ByteReader.decode(bytes, Self.read) else { return nil }
+        self = request
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreQuestion {
@@ -33,7 +34,8 @@ extension StoreQuestion {
         case 0: return .position
         case 1: return .change(try reader.text { StoreTransaction($0) })
         case 2:
-            let (key, revision) = try (reader.key(), reader.index())
+            let key = try reader.key()
+            let revision = try reader.index()
             return .value(key, unless: revision.number == .max ? nil : revision)
         case 3: return try .keys(withPrefix: .init(reader.text()), hasValues: reader.number() == 1)
         case _: throw Malformed()
@@ -42,7 +44,7 @@ extension StoreQuestion {
 }
 
 extension StoreAnswer {
-    /// The answer as bytes.
+    /// The response in the binary format that is sent in datagrams.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
         switch self {
@@ -72,10 +74,10 @@ extension StoreAnswer {
         return writer.bytes
     }
 
-    /// Decodes an answer; `nil` if it is not valid.
+    /// Decodes a response, or returns `nil` if it is malformed.
     package init?(_ bytes: [UInt8]) {
-        guard let answer = ByteReader.decode(bytes, Self.read) else { return nil }
-        self = answer
+        guard let response = ByteReader.decode(bytes, Self.read) else { return nil }
+        self = response
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreAnswer {
@@ -83,7 +85,8 @@ extension StoreAnswer {
         case 0: return .position(try reader.index())
         case 1: return .outcome(try reader.text { StoreOutcome($0) })
         case 2:
-            let (revision, value) = try (reader.index(), reader.text())
+            let revision = try reader.index()
+            let value = try reader.text()
             return .value(revision == .zero ? nil : Store.Entry(value: value, revision: revision))
         case 3: return .unchanged
         case 4: return try .keys(.init(revision: reader.index(), elements: reader.rest(element)))
@@ -93,7 +96,9 @@ extension StoreAnswer {
     }
 
     private static func element(_ reader: inout ByteReader) throws -> StoreListing.Element {
-        let (key, revision, bytes) = try (reader.key(), reader.index(), reader.number())
+        let key = try reader.key()
+        let revision = try reader.index()
+        let bytes = try reader.number()
         let hasValue = try reader.number()
         guard hasValue <= 1 else { throw Malformed() }
         return StoreListing.Element(

@@ -1,46 +1,51 @@
 package import RaftJSON
 package import Raft
 
-/// A question of a client to the leader about the store.
+/// A client's request to the leader to read or change the store.
 package enum StoreQuestion: Hashable, Sendable {
-    /// Asks for the position of the log, which a request has to name if it may arrive twice
-    /// (``StoreTransaction/Once``).
+    /// Asks for the store's current log position, which the client needs for a
+    /// ``StoreTransaction/IdempotencyToken``.
     case position
 
-    /// Makes these changes.
+    /// Asks the leader to apply this transaction.
     case change(StoreTransaction)
 
-    /// Asks for the value of a key, unless the key still has this revision.
+    /// Asks for the value of a key.
+    ///
+    /// If the key still has the revision `unless`, the response is `unchanged` instead.
     case value(StoreKey, unless: LogIndex?)
 
-    /// Asks for the keys that begin with a prefix, and for their values if these are wanted.
+    /// Asks for the keys that begin with a prefix, and also for their values if `hasValues` is
+    /// true.
     case keys(withPrefix: StoreKey.Prefix, hasValues: Bool)
 }
 
-/// The leader's answer to a question.
+/// The leader's response to a ``StoreRequest``.
 package enum StoreAnswer: Hashable, Sendable {
     case position(LogIndex)
     case outcome(StoreOutcome)
-    /// A value and its revision; `nil` if the key is missing.
+    /// The value of the requested key and its revision, or `nil` if the key does not exist.
     case value(Store.Entry?)
+    /// The key still has the revision that the client already knows.
     case unchanged
     case keys(StoreListing)
-    /// The leader does not know this question, which may be that of a later version.
+    /// The leader does not understand the request, which may come from a newer release.
     case notUnderstood
 }
 
-/// Some keys as of one revision of the store.
+/// A list of the keys that match a prefix, taken at a single revision of the store.
 package struct StoreListing: Hashable, Sendable {
+    /// One key in a listing, with its revision and the size of its value.
     package struct Element: Hashable, Sendable {
         package let key: StoreKey
 
-        /// The revision of its last change.
+        /// The revision at which the key was last written.
         package let revision: LogIndex
 
-        /// The length of its value.
+        /// The length of the key's value, in bytes.
         package let bytes: Int
 
-        /// Its value, if that was wanted.
+        /// The key's value, or `nil` if the client did not ask for values.
         package let value: [UInt8]?
 
         package init(_ key: StoreKey, _ revision: LogIndex, bytes: Int, value: [UInt8]?) {
@@ -51,10 +56,12 @@ package struct StoreListing: Hashable, Sendable {
         }
     }
 
-    /// The store's revision.
+    /// The revision of the store at which the listing was made.
     package let revision: LogIndex
 
-    /// The keys, not sorted: sorting many takes long, and the client has more time than the leader.
+    /// The listed keys, in no particular order.
+    ///
+    /// Sorting many keys is slow, and the client has more time for that than the leader.
     package let elements: [Element]
 
     package init(revision: LogIndex, elements: [Element]) {
@@ -64,14 +71,18 @@ package struct StoreListing: Hashable, Sendable {
 }
 
 extension Store {
-    /// The answer to a question that changes nothing.
-    package func answer(to question: StoreQuestion) -> StoreAnswer {
-        switch question {
-        case .position: .position(position)
-        case .value(let key, let revision):
-            revision == entries[key]?.revision ?? .zero ? .unchanged : .value(entries[key])
-        case .keys(let prefix, let hasValues): .keys(listing(of: prefix, hasValues: hasValues))
-        case .change: .notUnderstood
+    /// Returns the response to a read-only request.
+    ///
+    /// A request for a change must go through the log, and gets `notUnderstood` here.
+    package func answer(to request: StoreQuestion) -> StoreAnswer {
+        switch request {
+        case .position: return .position(position)
+        case .value(let key, let knownRevision):
+            let currentRevision = entries[key]?.revision ?? .zero
+            return knownRevision == currentRevision ? .unchanged : .value(entries[key])
+        case .keys(let prefix, let hasValues):
+            return .keys(listing(of: prefix, hasValues: hasValues))
+        case .change: return .notUnderstood
         }
     }
 
@@ -88,14 +99,14 @@ extension Store {
 }
 
 extension StoreListing {
-    /// The keys in the order of their bytes, as a JSON object.
+    /// The listing as a JSON object, with the keys sorted by their bytes.
     package var object: [UInt8] {
         var writer = JSONWriter()
         write(to: &writer)
         return writer.object
     }
 
-    /// Adds the fields of ``object``.
+    /// Writes the store's revision and the sorted keys as fields of a JSON object.
     package func write(to writer: inout JSONWriter) {
         writer.write(revision.number, "revision")
         writer.writeList(of: elements.sorted { $0.key < $1.key }, "keys") { element, writer in
@@ -108,7 +119,8 @@ extension StoreListing {
 }
 
 extension JSONWriter {
-    /// Adds a value of the store: as text if it is UTF-8, in Base64 otherwise.
+    /// Writes a stored value as the field `value` if it is valid UTF-8, and otherwise in Base64 as
+    /// the field `value64`.
     package mutating func write(value: [UInt8]) {
         if let text = String(validating: value, as: UTF8.self) {
             write(text, "value")

@@ -1,8 +1,8 @@
 internal import Raft
 
-// The format in the log.
+// The encoding of transactions in the Raft log, and of their outcomes.
 extension StoreTransaction {
-    /// The request as a command of the log.
+    /// The transaction, encoded as a command for the Raft log.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
         writer.add(once == nil ? 0 : 1)
@@ -34,12 +34,13 @@ extension StoreTransaction {
         return writer.bytes
     }
 
-    /// Decodes a command of the log; `nil` if it is no valid request, or exceeds a limit.
+    /// Decodes a command from the Raft log, or returns `nil` if it is not a valid transaction or
+    /// exceeds a limit.
     package init?(_ command: [UInt8]) {
-        guard let request = ByteReader.decode(command, Self.read), request.exceededLimit == nil,
-            request.repeatedKey == nil
+        guard let transaction = ByteReader.decode(command, Self.read),
+            transaction.exceededLimit == nil, transaction.repeatedKey == nil
         else { return nil }
-        self = request
+        self = transaction
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreTransaction {
@@ -75,7 +76,7 @@ extension StoreTransaction {
 }
 
 extension StoreOutcome {
-    /// The outcome as the response to a command.
+    /// The outcome, encoded as the state machine's response to a command.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
         switch self {
@@ -95,7 +96,8 @@ extension StoreOutcome {
         return writer.bytes
     }
 
-    /// Decodes the response to a command; `nil` if it is not valid.
+    /// Decodes the state machine's response to a command, or returns `nil` if the response is
+    /// malformed.
     package init?(_ response: [UInt8]) {
         guard let outcome = ByteReader.decode(response, Self.read) else { return nil }
         self = outcome

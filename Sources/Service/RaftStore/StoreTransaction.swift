@@ -1,6 +1,6 @@
 package import Raft
 
-/// A change of one key.
+/// A change to a single key of the store.
 package enum StoreChange: Hashable, Sendable {
     case put(StoreKey, value: [UInt8])
     case delete(StoreKey)
@@ -12,14 +12,16 @@ package enum StoreChange: Hashable, Sendable {
     }
 }
 
-/// A condition for a request to take effect.
+/// A condition on one key that must hold for a transaction to take effect.
 package struct StoreCondition: Hashable, Sendable {
-    /// The expected state of a key.
+    /// The state that a condition requires its key to be in.
     package enum Expectation: Hashable, Sendable {
-        /// The key has this revision; ``LogIndex/zero`` means that there is no such key.
+        /// The key has exactly this revision.
+        ///
+        /// A revision of zero means that the key does not exist.
         case revision(LogIndex)
 
-        /// There is such a key.
+        /// The key exists, with any revision.
         case present
     }
 
@@ -32,7 +34,8 @@ package struct StoreCondition: Hashable, Sendable {
         self.expected = expected
     }
 
-    /// Whether a key with this revision meets the condition.
+    /// Returns whether the condition holds for a key with this revision, where zero stands for a
+    /// missing key.
     func isMet(by found: LogIndex) -> Bool {
         switch expected {
         case .revision(let revision): revision == found
@@ -41,16 +44,18 @@ package struct StoreCondition: Hashable, Sendable {
     }
 }
 
-/// Changes that take effect together, if all conditions are met.
+/// A set of changes to the store that take effect atomically, and only if all conditions hold.
 package struct StoreTransaction: Hashable, Sendable {
-    /// The identity of a request that may arrive twice, or late.
+    /// Identifies a transaction that may arrive twice or late, so that the store applies it at most
+    /// once.
     package struct Once: Hashable, Sendable {
-        /// A random number, the same in all copies of the request.
+        /// A random number that is the same in every copy of the transaction.
         package let number: UInt64
 
-        /// A ``Store/position`` that the client read before it made the request.
+        /// The ``Store/position`` that the client read before it created the transaction.
         ///
-        /// So all copies of the request are later entries of the log.
+        /// Every copy of the transaction is therefore in a later log entry, which lets the store
+        /// tell whether it may have forgotten an earlier copy.
         package let since: LogIndex
 
         package init(number: UInt64, since: LogIndex) {
@@ -59,15 +64,26 @@ package struct StoreTransaction: Hashable, Sendable {
         }
     }
 
-    /// The identity of the request; `nil` if it cannot arrive twice, as on a stream.
+    /// The token by which the store recognizes repeats of this transaction.
+    ///
+    /// It is `nil` if the transaction cannot arrive twice, as when it comes over a stream socket.
     package let once: Once?
 
-    /// The only term in which it may take effect; `nil` for any.
+    /// The only term in which the transaction may take effect, or `nil` if any term will do.
+    ///
+    /// The store compares this term with that of the log entry, which fences off the service of a
+    /// former leader.
+    ///
+    /// Suppose that the service on peer 1 sends a change to `cursor` in term 5, and the request is
+    /// delayed. Peer 2 wins term 6, and its service reads `cursor` and carries on from there. If
+    /// the old request now reaches peer 2, it is appended in term 6, and would overwrite the new
+    /// service's progress. Because the transaction names term 5, the store rejects it as
+    /// ``StoreOutcome/fenced(_:)``.
     package let term: Term?
 
     package let conditions: [StoreCondition]
 
-    /// The changes; no key appears twice.
+    /// The changes to make, in which no key may appear twice.
     package let changes: [StoreChange]
 
     package init(
@@ -79,7 +95,8 @@ package struct StoreTransaction: Hashable, Sendable {
         self.changes = changes
     }
 
-    /// The limit that the request exceeds; `nil` if it may be proposed.
+    /// The value of the limit in ``StoreLimits`` that this transaction exceeds, or `nil` if it is
+    /// within all limits.
     package var exceededLimit: Int? {
         var bytes = conditions.reduce(0) { $0 + $1.key.bytes.count }
         for change in changes {
@@ -94,7 +111,7 @@ package struct StoreTransaction: Hashable, Sendable {
         return bytes > StoreLimits.requestBytes ? StoreLimits.requestBytes : nil
     }
 
-    /// A key that it would change twice; `nil` if there is none.
+    /// A key that this transaction would change more than once, or `nil` if there is none.
     package var repeatedKey: StoreKey? {
         guard changes.count > 1 else { return nil }
         var keys: Set<StoreKey> = []
@@ -102,21 +119,23 @@ package struct StoreTransaction: Hashable, Sendable {
     }
 }
 
-/// The outcome of a request, which only an applied log entry can have.
+/// The result of applying a transaction from the Raft log to the store.
 package enum StoreOutcome: Hashable, Sendable {
-    /// All changes are made, and the store then had this revision.
+    /// All changes were made, and the store had this revision afterwards.
     case done(LogIndex)
 
-    /// A condition is not met: the key has this revision, or does not exist if that is zero.
+    /// A condition on this key did not hold.
+    ///
+    /// The key's actual revision is given, and is zero if the key does not exist.
     case conflict(StoreKey, LogIndex)
 
-    /// The leadership that it belongs to is over, or has not begun; the leader is in this term.
+    /// The transaction was restricted to a term other than the leader's, which is given here.
     case fenced(Term)
 
-    /// There is no room for the changes.
+    /// The changes would make the store exceed its size limit.
     case full
 
-    /// This copy does nothing: too many requests came after it was made to know the outcome of
-    /// other copies.
+    /// The transaction was not applied, because it is too old for the store to know whether an
+    /// earlier copy took effect.
     case forgotten
 }
