@@ -2,11 +2,11 @@ internal import RaftJSON
 internal import Raft
 internal import RaftStore
 
-// The content of `POST /store`.
+// The JSON body of `POST /store`.
 extension HTTPStoreRequest.Write {
-    /// Parses the conditions and changes in a JSON text: `{"if":[…],"do":[…]}`.
+    /// Parses the conditions and changes in a JSON body of the form `{"if":[…],"do":[…]}`.
     ///
-    /// - Throws: The first mistake in it.
+    /// - Throws: The first error in the body.
     init(json bytes: [UInt8]) throws(StoreProblem) {
         guard !bytes.prefix(4).contains(0) else {
             throw .json("the content is in UTF-16 or UTF-32: send it in UTF-8")
@@ -36,7 +36,7 @@ extension HTTPStoreRequest.Write {
 }
 
 extension StoreCondition {
-    /// `{"key":"…","revision":3}`.
+    /// Parses a condition of the form `{"key":"…","revision":3}`.
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
         let fields = try value.fields("a condition", knowing: ["key", "revision"])
         guard let key = try fields.text("key"), case .number(let number)? = fields["revision"],
@@ -47,7 +47,8 @@ extension StoreCondition {
 }
 
 extension StoreChange {
-    /// `{"put":"…","value":"…"}`, `{"put":"…","value64":"…"}` or `{"delete":"…"}`.
+    /// Parses a change of the form `{"put":"…","value":"…"}`, `{"put":"…","value64":"…"}` or
+    /// `{"delete":"…"}`.
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
         let fields = try value.fields(
             "a change", knowing: ["put", "value", "value64", "delete"])
@@ -73,7 +74,7 @@ extension StoreChange {
 }
 
 extension JSONValue {
-    /// The fields of an object, each at most once; an unknown field is rejected.
+    /// Returns the fields of this JSON object, and throws if a field is unknown or appears twice.
     fileprivate func fields(
         _ subject: String, knowing names: Set<String>
     ) throws(StoreProblem) -> [String: JSONValue] {
@@ -92,14 +93,15 @@ extension JSONValue {
 }
 
 extension [String: JSONValue] {
-    /// The list in a field; empty if the field is not there.
+    /// Returns the elements of the JSON array in this field, or an empty array if the field is
+    /// missing.
     fileprivate func list(_ name: String) throws(StoreProblem) -> [JSONValue] {
         guard let value = self[name] else { return [] }
         guard case .list(let elements) = value else { throw .json("\(name.quoted) is not a list") }
         return elements
     }
 
-    /// The text in a field; `nil` if the field is not there.
+    /// Returns the string in this field, or `nil` if the field is missing.
     fileprivate func text(_ name: String) throws(StoreProblem) -> String? {
         guard let value = self[name] else { return nil }
         guard case .string(let text) = value else { throw .json("\(name.quoted) is not a string") }
@@ -108,7 +110,9 @@ extension [String: JSONValue] {
 }
 
 extension [UInt8] {
-    /// The text with spaces for its byte-order mark, which a parser may ignore (RFC 8259, §8.1).
+    /// The same bytes with a leading byte-order mark replaced by spaces.
+    ///
+    /// A JSON parser may ignore that mark (RFC 8259, §8.1).
     fileprivate var withMarkAsSpaces: [UInt8] {
         starts(with: "\u{FEFF}".utf8) ? Array("   ".utf8) + dropFirst(3) : self
     }

@@ -2,16 +2,16 @@ internal import RaftHTTP
 internal import Raft
 internal import RaftStore
 
-/// A parsed request to the store.
+/// An HTTP request to the store, parsed into a read or a change.
 enum HTTPStoreRequest: Hashable, Sendable {
     case read(HTTPStoreRequest.Read)
     case change(HTTPStoreRequest.Write)
 }
 
 extension HTTPStoreRequest {
-    /// A read, and when to answer it.
+    /// An HTTP request that reads a value or lists keys, possibly after waiting for a change.
     struct Read: Hashable, Sendable {
-        /// The data to read.
+        /// The data that a read asks for, which is either one key's value or a listing of keys.
         enum Subject: Hashable, Sendable {
             case value(StoreKey)
             case listing(StoreKey.Prefix, withValues: Bool)
@@ -19,35 +19,47 @@ extension HTTPStoreRequest {
 
         let subject: Subject
 
-        /// If this is not `nil`, the answer waits until the revision is another one.
+        /// The revision that the client already knows, so that the response waits until the data
+        /// has changed.
+        ///
+        /// It is `nil` if the client wants a response at once.
         var after: LogIndex?
 
-        /// How long to wait for that.
+        /// The longest time to wait for a change after the revision `after`.
         var wait = Duration.zero
 
         var preconditions = Preconditions()
 
-        /// The key or the prefix if each `+` is taken for a space; `nil` if the request has no `+`.
+        /// The key or prefix with each `+` replaced by a space, which the client may have meant.
+        ///
+        /// It is `nil` if the key or prefix contains no `+`.
         var withSpaces: [UInt8]?
 
-        /// How long a client waits by default, and how long it may wait at most, in seconds.
-        static let (defaultWait, longestWait) = (30, 300)
+        /// How long a read waits for a change if the client gives no time, in seconds.
+        static let defaultWait = 30
 
-        /// Whether to answer at once, or to let the client wait.
+        /// The longest wait for a change that a client may ask for, in seconds.
+        static let longestWait = 300
+
+        /// Returns whether the read can be answered now, because it waits for no change or the
+        /// change has happened.
         func isDue(in store: Store) -> Bool {
             guard let after else { return true }
-            return switch subject {
-            case .value(let key): (store.entries[key]?.revision ?? .zero) != after
-            case .listing: store.revision > after
+            switch subject {
+            case .value(let key):
+                let revision = store.entries[key]?.revision ?? .zero
+                return revision != after
+            case .listing: return store.revision > after
             }
         }
     }
 }
 
 extension HTTPStoreRequest {
-    /// Changes, and the conditions for them.
+    /// An HTTP request that changes the store, with the conditions under which it may do so.
     struct Write: Hashable, Sendable {
-        /// The form of the response to a successful change.
+        /// The form of the HTTP response to a successful change, which depends on the request's
+        /// method.
         enum Style: Hashable, Sendable {
             case put, delete, several
         }
@@ -56,25 +68,31 @@ extension HTTPStoreRequest {
         var conditions: [StoreCondition] = []
         let changes: [StoreChange]
 
-        /// The fields from which the conditions of a PUT or a DELETE are made.
+        /// The `If-Match` and `If-None-Match` headers from which the conditions of a PUT or DELETE
+        /// are derived.
+        ///
+        /// It is `nil` for a POST, whose conditions are in its body.
         var preconditions: Preconditions?
 
-        /// The next attempt after this outcome; `nil` if the outcome is final.
+        /// Returns the write to propose next if the outcome is a conflict with a revision that the
+        /// request's headers also allow.
+        ///
+        /// Returns `nil` if the outcome is final.
         func retry(after outcome: StoreOutcome) -> HTTPStoreRequest.Write? {
             guard case .conflict(let key, let found) = outcome, let preconditions,
                 preconditions.allows(found)
             else { return nil }
-            var edit = self
-            edit.conditions = preconditions.conditions(on: key, found: found)
-            return edit
+            var write = self
+            write.conditions = preconditions.conditions(on: key, found: found)
+            return write
         }
     }
 }
 
 extension HTTPStoreRequest {
-    /// Parses a request.
+    /// Parses an HTTP request for `/store` or `/store/KEY`.
     ///
-    /// - Throws: The first mistake in it.
+    /// - Throws: The first error in the request.
     init(_ request: Request) throws(StoreProblem) {
         if request.path == "/store" {
             self = try Self.store(request)
@@ -86,13 +104,15 @@ extension HTTPStoreRequest {
         }
     }
 
-    /// The methods that a path allows; `nil` if it is no path of the store.
+    /// Returns the HTTP methods that are allowed for a path, or `nil` if the store does not serve
+    /// that path.
     static func methods(of path: String) -> [Request.Method]? {
         if path == StoreService.leadPath { return [.post] }
         if path == "/store" { return [.get, .head, .options, .post] }
         return path.hasPrefix("/store/") ? [.get, .head, .options, .put, .delete] : nil
     }
 
+    /// Parses a request for the path `/store`, which lists keys or applies a transaction.
     private static func store(_ request: Request) throws(StoreProblem) -> HTTPStoreRequest {
         switch request.method {
         case .get, .head, .options:
@@ -112,6 +132,7 @@ extension HTTPStoreRequest {
         }
     }
 
+    /// Parses a request for the path `/store/KEY`, which reads, writes or deletes one key.
     private static func key(
         _ key: StoreKey, _ request: Request
     ) throws(StoreProblem) -> HTTPStoreRequest {
@@ -133,6 +154,9 @@ extension HTTPStoreRequest {
         }
     }
 
+    /// Parses the query parameters and conditional headers of a read.
+    ///
+    /// `spelling` is the key or prefix before percent-decoding.
     private static func read(
         _ subject: HTTPStoreRequest.Read.Subject, spelled spelling: Substring, _ query: QueryString,
         _ request: Request

@@ -1,23 +1,25 @@
 internal import Raft
 internal import RaftService
 
-/// A request that is being answered.
+/// The state of an HTTP request to the store that has not been answered yet.
 enum PendingRequest {
-    /// The command waits for its entry to be applied.
+    /// The change has been proposed, and is waiting for its log entry to be applied.
     case change(HTTPStoreRequest.Write, ticket: UInt64, until: Instant)
-    /// The change has had no effect yet, and is proposed again in the next turn.
+    /// The change had no effect, and will be proposed again in the next iteration of the event
+    /// loop.
     case retry(HTTPStoreRequest.Write, until: Instant)
-    /// The read waits until the leader allows it; `ticket` is `nil` if the leader was not asked
-    /// yet.
+    /// The read is waiting for the leader to confirm that it may proceed.
+    ///
+    /// `ticket` is `nil` if the leader has not been asked yet.
     case read(HTTPStoreRequest.Read, ticket: UInt64?, until: Instant)
-    /// The client waits for a change.
+    /// The read is waiting for the data to change (a long poll).
     case watch(HTTPStoreRequest.Read, until: Instant)
-    /// The listing waits for its turn, or is being made.
+    /// The key listing is queued, or is being produced on another thread.
     case listing(SocketListing)
-    /// The command has asked to lead.
+    /// The service has asked to lead with `POST /lead`, and is waiting for its term.
     case lead
 
-    /// When the request has taken too long; `nil` if it has no limit.
+    /// The time at which the request times out, or `nil` if it has no timeout.
     var until: Instant? {
         switch self {
         case .change(_, _, let until), .retry(_, let until), .read(_, _, let until),
@@ -27,7 +29,8 @@ enum PendingRequest {
         }
     }
 
-    /// Whether it has to ask the leader again after a wait.
+    /// Whether this is a read that has waited for a change, and must now be confirmed by the leader
+    /// again.
     var isUnasked: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }
@@ -40,6 +43,7 @@ enum PendingRequest {
 }
 
 extension [Int: PendingRequest] {
-    /// The requests in the order of their connections, which is the same in every process.
+    /// The pending requests sorted by connection number, so that their order does not depend on the
+    /// hash seed of the process.
     var inOrder: [(key: Int, value: PendingRequest)] { sorted { $0.key < $1.key } }
 }

@@ -2,13 +2,13 @@ internal import RaftHTTP
 internal import Raft
 internal import RaftStore
 
-/// The conditions of a request in `If-Match` and `If-None-Match` (RFC 9110, §13.1).
+/// The conditions in the `If-Match` and `If-None-Match` headers of a request (RFC 9110, §13.1).
 ///
-/// A key's entity tag is its revision. The revision zero stands for a key that is not there.
+/// The entity tag of a key is its revision. Revision zero stands for a key that does not exist.
 struct Preconditions: Hashable, Sendable {
-    /// The value of one of the two fields.
+    /// The parsed value of an `If-Match` or `If-None-Match` header.
     fileprivate enum Tags: Hashable, Sendable {
-        /// `*`, which matches every key that is there.
+        /// The wildcard `*`, which matches any key that exists.
         case any
         case revisions([LogIndex])
     }
@@ -16,60 +16,70 @@ struct Preconditions: Hashable, Sendable {
     private var match: Tags?
     private var noneMatch: Tags?
 
-    /// No conditions.
+    /// Creates preconditions that allow every request.
     init() {}
 
-    /// The conditions of a read, in which an invalid field matches nothing.
+    /// Parses the preconditions of a read, in which an invalid header matches nothing.
     ///
-    /// A server "MUST ignore" the conditions of OPTIONS (§13.2.1).
+    /// A server "MUST ignore" the preconditions of an OPTIONS request (§13.2.1).
     init(reading request: Request) {
         guard request.method != .options else { return }
         match = request.ifMatch.map { Tags($0, acceptsWeak: false) ?? .revisions([]) }
         noneMatch = request.ifNoneMatch.map { Tags($0, acceptsWeak: true) ?? .revisions([]) }
     }
 
-    /// The conditions of a change, in which an invalid field is an error.
+    /// Parses the preconditions of a change, and throws if a header is invalid.
     init(changing request: Request) throws(StoreProblem) {
         match = try Tags(checking: request.ifMatch, "If-Match", acceptsWeak: false)
         noneMatch = try Tags(checking: request.ifNoneMatch, "If-None-Match", acceptsWeak: true)
-        // A key that is not there has no revision, so a delete of it cannot match.
+        // A missing key has no revision, so a DELETE cannot match revision zero.
         guard request.method == .delete, case .revisions(let revisions)? = match else { return }
         match = .revisions(revisions.filter { $0 > .zero })
     }
 
-    /// Whether `If-Match` allows a key with this revision.
+    /// Returns whether `If-Match` is absent or accepts a key with this revision.
     func matches(_ revision: LogIndex) -> Bool { match?.contains(revision) ?? true }
 
-    /// Whether `If-None-Match` names a key with this revision.
+    /// Returns whether `If-None-Match` rules out a key with this revision.
     func excludes(_ revision: LogIndex) -> Bool {
         revision > .zero && noneMatch?.contains(revision) == true
     }
 
-    /// Whether both fields allow a change of a key with this revision.
+    /// Returns whether `If-Match` and `If-None-Match` both allow a key with this revision to be
+    /// changed.
     func allows(_ revision: LogIndex) -> Bool { matches(revision) && !excludes(revision) }
 
-    /// The status of a listing if the conditions keep it from being sent; it has no entity tag.
+    /// The HTTP status to send instead of a key listing, which has no entity tag to match.
+    ///
+    /// It is `nil` if the preconditions allow the listing.
     var statusOfListing: Status? {
         if case .revisions? = match { return .preconditionFailed }
         return noneMatch == .any ? .notModified : nil
     }
 
-    /// Conditions for the log, which hold only if these do.
+    /// Translates the HTTP preconditions into conditions for a transaction, which hold only if the
+    /// preconditions do.
     ///
-    /// The log knows no alternatives, and all versions must agree on its meaning. So a change
-    /// names one state of the key. If the store finds another state that is allowed too, the
-    /// change is proposed again.
+    /// A transaction cannot express alternatives, and its format cannot change, because all
+    /// releases must agree on the meaning of the log. So each attempt names one state of the key.
+    /// If the store finds a different state that is also allowed, the change is proposed again.
+    ///
+    /// Suppose that a client sends `If-Match: "7", "9"`, and the key has revision 7. The first
+    /// attempt requires revision 9, and ends in a conflict that reports revision 7. The header
+    /// allows that revision too, so the second attempt requires revision 7, and succeeds. The
+    /// client sees only the success.
     ///
     /// - Parameters:
-    ///   - key: The key that is changed.
-    ///   - found: The allowed revision that the previous attempt found; `nil` for the first one.
-    /// - Returns: The conditions of the next attempt.
+    ///   - key: The key to change.
+    ///   - found: The allowed revision that the previous attempt found, or `nil` for the first
+    ///     attempt.
+    /// - Returns: The conditions for the next attempt.
     func conditions(on key: StoreKey, found: LogIndex? = nil) -> [StoreCondition] {
         guard match != nil || noneMatch != nil else { return [] }
         let excluded = noneMatch?.listed ?? []
         switch (match, found) {
         case (.revisions(let revisions)?, nil):
-            // The newest revision is the likeliest.
+            // The newest allowed revision is the most likely one.
             guard let guess = revisions.filter(allows).max() else { return Self.impossible(key) }
             return [StoreCondition(key, .revision(guess))]
         case (.revisions?, let found?): return [StoreCondition(key, .revision(found))]
@@ -77,13 +87,15 @@ struct Preconditions: Hashable, Sendable {
         case (.any?, nil): return Self.impossible(key)
         case (nil, nil): return [StoreCondition(key, .revision(.zero))]
         case (_, let found?):
-            // Revisions only go up, so after the last excluded one, other writers do no harm.
-            let isPast = found > excluded.max() ?? .zero
-            return [StoreCondition(key, isPast ? .present : .revision(found))]
+            // Revisions only increase. Once the key is past the last excluded revision, any
+            // revision that another writer gives it is allowed too.
+            let lastExcluded = excluded.max() ?? .zero
+            return [StoreCondition(key, found > lastExcluded ? .present : .revision(found))]
         }
     }
 
-    /// Conditions that no key meets, so that the outcome tells the key's revision.
+    /// Returns conditions that can never hold, so that the resulting conflict reveals the key's
+    /// current revision.
     private static func impossible(_ key: StoreKey) -> [StoreCondition] {
         [StoreCondition(key, .present), StoreCondition(key, .revision(.zero))]
     }
@@ -109,9 +121,11 @@ extension Preconditions.Tags {
         self = tags
     }
 
-    /// Parses `*` or a list of entity tags (§8.8.3); `nil` if the text is neither.
+    /// Parses `*` or a list of entity tags (RFC 9110, §8.8.3), or returns `nil` if the header is
+    /// neither.
     ///
-    /// A revision may lack its quotation marks. A tag that is no revision matches nothing.
+    /// The quotation marks around a revision are optional. A tag that is not a revision matches
+    /// nothing.
     fileprivate init?(_ field: String, acceptsWeak: Bool) {
         guard field != "*" else {
             self = .any
@@ -127,22 +141,27 @@ extension Preconditions.Tags {
             rest = rest.dropFirst(isWeak ? 2 : 0)
             guard let tag = rest.popTag() else { return nil }
             count += 1
-            if acceptsWeak || !isWeak, let revision = LogIndex(revision: tag) {
+            let isComparable = acceptsWeak || !isWeak
+            if isComparable, let revision = LogIndex(revision: tag) {
                 revisions.append(revision)
             }
         }
-        // An empty field is most likely an empty variable of a script.
+        // An empty header most likely comes from an unset variable in a script.
         guard count > 0 else { return nil }
         self = .revisions(revisions)
     }
 }
 
 extension Substring {
-    /// Takes a text in quotation marks, or digits; `nil` unless a comma or the end follows.
+    /// Removes and returns the leading entity tag, which is either a quoted string or a run of
+    /// digits.
+    ///
+    /// Returns `nil` unless the tag is followed by a comma or by the end of the header.
     fileprivate mutating func popTag() -> Substring? {
         let isQuoted = first == "\""
         let tag = isQuoted ? dropFirst().prefix { $0 != "\"" } : prefix { "0"..."9" ~= $0 }
-        guard isQuoted ? tag.endIndex < endIndex : !tag.isEmpty else { return nil }
+        let isWellFormed = isQuoted ? tag.endIndex < endIndex : !tag.isEmpty
+        guard isWellFormed else { return nil }
         self = self[tag.endIndex...].dropFirst(isQuoted ? 1 : 0).drop { " \t".contains($0) }
         return isEmpty || first == "," ? tag : nil
     }

@@ -2,19 +2,20 @@ internal import RaftJSON
 internal import Raft
 internal import RaftStore
 
-/// The query of a request: names and values, each name at most once.
+/// The parsed query parameters of a request's URL.
 ///
-/// An unknown name is rejected, because a misspelt condition must not be ignored.
+/// Each name may appear at most once. An unknown name is rejected, because a misspelt condition
+/// must not be silently ignored.
 struct QueryString {
     private var values: [String: [UInt8]] = [:]
     private var spellings: [String: Substring] = [:]
 
-    /// Parses a query.
+    /// Parses a query string.
     ///
     /// - Parameters:
-    ///   - text: The part after the question mark; `nil` if there is none.
-    ///   - names: The names that are allowed for this path.
-    /// - Throws: The first mistake in it.
+    ///   - text: The part of the URL after the question mark, or `nil` if there is none.
+    ///   - names: The parameter names that are allowed for the request's path.
+    /// - Throws: The first error in the query string.
     init(_ text: String?, knowing names: Set<String>) throws(StoreProblem) {
         for parameter in (text ?? "").split(separator: "&") {
             let parts = parameter.split(
@@ -31,13 +32,16 @@ struct QueryString {
         }
     }
 
-    /// The bytes of a parameter; `nil` if it is not there.
+    /// Returns the percent-decoded value of a parameter, or `nil` if the parameter is missing.
     func bytes(_ name: String) -> [UInt8]? { values[name] }
 
-    /// A parameter as it was sent; empty if it is not there.
+    /// Returns the value of a parameter before percent-decoding, or an empty string if the
+    /// parameter is missing.
     func spelling(_ name: String) -> Substring { spellings[name] ?? "" }
 
-    /// A flag: 1 is true; 0 is false, and so is a missing parameter.
+    /// Parses a Boolean parameter, which must be `0` or `1`.
+    ///
+    /// A missing parameter is false.
     func flag(_ name: String) throws(StoreProblem) -> Bool {
         switch text(name) {
         case nil, "0": return false
@@ -46,7 +50,7 @@ struct QueryString {
         }
     }
 
-    /// A revision; `nil` if it is not there.
+    /// Parses a parameter as a revision of the store, or returns `nil` if the parameter is missing.
     func revision(_ name: String) throws(StoreProblem) -> LogIndex? {
         guard let text = text(name) else { return nil }
         guard let revision = LogIndex(revision: text) else {
@@ -55,7 +59,9 @@ struct QueryString {
         return revision
     }
 
-    /// A number of seconds, which may have a fraction; `nil` if it is not there.
+    /// Parses a parameter as a number of seconds, which may have a fraction.
+    ///
+    /// Returns `nil` if the parameter is missing.
     func seconds(_ name: String, upTo longest: Int) throws(StoreProblem) -> Duration? {
         guard let text = text(name) else { return nil }
         let isNumber = text.utf8.allSatisfy { $0.isDigit || $0 == UInt8(ascii: ".") }
@@ -71,7 +77,9 @@ struct QueryString {
 }
 
 extension [UInt8] {
-    /// Decodes a part of a target (RFC 3986, §2.1); a plus stays a plus.
+    /// Decodes a percent-encoded part of a URL (RFC 3986, §2.1).
+    ///
+    /// A `+` is not turned into a space.
     init(percentEncoded text: some StringProtocol) throws(StoreProblem) {
         self = []
         var rest = Array(text.utf8)[...]
@@ -94,7 +102,8 @@ extension [UInt8] {
 }
 
 extension LogIndex {
-    /// Parses a revision in decimal; `nil` if the text is none.
+    /// Parses a revision written in decimal digits, or returns `nil` if the text is not such a
+    /// number.
     init?(revision text: some StringProtocol) {
         guard !text.isEmpty, text.utf8.allSatisfy(\.isDigit), let number = UInt64(text) else {
             return nil

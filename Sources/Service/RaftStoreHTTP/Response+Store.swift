@@ -4,21 +4,21 @@ internal import RaftJSON
 internal import Raft
 internal import RaftStore
 
-// The responses to clients.
+// The HTTP responses to the store's clients.
 extension Response {
-    /// The response to a request that has failed.
+    /// Creates the HTTP response for a request that has failed.
     ///
     /// - Parameters:
-    ///   - problem: The error.
-    ///   - isAboutKey: Whether the path names the key of the error: then `ETag` has the key's
-    ///     revision.
+    ///   - problem: The error to report.
+    ///   - isAboutKey: Whether the request's path names the key that caused the error. If so, the
+    ///     `ETag` header carries the key's revision.
     init(_ problem: StoreProblem, isAboutKey: Bool = false) {
         self.init(Status(problem.kind), .json, problem.object + [UInt8(ascii: "\n")])
         guard isAboutKey, let revision = problem.revision, revision > .zero else { return }
         tag = "\(revision)"
     }
 
-    /// The response to a change with this outcome.
+    /// Creates the HTTP response for a change that was applied with this outcome.
     init(_ outcome: StoreOutcome, to style: HTTPStoreRequest.Write.Style) {
         guard case .done(let revision) = outcome else {
             self.init(outcome.problem ?? .unknown, isAboutKey: style != .several)
@@ -33,7 +33,10 @@ extension Response {
         }
     }
 
-    /// The response to content that is not the whole value as it is; `nil` for other requests.
+    /// Creates the error response for a PUT or POST whose body is partial or has a content
+    /// encoding.
+    ///
+    /// Returns `nil` for any other request.
     init?(refusingContentOf request: Request) {
         guard request.method == .put || request.method == .post else { return nil }
         let codings = (request.contentEncoding ?? "").lowercased().split { ", \t".contains($0) }
@@ -50,7 +53,8 @@ extension Response {
         }
     }
 
-    /// The value of a key, unless the conditions of the read prevent that (RFC 9110, §13.2.2).
+    /// Creates the response that carries a key's value, or an error or 304 if the key is missing or
+    /// a precondition fails (RFC 9110, §13.2.2).
     init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.Read) {
         guard let entry = store.entries[key] else {
             var problem = StoreProblem.missing(key)
@@ -71,7 +75,8 @@ extension Response {
         tag = "\(entry.revision)"
     }
 
-    /// The response if the conditions of a read prevent a listing; `nil` if they do not.
+    /// Creates the response for a key listing whose preconditions fail, or returns `nil` if the
+    /// listing may be sent.
     init?(insteadOfListingFor read: HTTPStoreRequest.Read) {
         switch read.preconditions.statusOfListing {
         case nil: return nil
@@ -81,7 +86,7 @@ extension Response {
         }
     }
 
-    /// The response if nothing has changed while the client waited.
+    /// Creates the 304 response for a read that waited for a change until its time ran out.
     init(unchanged read: HTTPStoreRequest.Read) {
         self.init(.notModified)
         if case .value = read.subject, let revision = read.after, revision > .zero {
@@ -107,7 +112,8 @@ extension Status {
             }
     }
 
-    /// The error for an invalid or incomplete request.
+    /// Returns the store error that explains this status, with which the HTTP server has rejected
+    /// an invalid or incomplete request.
     fileprivate func problem(of method: Request.Method?) -> StoreProblem {
         switch self {
         case .contentTooLarge:
@@ -130,32 +136,34 @@ extension Status {
 }
 
 extension StoreProblem {
-    /// The leader did not accept the request.
+    /// The error for a request that the leader did not accept.
     static let busy = StoreProblem(.busy, "the leader is busy, and nothing was done; try again")
 
-    /// The leader has not allowed a read in time.
+    /// The error for a read that the leader did not confirm in time.
     static let stalled = StoreProblem(
         .busy,
         "the leader cannot answer yet, as when the disks of a majority are full; see raftctl check")
 
-    /// The outcome of a change is not known.
+    /// The error for a change whose outcome is not known.
     static let unknown = StoreProblem(
         .unknown, "the change may or may not have been made; read the key to find out")
 
-    /// A standby wants a change.
+    /// The error for a change from a standby, which is a service that has no lease yet.
     static let standby = StoreProblem(
         .standby, "a standby cannot change anything: run raftctl lead, or send POST /lead, first")
 
-    /// A standby wants to read a copy that may still lack confirmed changes.
+    /// The error for a standby's read while this peer's copy of the store may still lack committed
+    /// changes.
     static let catchingUp = StoreProblem(
         .busy, "this peer has not caught up with a leader since its start; try again")
 
-    /// The read belongs to an earlier leadership.
+    /// The error for a read that belongs to a term in which this peer no longer leads.
     static let fenced = StoreProblem(.fenced, "this leadership is over")
 }
 
 extension StoreService {
-    /// The complete response to a client that may not ask.
+    /// The raw bytes of the 403 response for a process that is not allowed to connect to the
+    /// store's socket.
     package static let refusal: [UInt8] = {
         let problem = StoreProblem(
             .forbidden,
@@ -170,10 +178,10 @@ extension StoreService {
 }
 
 extension Limits {
-    /// The limits for clients of the store; the errors are in JSON.
+    /// The HTTP server's limits for clients of the store, with error responses in JSON.
     static let store: Limits = {
         var limits = Limits()
-        // In JSON, each byte of a text may take six: \u0001.
+        // In JSON, one byte of a value may be escaped as six bytes, such as \u0001.
         limits.contentBytes = 1 << 20
         limits.connections = 256
         limits.receivedBytes = 1 << 23

@@ -4,16 +4,18 @@ internal import RaftServer
 package import RaftService
 internal import RaftStore
 
-// `POST /lead`: the command asks for its term.
+// `POST /lead`, with which the service waits until it may act as the leader and learns its term.
 extension StoreService {
     static let leadPath = "/lead"
 
-    /// Whether the server has to be told that a standby has begun to ask, or has stopped.
+    /// Whether `ServiceServer` has yet to learn that the standby has sent a request to lead, or no
+    /// longer has one waiting.
     var hasQuestionChanged: Bool {
         term == nil && isAsking != requests.values.contains(where: \.isLead)
     }
 
-    /// Takes a question, which waits for ``answerQuestions(with:at:)``, or rejects it.
+    /// Validates a `POST /lead` request, and keeps it waiting for
+    /// ``respondToLeadRequests(with:at:)``.
     mutating func takeQuestion(
         _ request: Request, of number: Int, isFromCommand: Bool
     ) throws(StoreProblem) {
@@ -24,7 +26,8 @@ extension StoreService {
             )
         }
         _ = try QueryString(request.query, knowing: [])
-        // The guard cannot end any other process before the lease ends.
+        // Only the service may lead, because the guard process cannot stop any other process before
+        // the lease ends.
         guard isFromCommand else {
             throw StoreProblem(
                 .forbidden, "only the guarded command and what it started may ask to lead")
@@ -34,22 +37,23 @@ extension StoreService {
         hasNewQuestion = true
     }
 
-    /// The news for the server about a standby's questions.
+    /// Returns the inputs that tell `ServiceServer` about new or withdrawn requests to lead.
     mutating func takeQuestionNews() -> [ServiceInput] {
         guard hasQuestionChanged else { return hasNewQuestion ? [.peer(.tick)] : [] }
         isAsking.toggle()
         return [.asksToLead(isAsking, run: run)]
     }
 
-    /// Answers the questions that wait, if they do not have to wait any longer.
+    /// Responds to the waiting `POST /lead` requests, unless the server says that they must keep
+    /// waiting.
     ///
-    /// The first grant binds a standby's socket to its term.
+    /// The first grant binds a standby's socket to the granted term.
     package mutating func answerQuestions(with answer: LeadAnswer, at now: Instant) {
         hasNewQuestion = false
         let response: Response
         switch answer {
         case .notYet: return
-        case .granted(let granted) where granted == term ?? granted:
+        case .granted(let granted) where term == nil || term == granted:
             guard requests.values.contains(where: \.isLead) else { return }
             if term == nil { bind(to: granted, at: now) }
             response = Response(.ok, .json, "{\"term\":\(granted)}\n")
@@ -58,7 +62,9 @@ extension StoreService {
         for case (let number, .lead) in requests.inOrder { respond(response, to: number, at: now) }
     }
 
-    /// Makes this the socket of a leadership; the reads that wait ask the leader.
+    /// Binds a standby's socket to a term.
+    ///
+    /// Reads that are still waiting must from now on be confirmed by the leader.
     private mutating func bind(to term: Term, at now: Instant) {
         self.term = term
         for (number, request) in requests {
@@ -75,5 +81,6 @@ extension StoreService {
 }
 
 extension StoreProblem {
+    /// The error for a request to lead from a service that is being stopped.
     static let askedToEnd = StoreProblem(.fenced, "this run of the command was asked to end")
 }

@@ -4,72 +4,96 @@ package import RaftServer
 package import RaftService
 package import RaftStore
 
-/// The HTTP interface of the store for one leadership: turns requests into commands and reads, and
-/// answers into responses.
+/// The HTTP interface through which the service reads and changes the store during one term of
+/// leadership.
 ///
-/// It is a value: the caller owns the sockets and the clock.
+/// The handler does no I/O. Its caller owns the Unix socket and the clock, and drives it in a loop:
 ///
-/// Only an applied entry can reject a change for good. If the leader does not accept a change, the
-/// error is "busy"; if the outcome is not known, it is "unknown".
+/// 1. ``takeRequests(at:isFromCommand:)`` parses the new HTTP requests, and returns the proposals
+///    and reads to pass to `ServiceServer`.
+/// 2. ``handleResults(_:from:at:)`` turns the server's results into HTTP responses.
+/// 3. ``advance(to:)`` handles the requests that have timed out.
+/// 4. ``takeAnsweredConnections()`` tells the caller which connections have a response to send.
+///
+/// Every change carries the handler's term, so the service of a former leader cannot change
+/// anything. A standby (a service that has no lease yet) gets a handler without a term. It may only
+/// read this peer's possibly stale copy of the store, until its `POST /lead` is granted.
+///
+/// Only an applied log entry can reject a change for good. If the leader does not accept a change,
+/// the error is "busy". If the outcome is not known, the error is "unknown".
 package struct StoreService: Sendable {
-    /// The connections.
+    /// The HTTP server, which holds the state of the client connections.
     package var server = HTTPServer(.store)
 
-    /// The term of the leadership, to which all changes belong; `nil` until a standby is answered.
+    /// The term to which all changes through this handler are restricted.
+    ///
+    /// It is `nil` for a standby whose request to lead has not been granted yet.
     package internal(set) var term: Term?
 
-    /// The run of the standby that this socket belongs to, and whether the server knows that it asks.
+    /// The run number of the standby that this socket belongs to, or zero if the service was not
+    /// started as a standby.
     let run: UInt64
+    /// Whether `ServiceServer` currently believes that the standby has a request to lead waiting.
     var isAsking = false
 
-    /// Whether a question to lead has come since the server last gave its answer.
+    /// Whether a request to lead has arrived since `ServiceServer` last supplied a response to such
+    /// requests.
     var hasNewQuestion = false
 
-    /// Whether the clients that have asked to lead belong to the command; finding that out is slow.
+    /// For each connection that has asked to lead, whether its client is a process of the service.
+    ///
+    /// The result is cached because the lookup is slow.
     private var askers: [Int: Bool] = [:]
 
-    /// The requests that are being answered, by their connections.
+    /// The requests that have not been answered yet, keyed by connection number.
     var requests: [Int: PendingRequest] = [:]
 
-    /// The connections whose commands have no answer yet, by their tickets.
+    /// The connection of each proposed change that has no result yet, keyed by the proposal's
+    /// ticket.
     private var commands: [UInt64: Int] = [:]
 
     private var lastTicket: UInt64 = 0
 
-    /// The store's revision at the last look at the clients that wait for a change.
+    /// The store's revision when the reads that wait for a change were last checked.
     private var seen = LogIndex.zero
 
-    /// The connections that were answered since the last call of ``takeAnswered()``.
+    /// The connections that have been given a response since the last call of
+    /// ``takeAnsweredConnections()``.
     private var answered: [Int] = []
 
-    /// The listings whose clients have left since the last call of ``takeRequests(at:)``.
+    /// The key listings whose clients have disconnected since the last call of
+    /// ``takeRequests(at:isFromCommand:)``.
     private var withdrawn: [SocketListing] = []
 
-    /// How long the leader may take to answer.
+    /// How long a request waits for a result from the leader before it fails.
     static let patience = Duration.seconds(10)
 
-    /// The most bytes of content to parse in one turn, unless a single request has more: heartbeats
-    /// must not wait for the JSON parser.
+    /// The maximum number of body bytes to parse in one iteration of the event loop, so that the
+    /// JSON parser does not delay heartbeats.
+    ///
+    /// A single larger request is still parsed as a whole.
     private static let bytesPerTurn = 1 << 17
 
-    /// The most bytes that may wait for clients before listings are rejected.
+    /// The number of unsent response bytes above which further key listings are rejected as busy.
     private static let unsentBytes = 1 << 24
 
+    /// Creates the handler for a service that runs under the lease of this term.
     package init(in term: Term) {
         self.term = term
         run = 0
     }
 
-    /// The service for a standby.
+    /// Creates the handler for a standby, which is a service that has no lease yet.
     ///
-    /// Its tickets begin at the number of its run, which is a time in microseconds. So a late answer
-    /// for an earlier run in the same term matches none of them.
+    /// Tickets start at the number of the standby's run, which is a time in microseconds. A late
+    /// result for an earlier run in the same term therefore matches none of this handler's tickets.
     package init(standby run: UInt64) {
         self.run = run
         lastTicket = run
     }
 
-    /// When to go on even if nothing comes in.
+    /// The time at which the handler needs to run again even if no data arrives, or `nil` if it has
+    /// nothing scheduled.
     package var deadline: Instant? {
         if hasNews { return .zero }
         return requests.values.reduce(server.deadline) { first, request in
@@ -77,7 +101,7 @@ package struct StoreService: Sendable {
         }
     }
 
-    /// Whether there is a new request, or one that can go on.
+    /// Whether `takeRequests` has work to do, such as a new request or a change to propose again.
     private var hasNews: Bool {
         if hasQuestionChanged { return true }
         if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
@@ -86,12 +110,16 @@ package struct StoreService: Sendable {
 
     // MARK: Requests
 
-    /// Takes the new requests.
+    /// Parses the HTTP requests that have arrived, and returns the proposals and reads that they
+    /// call for.
+    ///
+    /// An invalid request gets its error response at once.
     ///
     /// - Parameters:
-    ///   - now: The time.
-    ///   - isFromCommand: Whether the guard has started the client of a connection.
-    /// - Returns: The inputs for this peer's server.
+    ///   - now: The current time.
+    ///   - isFromCommand: Returns whether the client on a connection is a process of the service,
+    ///     which the guard process has started.
+    /// - Returns: The inputs for this peer's `ServiceServer`.
     package mutating func takeRequests(
         at now: Instant, isFromCommand: (Int) -> Bool = { _ in false }
     ) -> [ServiceInput] {
@@ -105,8 +133,8 @@ package struct StoreService: Sendable {
             guard let request = server.request(of: number) else { continue }
             guard bytes == 0 || bytes + request.content.count <= Self.bytesPerTurn else { break }
             bytes += request.content.count
-            if case .retry(let edit, let until)? = requests[number] {
-                inputs.append(propose(edit, for: number, until: until))
+            if case .retry(let write, let until)? = requests[number] {
+                inputs.append(propose(write, for: number, until: until))
                 continue
             }
             if let refusal = Response(refusingContentOf: request) {
@@ -115,9 +143,9 @@ package struct StoreService: Sendable {
             }
             do throws(StoreProblem) {
                 guard request.path != Self.leadPath else {
-                    let isOwn = askers[number] ?? isFromCommand(number)
-                    askers[number] = isOwn
-                    try takeQuestion(request, of: number, isFromCommand: isOwn)
+                    let isFromService = askers[number] ?? isFromCommand(number)
+                    askers[number] = isFromService
+                    try takeQuestion(request, of: number, isFromCommand: isFromService)
                     continue
                 }
                 switch try HTTPStoreRequest(request) {
@@ -125,37 +153,40 @@ package struct StoreService: Sendable {
                     requests[number] = .read(
                         read, ticket: readTicket, until: now + Self.patience)
                     hasReads = true
-                case .change(let edit):
+                case .change(let write):
                     guard term != nil else { throw .standby }
-                    if let problem = self.request(for: edit).problem { throw problem }
-                    inputs.append(propose(edit, for: number, until: now + Self.patience))
+                    if let problem = self.request(for: write).problem { throw problem }
+                    inputs.append(propose(write, for: number, until: now + Self.patience))
                 }
             } catch {
                 respond(Response(error), to: number, at: now)
             }
         }
-        // A single question to the leader serves all reads.
+        // A single confirmation from the leader serves all reads.
         if hasReads {
             inputs.append(term == nil ? .readStale(ticket: readTicket) : .read(ticket: readTicket))
         }
         return inputs + takeQuestionNews()
     }
 
-    /// The request needs no identity, because a stream delivers nothing twice.
-    private func request(for edit: HTTPStoreRequest.Write) -> StoreTransaction {
-        StoreTransaction(term: term, conditions: edit.conditions, changes: edit.changes)
+    /// Returns the transaction for a write, restricted to this handler's term.
+    ///
+    /// The transaction needs no idempotency token, because a stream socket delivers nothing twice.
+    private func request(for write: HTTPStoreRequest.Write) -> StoreTransaction {
+        StoreTransaction(term: term, conditions: write.conditions, changes: write.changes)
     }
 
-    private mutating func propose(_ edit: HTTPStoreRequest.Write, for number: Int, until: Instant)
+    private mutating func propose(_ write: HTTPStoreRequest.Write, for number: Int, until: Instant)
         -> ServiceInput
     {
         lastTicket += 1
         commands[lastTicket] = number
-        requests[number] = .change(edit, ticket: lastTicket, until: until)
-        return .command(request(for: edit).encoded, ticket: lastTicket)
+        requests[number] = .change(write, ticket: lastTicket, until: until)
+        return .command(request(for: write).encoded, ticket: lastTicket)
     }
 
-    /// Takes up the reads that have to ask the leader again; false if there is none.
+    /// Gives this ticket to the reads that the leader must confirm again, and returns whether there
+    /// were any.
     private mutating func takeQueuedReads(_ ticket: UInt64) -> Bool {
         guard requests.values.contains(where: \.isUnasked) else { return false }
         let queued = reads(of: nil)
@@ -165,15 +196,17 @@ package struct StoreService: Sendable {
         return !queued.isEmpty
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// Answers clients.
+    /// Responds to the clients whose changes or reads have a result, and to those whose awaited
+    /// change has happened.
     ///
     /// - Parameters:
-    ///   - answers: The answers of this peer's server.
-    ///   - store: The present store.
-    ///   - now: The time.
-    /// - Returns: The requests for listings, whose results go to ``finish(_:at:)``.
+    ///   - answers: The results from this peer's `ServiceServer`.
+    ///   - store: The current state of the store.
+    ///   - now: The current time.
+    /// - Returns: The requests for key listings, whose results must be passed to
+    ///   ``sendListings(_:at:)``.
     package mutating func take(
         _ answers: [ClientAnswer], from store: Store, at now: Instant
     ) -> [ServiceInput] {
@@ -205,22 +238,25 @@ package struct StoreService: Sendable {
         return inputs
     }
 
-    /// Answers a change with its outcome, or with the problem if it has none.
+    /// Responds to a proposed change with its outcome, or with `problem` if the outcome is `nil`.
+    ///
+    /// If the request's preconditions allow another attempt, the change is queued for a retry
+    /// instead.
     private mutating func endCommand(
         _ ticket: UInt64, _ outcome: StoreOutcome?, else problem: StoreProblem, at now: Instant
     ) {
         guard let number = commands.removeValue(forKey: ticket),
-            case .change(let edit, ticket, let until)? = requests[number]
+            case .change(let write, ticket, let until)? = requests[number]
         else { return }
         guard let outcome else { return respond(Response(problem), to: number, at: now) }
-        if let retry = edit.retry(after: outcome) {
+        if let retry = write.retry(after: outcome) {
             requests[number] = .retry(retry, until: until)
         } else {
-            respond(Response(outcome, to: edit.style), to: number, at: now)
+            respond(Response(outcome, to: write.style), to: number, at: now)
         }
     }
 
-    /// The reads with this ticket, in the order of their connections.
+    /// Returns the pending reads that have this ticket, each with its connection number.
     private func reads(of ticket: UInt64?) -> [(Int, HTTPStoreRequest.Read)] {
         server.waitingNumbers.compactMap { number in
             guard case .read(let read, ticket, _)? = requests[number] else { return nil }
@@ -228,7 +264,10 @@ package struct StoreService: Sendable {
         }
     }
 
-    /// Answers a read, or lets it wait for a change, or returns its request for a listing.
+    /// Responds to a read that the leader has confirmed, or lets it wait for a change.
+    ///
+    /// A key listing is produced on another thread, so in that case the method returns the input
+    /// that requests it.
     private mutating func serve(
         _ read: HTTPStoreRequest.Read, to number: Int, from store: Store, at now: Instant
     ) -> ServiceInput? {
@@ -256,7 +295,8 @@ package struct StoreService: Sendable {
         }
     }
 
-    /// Sends finished listings, unless too much waits for clients that do not read.
+    /// Sends finished key listings to their clients, or responds with "busy" if too many bytes are
+    /// still waiting for slow clients.
     package mutating func finish(_ listings: [FinishedListing], at now: Instant) {
         for listing in listings {
             for case (let number, .listing(listing.request)) in requests.inOrder {
@@ -268,7 +308,10 @@ package struct StoreService: Sendable {
         }
     }
 
-    /// Answers a request; before a standby has its term, every response is marked as stale.
+    /// Queues the response to a connection's request.
+    ///
+    /// While the client is a standby without a term, every response carries the header `Raft-Stale:
+    /// true`.
     mutating func respond(
         _ response: Response, to number: Int, isStale: Bool = false, at now: Instant
     ) {
@@ -279,15 +322,16 @@ package struct StoreService: Sendable {
         server.respond(response, to: number, at: now)
     }
 
-    /// Takes the connections that were answered since the last call, and so have something to send.
+    /// Returns the connections that have been given a response since the last call, and so have
+    /// data to send.
     package mutating func takeAnswered() -> [Int] {
         defer { answered = [] }
         return answered
     }
 
-    // MARK: Time
+    // MARK: Timeouts and closing
 
-    /// Ends the requests that have taken too long.
+    /// Handles the requests and connections that have timed out.
     package mutating func advance(to now: Instant) {
         server.advance(to: now)
         let late = requests.filter { $0.value.until.map { $0 <= now } ?? false }
@@ -297,7 +341,8 @@ package struct StoreService: Sendable {
             case .read: respond(Response(.stalled), to: number, at: now)
             case .retry: respond(Response(.busy), to: number, at: now)
             case .watch(var read, _):
-                // "Nothing has changed" is a read like any other: there may be a new leader.
+                // Responding that nothing has changed is a read like any other. The leader must
+                // confirm it, because another peer may have taken over.
                 read.wait = .zero
                 requests[number] = .read(read, ticket: nil, until: now + Self.patience)
             case .listing, .lead: break
@@ -305,7 +350,7 @@ package struct StoreService: Sendable {
         }
     }
 
-    /// Forgets a connection that is closed.
+    /// Discards the state of a connection that has been closed.
     package mutating func forget(_ number: Int) {
         if case .listing(let listing)? = requests.removeValue(forKey: number) {
             withdrawn.append(listing)
@@ -314,7 +359,8 @@ package struct StoreService: Sendable {
         server.forget(number)
     }
 
-    /// Answers all requests, because the leadership or the standby's run is over.
+    /// Responds to every open request with an error, because this peer's leadership or the
+    /// standby's run has ended.
     package mutating func end(at now: Instant) {
         for number in server.waitingNumbers {
             switch requests[number] {
