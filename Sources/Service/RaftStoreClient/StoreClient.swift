@@ -5,17 +5,28 @@ internal import RaftConfiguration
 package import RaftStore
 internal import RaftWire
 
-/// Reads and changes the store of a cluster; finds the leader by itself.
+/// A blocking client that reads and changes the key-value store of a cluster, and finds the leader
+/// by itself.
+///
+/// `raftctl` uses this client to reach the store by datagram. Each call runs one ``StoreExchange``,
+/// which decides what to send and when to retry, while this type sends and receives the datagrams.
+/// The client remembers the leader and the congestion window from one call to the next.
+///
+/// If the cluster file is out of date, the client also looks for members that the file omits or
+/// that have moved to another address.
 package struct StoreClient {
     package let client: ClusterClient
 
-    /// How long to wait for an answer, or for the next piece of a long one.
+    /// How long to wait for a response, or for the next piece of a long response.
     package let patience: Duration
 
-    /// The index of the peer that answered last.
+    /// The index, in the list of peers, of the peer that responded last.
+    ///
+    /// It is `nil` if the leader is not known.
     private var leader: Int?
 
-    /// The window of the last exchange, because an export consists of many.
+    /// The congestion window of the last exchange, which is reused because an export consists of
+    /// many exchanges.
     private var window = CongestionWindow.ofClient
 
     private var generator = SystemGenerator()
@@ -25,23 +36,28 @@ package struct StoreClient {
         self.patience = patience
     }
 
-    /// Asks a question that changes nothing.
-    package mutating func ask(_ question: StoreQuestion) throws -> StoreAnswer {
-        try reach(.answer(question))
+    /// Sends a read-only request to the leader, and returns its response.
+    package mutating func ask(_ request: StoreQuestion) throws -> StoreAnswer {
+        try reach(.answer(request))
     }
 
-    /// Makes changes if the conditions are met, at most once.
+    /// Applies the changes at most once, provided that the conditions hold.
+    ///
+    /// If `term` is not `nil`, the changes take effect only in that term.
     package mutating func change(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
     ) throws -> StoreAnswer {
         try reach(.change(in: term, if: conditions, changes))
     }
 
+    /// Performs a read or a change, retrying until the leader responds or the timeout expires.
+    ///
     /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
-    package mutating func reach(_ goal: StoreExchange.Goal) throws -> StoreAnswer {
-        var exchange = begin(goal)
-        // An election is over by then, so a peer that still knows no leader may have been removed.
-        var search: Instant? = .now + .milliseconds(400)
+    package mutating func reach(_ operation: StoreExchange.Goal) throws -> StoreAnswer {
+        var exchange = begin(operation)
+        // An election is over by this time, so a peer that still knows no leader may have been
+        // removed from the cluster.
+        var searchTime: Instant? = .now + .milliseconds(400)
         if !window.isStale(at: .now) { exchange.window = window }
         defer {
             leader = exchange.leader
@@ -53,31 +69,36 @@ package struct StoreClient {
             let events = try client.transport.receive(until: exchange.deadline)
             for event in events { exchange.handle(event, at: .now) }
             guard exchange.hasChangedNothing else { continue }
-            if events.contains(where: { findsNewMembers($0, searching: &search) }) {
-                exchange = begin(goal)
+            if events.contains(where: { findsNewMembers($0, searching: &searchTime) }) {
+                exchange = begin(operation)
             }
         }
     }
 
-    private mutating func begin(_ goal: StoreExchange.Goal) -> StoreExchange {
+    private mutating func begin(_ operation: StoreExchange.Goal) -> StoreExchange {
         StoreExchange(
-            goal, of: client.configuration.peers.count, leader: leader, patience: patience,
+            operation, of: client.configuration.peers.count, leader: leader, patience: patience,
             at: .now, using: &generator)
     }
 
-    /// Adds the members that the file omits, if a peer names one of them as its leader.
+    /// Updates the list of peers if a reply suggests that the cluster file is out of date, and
+    /// returns whether the list has changed.
     ///
-    /// From `search` on, it also asks one peer that knows no leader, or looks for a leader that has
-    /// another address than the file says.
-    private func findsNewMembers(_ event: PeerQuery.Event, searching search: inout Instant?) -> Bool
+    /// If a peer names a leader that the cluster file omits, the client fetches the members from
+    /// that peer. Once `searchTime` has passed, the client also makes one attempt to find a leader
+    /// whose address differs from the cluster file, or to fetch the members from a peer that knows
+    /// no leader.
+    private func findsNewMembers(_ event: PeerQuery.Event, searching searchTime: inout Instant?)
+        -> Bool
     {
         guard case .reply(.store(.notLeader(let leader)), let index, _) = event else {
             return false
         }
         let deadline = Instant.now + min(patience / 4, .seconds(1))
-        if leader.map({ client.index(of: $0) != nil }) ?? true {
-            guard let due = search, .now >= due else { return false }
-            search = nil
+        let namesUnlistedLeader = leader.map { client.index(of: $0) == nil } ?? false
+        if !namesUnlistedLeader {
+            guard let due = searchTime, .now >= due else { return false }
+            searchTime = nil
             if (try? client.findMovedPeers(until: deadline)) == true { return true }
             guard leader == nil else { return false }
         }

@@ -2,99 +2,114 @@ package import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// The state machine of one store question: it schedules datagrams and handles replies.
+/// Sends one store request in datagrams and collects its response, retransmitting whatever gets
+/// lost.
 ///
-/// A question and its answer can span many datagrams, of which only some are in flight at a time.
+/// A long request or response is split into many datagrams, of which only a limited number are in
+/// flight at a time. The type does no I/O. `StoreExchange` starts a new conversation for each
+/// attempt.
 struct StoreConversation: Sendable {
-    /// How a conversation ended.
+    /// The way in which a conversation has ended.
     enum End: Hashable {
+        /// The complete response has arrived, and consists of these bytes.
         case answer([UInt8])
-        /// The peer cannot answer.
+        /// The peer cannot respond, for example because it is not the leader, so the client should
+        /// try again.
         case declined
-        /// The peer rejects the request, for this reason.
+        /// All peers reject the request for good, for this reason.
         case refused(StoreReply)
     }
 
-    /// A datagram that needs a reply.
+    /// A datagram that the client has to send, and to repeat until it gets a reply.
     private struct Part {
         let peer: Int
         let content: StoreDatagram.Part
         var attempt = 0
         var firstSent = Instant.zero
         var next = Instant.zero
-        /// The last reply, if it was a rejection.
+        /// The peer's last reply to this datagram if that was a rejection, and `nil` otherwise.
         var refusal: StoreReply?
     }
 
-    /// The most datagrams in flight at a time: a third of what fits into a socket's buffer.
+    /// The maximum number of datagrams in flight, which is a third of what fits into a socket's
+    /// buffer.
     private static let mostInFlight = 32
 
-    /// The longest round trip that delays a retry; a retry must come before the client gives up.
+    /// The upper limit for the round-trip time that is added to the retry interval, so that a retry
+    /// comes before the client gives up.
     private static let longestRoundTrip = Duration.milliseconds(200)
 
-    /// How long to wait before a peer that does not lead is asked again.
+    /// How long to wait before asking a peer again that has replied that it is not the leader.
     private static let pause = Duration.milliseconds(25)
 
-    /// The client leaves 100 ms of a default lease to the service, and to the followers' data.
+    /// The timing from which the congestion window derives how much delay the client may cause.
+    ///
+    /// It reserves 100 ms of a default lease for the service and for the followers' data.
     private static let timing = {
         var timing = Timing()
         timing.leaseNotice = .milliseconds(100)
         return timing
     }()
 
+    /// The random number that identifies the request in all of its datagrams.
     private let number: UInt64
-    /// Whether several peers are asked, to find the leader.
+    /// Whether the request goes to several peers in order to find the leader.
     private let isSearching: Bool
     private var parts: [Part]
     private var firstSequence: UInt64
+    /// The indices of the datagrams that have been sent and are waiting for a reply.
     private var underWay: [Int] = []
+    /// The index of the first datagram that has not been sent yet.
     private var unsent = 0
     private var answer: JoinedPieces?
 
-    /// The round trip of the last piece that arrived.
+    /// The most recently measured round-trip time.
     private var roundTrip = Duration.zero
 
-    /// Keeps a long question or answer from delaying the heartbeats on a slow link.
+    /// The congestion window, which keeps a long request or response from delaying the leader's
+    /// heartbeats on a slow link.
     var window = CongestionWindow.ofClient
 
-    /// The result; `nil` while in progress.
+    /// The outcome of the conversation, or `nil` while it is in progress.
     private(set) var end: End?
 
-    /// The peer that has answered.
+    /// The index of the peer that has sent the response, or `nil` if none has.
     private(set) var leader: Int?
 
-    /// When the last piece of the question or of the answer arrived.
+    /// When a piece of the request was last acknowledged, or a piece of the response last arrived.
     private(set) var progressAt = Instant.zero
 
-    /// When the peer last replied that it is working on the answer.
+    /// When the peer last replied that it is still working on the request.
     private(set) var pendingAt = Instant.zero
 
-    /// Starts to ask these peers, one of which may lead.
+    /// Prepares to send an encoded request to the given peers, one of which may be the leader.
     ///
-    /// - Precondition: a question to several peers is a short one.
+    /// - Precondition: A request to several peers fits into a single datagram.
     init(
-        _ question: [UInt8], to peers: [Int], using generator: inout some RandomNumberGenerator
+        _ request: [UInt8], to peers: [Int], using generator: inout some RandomNumberGenerator
     ) {
-        let offsets = Piece.offsets(of: question.count)
+        let offsets = Piece.offsets(of: request.count)
         precondition(peers.count == 1 || offsets.count == 1, "a long question has one receiver")
         number = .random(in: 1..<1 << 52, using: &generator)
         firstSequence = .random(in: 1..<1 << 52, using: &generator)
         isSearching = peers.count > 1
         parts = peers.flatMap { peer in
-            offsets.map { Part(peer: peer, content: .question(Piece(of: question, at: $0))) }
+            offsets.map { Part(peer: peer, content: .question(Piece(of: request, at: $0))) }
         }
     }
 
-    /// When to call ``requests(at:)`` next, if nothing comes in before.
+    /// The time at which to call ``requests(at:)`` again if no reply arrives first.
+    ///
+    /// It is `nil` if no datagram is in flight.
     var deadline: Instant? { underWay.map { parts[$0].next }.min() }
 
-    /// Whether the whole question has been sent, so that the peer might act on it.
+    /// Whether the whole request has been sent, so that the peer might act on it.
     var isAsked: Bool { answer != nil || unsent == parts.count }
 
-    /// Whether a majority of the peers that were asked does not serve this machine.
+    /// Whether a majority of the contacted peers refuses to serve this machine.
     var isForbidden: Bool { parts.count { $0.refusal == .forbidden } > parts.count / 2 }
 
-    /// The requests that are due.
+    /// Returns the datagrams that must be sent now, whether for the first time or as retries.
     mutating func requests(at now: Instant) -> [PeerQuery.Request] {
         while unsent < parts.count, hasRoom(at: now) {
             underWay.append(unsent)
@@ -113,62 +128,74 @@ struct StoreConversation: Sendable {
         }
     }
 
-    /// Whether another datagram may leave; a search asks all peers at once.
+    /// Returns whether another datagram may be sent now.
+    ///
+    /// A search for the leader is not limited, because it asks all peers at once.
     private mutating func hasRoom(at now: Instant) -> Bool {
         if isSearching, answer == nil { return true }
         return underWay.count < Self.mostInFlight
             && window.hasRoom(inFlight: underWay.count, at: now)
     }
 
-    /// Notes a reply for which the peer had no work to do, so that it shows the link's delay.
-    private mutating func measure(_ place: Int, _ now: Instant) {
-        let span = now - parts[underWay[place]].firstSent
-        roundTrip = min(span, Self.longestRoundTrip)
-        window.note(roundTrip: span)
+    /// Measures the round trip of an in-flight datagram, and updates the congestion window.
+    ///
+    /// This is called only for replies that needed no work from the peer, so that the time reflects
+    /// the delay of the link.
+    private mutating func measure(_ slot: Int, _ now: Instant) {
+        let elapsed = now - parts[underWay[slot]].firstSent
+        roundTrip = min(elapsed, Self.longestRoundTrip)
+        window.note(roundTrip: elapsed)
         window.noteDelivered(1, of: underWay.count, Self.timing)
     }
 
-    /// Handles an event; a reply that is not awaited is ignored.
+    /// Handles a reply from a peer, or the report that a peer is unreachable.
+    ///
+    /// Unexpected replies are ignored.
     mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
         switch event {
         case .reply(.store(let report), let peer, let sequence):
             guard sequence >= firstSequence, sequence - firstSequence < UInt64(parts.count),
                 parts[Int(sequence - firstSequence)].peer == peer,
-                let place = underWay.firstIndex(of: Int(sequence - firstSequence))
+                let slot = underWay.firstIndex(of: Int(sequence - firstSequence))
             else { return }
-            take(report, at: place, now)
+            take(report, at: slot, now)
         case .unreachable(_, let peer):
-            guard let place = underWay.firstIndex(where: { parts[$0].peer == peer }) else { return }
-            decline(place, nil, now)
+            guard let slot = underWay.firstIndex(where: { parts[$0].peer == peer }) else { return }
+            decline(slot, nil, now)
         case .reply, .unsigned: break
         }
     }
 
-    private mutating func take(_ report: StoreReply, at place: Int, _ now: Instant) {
-        let peer = parts[underWay[place]].peer
+    /// Handles the reply to the datagram at position `slot` of `inFlight`.
+    private mutating func take(_ report: StoreReply, at slot: Int, _ now: Instant) {
+        let peer = parts[underWay[slot]].peer
         switch report {
         case .answer(let piece):
-            if answer != nil { measure(place, now) }
+            if answer != nil { measure(slot, now) }
             progressAt = now
-            underWay.remove(at: place)
+            underWay.remove(at: slot)
             take(piece, from: peer)
         case .incomplete:
-            measure(place, now)
+            measure(slot, now)
             progressAt = now
-            underWay.remove(at: place)
-            // Every piece was acknowledged, yet the question is incomplete: the peer evicted some.
+            underWay.remove(at: slot)
+            // Every piece was acknowledged, yet the request is incomplete, so the peer must have
+            // evicted some pieces.
             if underWay.isEmpty, unsent == parts.count { end = .declined }
         case .pending: pendingAt = now
         case .notLeader, .busy, .unknownQuestion, .undecided, .forbidden, .noStore:
-            decline(place, report, now)
+            decline(slot, report, now)
         }
     }
 
-    /// Takes a piece of the answer; after the first one, requests the others from the same peer.
+    /// Stores a piece of the response.
+    ///
+    /// After the first piece, the remaining pieces are requested from the same peer.
     private mutating func take(_ piece: Piece, from peer: Int) {
         if answer == nil {
             leader = peer
-            // No bytes are an answer that the client does not understand.
+            // An oversized response is replaced by an empty one, which the caller treats as not
+            // understood.
             guard piece.wholeBytes <= Limits.answerBytes else { return end = .answer([]) }
             answer = JoinedPieces(wholeBytes: piece.wholeBytes)
             firstSequence += UInt64(parts.count)
@@ -181,9 +208,12 @@ struct StoreConversation: Sendable {
         if let whole = answer?.whole { end = .answer(whole) }
     }
 
-    /// Goes on with the search for a leader, or ends if only one peer is asked.
-    private mutating func decline(_ place: Int, _ report: StoreReply?, _ now: Instant) {
-        let index = underWay[place]
+    /// Handles a peer that has rejected the request or is unreachable.
+    ///
+    /// During a search for the leader, that peer is asked again after a short backoff. Otherwise
+    /// the conversation ends.
+    private mutating func decline(_ slot: Int, _ report: StoreReply?, _ now: Instant) {
+        let index = underWay[slot]
         guard isSearching, answer == nil else { return end = .declined }
         parts[index].refusal = report
         parts[index].attempt = 1
@@ -196,6 +226,7 @@ struct StoreConversation: Sendable {
 }
 
 extension CongestionWindow {
-    /// The first window of a client, which shares the leader's link with its followers.
+    /// The initial congestion window of a client, which has to share the leader's link with the
+    /// followers.
     package static let ofClient = CongestionWindow(oneOf: 4)
 }

@@ -3,57 +3,76 @@ package import RaftClient
 package import RaftStore
 package import RaftWire
 
-/// A store read or change that is retried, across peers, until it has an answer.
+/// One read or change of the store, which is retried across peers until the leader responds or the
+/// time runs out.
 ///
-/// It does no I/O: the caller sends its requests and passes it the replies.
+/// The exchange does no I/O. The caller sends the datagrams from ``requests(at:)``, passes the
+/// replies to ``handle(_:at:)``, and stops when ``result`` is set. Each attempt is a
+/// `StoreConversation`, either with the known leader or with all peers in order to find the leader.
+/// If the leader rejects the request or falls silent, the search starts again.
+///
+/// A change takes two requests. The first reads the store's log position. The second carries the
+/// transaction, with an idempotency token made of that position and a random number. Every retry
+/// uses the same token, so the store applies the change at most once.
 package struct StoreExchange: Sendable {
+    /// The read or change that a ``StoreExchange`` performs.
     package enum Goal: Hashable, Sendable {
-        /// The answer to a question that changes nothing.
+        /// Get the response to this read-only request.
         case answer(StoreQuestion)
-        /// These changes, if the conditions are met, and only in this term if there is one.
+        /// Apply these changes if the conditions hold and, unless the term is `nil`, only in that
+        /// term.
         ///
-        /// The request takes effect at most once and has one outcome, even if it is retried with
-        /// different leaders.
+        /// The changes take effect at most once and have a single outcome, even if they are retried
+        /// with different leaders.
         case change(in: Term?, if: [StoreCondition], [StoreChange])
     }
 
-    /// Why there is no answer.
+    /// The reason why an exchange has ended without a response.
     package enum Failure: Error, Hashable, Sendable {
-        /// The peers reject the request.
+        /// The peers have rejected the request with this reply.
         case refused(StoreReply)
-        /// The time is up; if `isUndecided`, a change may have taken effect, or may still do so.
+        /// The timeout has expired.
+        ///
+        /// If `isUndecided` is true, a change may have taken effect, or may still do so.
         case noAnswer(isUndecided: Bool)
     }
 
-    /// How long the leader may be silent before the client asks all peers for the leader.
+    /// How long the known leader may be silent before the client searches for the leader among all
+    /// peers.
     private static let silence = Duration.milliseconds(500)
 
     private let goal: Goal
     private let peers: Int
+    /// The time at which the exchange gives up, unless pieces of a long request or response are
+    /// still getting through.
     private let limit: Instant
     private let silence: Duration
     private var generator: SplitMix64
 
-    /// The change request; `nil` until the log position that it must include is known.
+    /// The transaction to send.
+    ///
+    /// It is `nil` for a read, and until the log position for its idempotency token is known.
     private var request: StoreTransaction?
+    /// Whether the transaction was sent without a response, so that it may have taken effect.
     private var isUndecided = false
 
-    /// The current question, which might serve only to find the leader.
+    /// The request of the current conversation, which may serve only to find the leader.
     private var question: StoreQuestion
     private var conversation: StoreConversation
 
-    /// The deadline for hearing from the peers.
+    /// The time at which the current conversation is abandoned if no peer has replied.
     private var silenceEnd: Instant
 
-    /// The index of the peer that answered last.
+    /// The index of the peer that responded last, or `nil` if the leader is not known.
     package private(set) var leader: Int?
 
-    /// The result; `nil` while in progress.
+    /// The response or the failure, or `nil` while the exchange is in progress.
     package private(set) var end: Result<StoreAnswer, Failure>?
 
-    /// Starts an exchange with this many peers; `leader` is the index of the one that answered last.
+    /// Starts an exchange with a cluster that has the given number of peers.
     ///
-    /// `patience` is how long to wait for an answer, or for the next piece of a long one.
+    /// `leader` is the index of the peer that responded last, or `nil` to search for the leader.
+    /// `timeout` is how long to wait for a response, or for the next piece of a long response.
     package init(
         _ goal: Goal, of peers: Int, leader: Int?, patience: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator
@@ -69,58 +88,72 @@ package struct StoreExchange: Sendable {
             about: goal, request, leader, peers, using: &self.generator)
     }
 
-    /// Whether no change was sent so far, so that another exchange may replace this one.
+    /// Whether no transaction has been created yet, so that this exchange can safely be replaced by
+    /// a new one.
     package var hasChangedNothing: Bool { request == nil }
 
-    /// What this exchange knows about the link; the next exchange can begin with that.
+    /// The congestion window for the link to the leader, which the caller can carry over to the
+    /// next exchange.
     package var window: CongestionWindow {
         get { conversation.window }
         set { conversation.window = newValue }
     }
 
-    /// When to call ``requests(at:)`` next, if nothing comes in before.
+    /// The time at which to call ``requests(at:)`` again if no reply arrives first.
     package var deadline: Instant { min(conversation.deadline ?? patienceEnd, patienceEnd) }
 
+    /// The time at which the current conversation is abandoned, which moves forward while the peer
+    /// makes progress.
     private var patienceEnd: Instant {
         max(
             silenceEnd, min(limit, conversation.pendingAt + silence),
             conversation.progressAt + silence)
     }
 
-    /// The requests that are due.
+    private func isConversationOver(at now: Instant) -> Bool {
+        conversation.end != nil || now >= patienceEnd
+    }
+
+    /// Returns the datagrams that must be sent now, after starting a new attempt if the last one
+    /// has ended or timed out.
     package mutating func requests(at now: Instant) -> [PeerQuery.Request] {
-        while end == nil, conversation.end != nil || now >= patienceEnd { conclude(at: now) }
+        while end == nil, isConversationOver(at: now) { conclude(at: now) }
         return end == nil ? conversation.requests(at: now) : []
     }
 
-    /// Handles an event; an unexpected reply is ignored.
+    /// Handles a reply from a peer, or the report that a peer is unreachable.
+    ///
+    /// Unexpected replies are ignored.
     package mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
         conversation.handle(event, at: now)
     }
 
-    /// Asks the known leader, or all peers if there is none.
+    /// Creates the next conversation, which goes to the known leader or, if there is none, to all
+    /// peers.
     ///
-    /// A change or a long question goes to one peer only, so a short question finds the leader
-    /// first.
+    /// A change or a long request must go to a single peer, so a short request for the log position
+    /// finds the leader first.
     private static func conversation(
-        about goal: Goal, _ request: StoreTransaction?, _ leader: Int?, _ peers: Int,
+        about operation: Goal, _ transaction: StoreTransaction?, _ leader: Int?, _ peers: Int,
         using generator: inout SplitMix64
     ) -> (StoreQuestion, StoreConversation) {
-        var question =
-            switch goal {
-            case .answer(let question): question
-            case .change: request.map { StoreQuestion.change($0) } ?? .position
+        var nextRequest =
+            switch operation {
+            case .answer(let readRequest): readRequest
+            case .change: transaction.map { StoreQuestion.change($0) } ?? .position
             }
-        var bytes = question.encoded
-        if leader == nil, question.isChange || bytes.count > Limits.pieceBytes {
-            question = .position
-            bytes = question.encoded
+        var bytes = nextRequest.encoded
+        let needsSinglePeer = nextRequest.isChange || bytes.count > Limits.pieceBytes
+        if leader == nil, needsSinglePeer {
+            nextRequest = .position
+            bytes = nextRequest.encoded
         }
         let receivers = leader.map { [$0] } ?? Array(0..<peers)
-        return (question, StoreConversation(bytes, to: receivers, using: &generator))
+        return (nextRequest, StoreConversation(bytes, to: receivers, using: &generator))
     }
 
-    /// Handles the result of the conversation, and starts another if needed.
+    /// Handles the outcome of the current conversation, and starts the next one unless the exchange
+    /// is over.
     private mutating func conclude(at now: Instant) {
         leader = conversation.leader
         switch conversation.end {
@@ -129,7 +162,8 @@ package struct StoreExchange: Sendable {
             end = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
         case .declined, nil:
             leader = nil
-            // Even a refusal proves nothing: the network may deliver a copy when that peer leads.
+            // Even a rejection does not prove that the change failed, because the network may
+            // deliver another copy once that peer leads.
             if question.isChange, conversation.isAsked { isUndecided = true }
         }
         guard end == nil else { return }
@@ -143,6 +177,8 @@ package struct StoreExchange: Sendable {
             about: goal, request, leader, peers, using: &generator)
     }
 
+    /// Ends the exchange if this is the response to its operation, or creates the transaction if
+    /// the response is the log position that a change was waiting for.
     private mutating func take(_ answer: StoreAnswer) {
         switch goal {
         case .answer(question): end = .success(answer)
