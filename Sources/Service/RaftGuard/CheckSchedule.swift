@@ -1,68 +1,106 @@
 internal import Raft
 
-/// Schedules the checks of the command's health, and counts their failures.
+/// Decides when to run the health check, and counts its consecutive failures.
+///
+/// The guard calls `advance(at:)` to learn whether to start a check or to kill one that has timed
+/// out, and `recordCheckEnd(_:at:)` when the check's process has exited. Both methods return a
+/// result if `raftd` has to hear about it. Once `hasReachedFailureLimit` is true, the guard stops
+/// the service.
+///
+/// Failures do not count during a grace period after the start, which the first pass ends early.
+/// Suppose that peer 1 starts a server that needs 4.5 s to load, with the default settings: one
+/// check per second, a limit of 3 failures, and a grace period of 10 s.
+///
+/// - The checks at 1, 2, 3 and 4 s fail, and are ignored. Without the grace period, the guard would
+///   stop the server at 3 s. The same would happen on peers 2 and 3, so the server would never
+///   finish loading anywhere.
+/// - The check at 5 s passes, which ends the grace period.
+/// - If the server then breaks, the checks at 6, 7 and 8 s count, and the guard stops the server at
+///   8 s. If `keepGrace()` had been called, only the failures from 10 s on would count.
 struct CheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
+        /// No check is running, and the next one starts at `until`.
         case waiting(until: Instant)
-        /// The guard wakes at `nextLook`; if it is late, the machine was paused.
-        case running(limit: Instant, nextLook: Instant)
-        /// The check took too long, and was killed.
+        /// A check is running, and times out at `timeoutAt`.
         ///
-        /// If its end does not arrive, the kernel cannot end it yet. That counts like another check
-        /// that takes too long.
+        /// The guard plans to wake up at `nextWakeUp`. If it wakes up much later, the machine was
+        /// suspended in the meantime.
+        case running(limit: Instant, nextLook: Instant)
+        /// The guard has killed the check, and is waiting for its process to exit.
+        ///
+        /// If the process has not exited by `next`, the kernel is unable to end it, which counts as
+        /// another check that has timed out.
         case killed(next: Instant)
     }
 
     private let plan: CheckPlan
     private var graceUntil: Instant
+    /// Whether checks are switched off, because the operator has paused the peer or a unit is not
+    /// active.
     private var isSuspended = false
     private var phase: Phase
-    /// When the next check of a machine is due; `nil` if the interval begins at the end of a check.
+    /// When the next check is due, if the checks run at a fixed rate (`--check-on all`).
+    ///
+    /// The value is `nil` if each interval begins when the previous check ends.
     private var nextStart: Instant?
     private var failures: UInt32 = 0
 
-    /// Whether the last result that was reported is a pass.
+    /// Whether the last result that was reported to `raftd` is a pass.
     private var isPassing = false
 
     /// Whether a check has passed since the grace period began, which normally ends that period.
     private var hasPassed = false
 
-    /// Whether the grace period lasts its whole time, even after a pass.
+    /// Whether the grace period lasts its full length, even if a check passes.
     private var keepsGrace = false
 
-    /// Whether the present check began before the grace period, so that it may have tested the
-    /// previous process of a unit.
+    /// Whether the current check began before the grace period did.
+    ///
+    /// Such a check may have tested the previous process of a restarted unit, so its pass is
+    /// ignored.
     private var isOutdated = false
 
-    /// Whether the machine was paused during the present check.
+    /// Whether the machine was suspended during the current check, as happens when a virtual
+    /// machine is frozen.
     private var wasPaused = false
 
-    /// How many failures pauses have excused since the last success.
+    /// How many failures have been ignored since the last pass because the machine was suspended
+    /// during the check.
     private var excuses = 0
 
-    /// Without a limit, a machine that always stalls would keep a broken service.
+    /// The most failures that are ignored between two passes because the machine was suspended.
+    ///
+    /// Without a limit, a machine that stalls all the time would keep running a broken service.
     private static let mostExcuses = 5
 
-    /// How often the guard wakes during a check, and how late it may be.
+    /// How often the guard wakes up during a check to detect that the machine was suspended.
     ///
-    /// A pause that goes unnoticed takes at most half of the check's time.
+    /// A wake-up that is late by more than this interval counts as a suspension. So a suspension
+    /// that goes unnoticed uses up at most half of the check's timeout.
     private var lookInterval: Duration { min(.milliseconds(100), plan.timeout / 4) }
 
-    /// The next action for a check.
+    /// What the guard has to do next about the health check.
     enum Step: Hashable {
         case start
-        /// Kill the check, because it has failed. There is a result if it has to be reported.
+        /// Kill the check, because it has timed out.
+        ///
+        /// The result is `nil` if the failure does not have to be reported.
         case kill(CheckResult?)
         case nothing
     }
 
+    /// Creates the schedule for a service that starts now, beginning with a grace period.
     init(_ plan: CheckPlan, from now: Instant) {
         self.plan = plan
         graceUntil = now + plan.grace
         phase = .waiting(until: now + plan.interval)
     }
 
-    /// The checks of a machine begin at once, have no grace, and keep their rate even if they are slow.
+    /// Creates the schedule for checks that test the machine whether or not it leads (`--check-on
+    /// all`).
+    ///
+    /// These checks begin immediately, have no grace period, and keep their rate even if they are
+    /// slow.
     init(ofMachine plan: CheckPlan, from now: Instant) {
         self.plan = plan
         graceUntil = now
@@ -70,11 +108,14 @@ struct CheckSchedule: Hashable, Sendable {
         phase = .waiting(until: now)
     }
 
-    /// Forgets the failures, begins a new grace period, and starts no check while suspended.
+    /// Resets the failure count and begins a new grace period.
+    ///
+    /// If `isDisabled` is true, no further check starts until the next call of this method.
     mutating func restart(isSuspended: Bool, at now: Instant) {
         self.isSuspended = isSuspended
-        // A unit that replaces its main process stays active, and the daemon goes on relying on the
-        // last pass. It must hear of the next failure, even in the new grace period.
+        // A unit that replaces its main process stays active, so `raftd` keeps relying on the last
+        // pass. In that case `isPassing` stays true, so that the next failure is reported even
+        // during the new grace period.
         if isSuspended { isPassing = false }
         failures = 0
         hasPassed = false
@@ -84,19 +125,22 @@ struct CheckSchedule: Hashable, Sendable {
         if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
     }
 
-    /// Lets the present grace period last its whole time, even if a check passes.
+    /// Makes the current grace period last its full length, even if a check passes.
     mutating func keepGrace() { keepsGrace = true }
 
-    /// Ignores the result of a running check, because the guard kills it for another reason.
+    /// Ignores the result of the running check, which the guard is killing for a reason other than
+    /// a timeout.
     mutating func discard(at now: Instant) {
         if isRunning { phase = .killed(next: now + plan.interval) }
     }
 
-    /// When there is something to do, if no event comes before.
+    /// When `advance(at:)` has to be called next.
+    ///
+    /// The value is `nil` while checks are disabled and none is running.
     var deadline: Instant? {
         switch phase {
         case .waiting(let until): isSuspended ? nil : until
-        case .running(let limit, let nextLook): min(limit, nextLook)
+        case .running(let limit, let nextWakeUp): min(limit, nextWakeUp)
         case .killed(let next): next
         }
     }
@@ -104,10 +148,10 @@ struct CheckSchedule: Hashable, Sendable {
     /// Whether a check is running and was not killed.
     var isRunning: Bool { if case .running = phase { true } else { false } }
 
-    /// Whether the check has failed so often that the command must end.
+    /// Whether the check has failed so many times in a row that the service must be stopped.
     var hasFailed: Bool { failures >= plan.failures }
 
-    /// Advances the schedule, and returns what is due.
+    /// Returns whether it is time to start a check, or to kill one that has timed out.
     mutating func advance(at now: Instant) -> Step {
         lookForPause(at: now)
         switch phase {
@@ -124,26 +168,38 @@ struct CheckSchedule: Hashable, Sendable {
         }
     }
 
+    /// Detects that the machine was suspended if the guard has woken up much later than planned.
     private mutating func lookForPause(at now: Instant) {
-        guard case .running(let limit, let nextLook) = phase else { return }
-        if now > nextLook + lookInterval { wasPaused = true }
+        guard case .running(let limit, let nextWakeUp) = phase else { return }
+        if now > nextWakeUp + lookInterval { wasPaused = true }
         phase = .running(limit: limit, nextLook: now + lookInterval)
     }
 
-    /// Notes the end of a check; `failure` is `nil` if the check passed.
+    /// Records that the check's process has ended, and schedules the next check.
     ///
-    /// - Returns: the result, if it is news.
+    /// `failure` is `nil` if the check passed.
+    ///
+    /// - Returns: The result to report to `raftd`, or `nil` if there is nothing to report.
     mutating func finish(_ failure: TaskFailure?, at now: Instant) -> CheckResult? {
         defer { phase = .waiting(until: nextStart ?? now + plan.interval) }
+        // The guard has killed this check, so its exit status says nothing about the service.
         if case .killed = phase { return nil }
-        guard let failure else { return isSuspended || isOutdated ? nil : pass() }
+        guard let failure else {
+            let ignoresPass = isSuspended || isOutdated
+            return ignoresPass ? nil : pass()
+        }
         lookForPause(at: now)
         return fail(failure, at: now)
     }
 
+    /// Counts a failure unless the grace period or a suspension of the machine excuses it, and
+    /// returns the result to report, if any.
     private mutating func fail(_ failure: TaskFailure, at now: Instant) -> CheckResult? {
-        let isInGrace = now < graceUntil && (keepsGrace || !hasPassed)
-        guard !isSuspended, !isInGrace || isPassing else { return nil }
+        guard !isSuspended else { return nil }
+        let hasPassEndedGrace = hasPassed && !keepsGrace
+        let isInGrace = now < graceUntil && !hasPassEndedGrace
+        // During the grace period, a failure is reported only to withdraw an earlier pass.
+        if isInGrace, !isPassing { return nil }
         if wasPaused, excuses < Self.mostExcuses {
             excuses += 1
             return nil
@@ -153,6 +209,8 @@ struct CheckSchedule: Hashable, Sendable {
         return .failing(inARow: isInGrace ? 0 : failures, failure)
     }
 
+    /// Resets the failure count, and returns a result to report unless `raftd` already knows that
+    /// the check passes.
     private mutating func pass() -> CheckResult? {
         let wasPassing = isPassing
         isPassing = true

@@ -1,7 +1,7 @@
 /// Which peers run the health check.
 package enum CheckScope: String, Hashable, Sendable, CaseIterable {
-    /// The leader, while its service runs.
+    /// Only the leader runs the check, while its service is running.
     case leader
-    /// Every peer that may lead, because the server runs on every machine.
+    /// Every peer that may lead runs the check, because the checked server runs on every machine.
     case all
 }

@@ -1,15 +1,15 @@
 internal import Raft
 
-/// Notices that the daemon of a unit has died, although systemd still calls the unit active.
+/// Detects that a unit's daemon has died although systemd still reports the unit as active.
 ///
-/// That happens with `RemainAfterExit=yes`, which systemd gives to every init script. But such a
-/// unit may just as well load firewall rules and need no process. So an empty control group only
-/// counts if the unit has had a lasting process.
+/// This happens with `RemainAfterExit=yes`, which systemd sets for every init script. However, such
+/// a unit might only load firewall rules and need no process at all. So an empty control group
+/// counts as a dead daemon only if the unit has started a daemon or has had a long-running process.
 struct DaemonWatch: Hashable, Sendable {
-    /// Whether the unit has ever started a daemon.
+    /// Whether the unit has ever started a process that detached itself as a daemon.
     ///
-    /// This outlasts a restart of the unit, because a daemon with a broken configuration may die
-    /// before anyone can see it.
+    /// The value survives a restart of the unit, because a daemon with a broken configuration may
+    /// die before it can be observed.
     private var startsDaemon = false
     private var hadLastingProcess = false
     private var hadMainProcess = false
@@ -18,37 +18,45 @@ struct DaemonWatch: Hashable, Sendable {
 
     private(set) var isDead = false
 
-    /// How long the control group must stay empty.
+    /// How long the control group must stay empty before the daemon counts as dead.
     ///
-    /// It is read after systemd has answered, and a `systemctl restart` may begin in between.
+    /// The control group is read after systemd has reported the unit's state, and a `systemctl
+    /// restart` may begin between the two.
     static let confirmationTime = Duration.milliseconds(200)
 
-    /// How long a process that an init script leaves behind, but not detached, must have run.
+    /// How long a process that an init script leaves behind must run to count as the service, if it
+    /// has not detached itself.
     ///
-    /// It may be the service, as in `nohup server &`, or a helper, as in `arping -c 3 ... &`.
+    /// Such a process may be the service, as in `nohup server &`, or a short-lived helper, as in
+    /// `arping -c 3 ... &`.
     private static let lastingTimeAfterFork = Duration.seconds(4)
 
-    /// Whether the daemon seems dead, and another answer from systemd has to confirm that.
+    /// Whether the daemon appears to be dead, but another status from systemd has yet to confirm
+    /// it.
     var needsConfirmation: Bool { emptySince != nil && !isDead }
 
-    /// Forgets the present run of the unit.
+    /// Forgets the current run of the unit, but remembers whether the unit has ever started a
+    /// daemon.
     mutating func reset() {
         let startedDaemon = startsDaemon
         self = DaemonWatch()
         startsDaemon = startedDaemon
     }
 
-    /// Records the state of the unit.
+    /// Updates `isDead` from the latest status of the unit.
     ///
-    /// Under an init script, a daemon that dies at once looks like a helper that has done its job.
-    /// Without a health check, it is safer to take the process for a daemon. With one, the check
-    /// can tell, so only a process that has run for long counts.
+    /// Under an init script, a daemon that dies immediately looks like a helper that has finished
+    /// its job. Without a health check, it is safer to assume that the process was a daemon. A
+    /// health check can tell the difference, so if there is a check, only a long-running process
+    /// counts.
     mutating func update(with status: UnitStatus, hasHealthCheck: Bool, at now: Instant) {
         guard status.state == .active, let processes = status.processes else { return reset() }
         let expectsDaemon = status.isForking && !hasHealthCheck
-        startsDaemon = expectsDaemon && (startsDaemon || processes == .daemon)
+        let hasSeenDaemon = startsDaemon || processes == .daemon
+        startsDaemon = expectsDaemon && hasSeenDaemon
         isDead = false
-        // A reload may replace the daemon, and its own command is no lasting process.
+        // A reload may replace the daemon, and the reload command must not count as a long-running
+        // process.
         guard !status.hasJob else {
             emptySince = nil
             return
@@ -59,8 +67,8 @@ struct DaemonWatch: Hashable, Sendable {
             emptySince = nil
             return
         }
-        let lastingTime = expectsDaemon ? Self.lastingTimeAfterFork : lastingTime(for: status)
-        if let since = populatedSince.take(), now - since >= lastingTime {
+        let requiredLifetime = expectsDaemon ? Self.lastingTimeAfterFork : lastingTime(for: status)
+        if let since = populatedSince.take(), now - since >= requiredLifetime {
             hadLastingProcess = true
         }
         guard startsDaemon || hadLastingProcess else { return }
@@ -69,7 +77,7 @@ struct DaemonWatch: Hashable, Sendable {
         isDead = now >= since + Self.confirmationTime
     }
 
-    /// How long a process that has not detached itself must have run to count as the service.
+    /// Returns how long a process that has not detached itself must run to count as the service.
     private func lastingTime(for status: UnitStatus) -> Duration {
         // A main process that succeeds is probably a setup script under `Type=simple`.
         if hadMainProcess, !status.isForking, status.exit == .status(0) { return .seconds(60) }

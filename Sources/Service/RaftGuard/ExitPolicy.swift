@@ -1,9 +1,9 @@
-/// What a peer does when its service ends by itself.
+/// What a peer does when its service exits without having been asked to.
 package enum ExitPolicy: String, Hashable, Sendable, CaseIterable {
-    /// Start it again, after a pause that grows from 100 ms to 10 s.
+    /// Restart the service after a backoff that grows from 100 ms to 10 s.
     case restart
-    /// Hand the leadership over, and stay away from it for a while.
+    /// Hand the leadership over to another peer, and avoid leading for a while.
     case resign
-    /// Hand the leadership over, and exit with the command's status.
+    /// Hand the leadership over to another peer, and exit `raftd` with the service's exit status.
     case exit
 }

@@ -1,30 +1,41 @@
 internal import Raft
 
-/// This machine has the floating addresses from before the command starts until it has ended, and
-/// never after the lease. A leader that finds itself replaced has them removed earlier.
+/// The part of the guard that adds, renews, announces and removes the floating IP addresses.
+///
+/// The machine holds the addresses from before the service starts until it has ended, but never
+/// beyond the end of the lease. A leader that learns that it has been replaced orders their removal
+/// earlier.
 extension Guard {
-    /// Floating addresses that this machine has, or is about to have.
+    /// The renewal and announcement schedule of the floating addresses that this machine holds or
+    /// is adding.
     struct HeldAddress: Hashable {
         var lastRenewal: Instant
         var nextRenewal: Instant
-        /// The announcements that are left, in order.
+        /// When to send the remaining announcements (ARP or neighbour advertisement), in ascending
+        /// order.
         var announcements: [Instant] = []
-        /// Whether the kernel has added the addresses.
+        /// Whether the kernel has confirmed that the addresses were added.
         var isConfirmed = false
-        /// Since when the kernel has refused to renew them; `nil` after a success.
+        /// When the kernel began to refuse the renewal of the addresses.
+        ///
+        /// The value is `nil` if the last renewal succeeded.
         var refusedSince: Instant?
     }
 
-    /// When the addresses next require an action.
+    /// When the floating addresses next have to be renewed, announced or removed.
+    ///
+    /// The value is `nil` if the machine does not hold them.
     var addressDeadline: Instant? {
         address.map { addressLimit.orEarlier($0.nextRenewal).orEarlier($0.announcements.first) }
     }
 
-    /// When the addresses must go, even if a part of the command is left.
+    /// When the floating addresses must be removed, even if some of the service's processes are
+    /// still running.
     private var addressLimit: Instant {
         ((run?.leaseUntil ?? .zero) - GuardPlan.margin).orEarlier(exitLimit)
     }
 
+    /// Adds the floating addresses to this machine, and schedules their first renewal.
     mutating func takeAddress(at now: Instant, _ actions: inout [GuardAction]) {
         address = HeldAddress(lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
         actions.append(.holdAddress)
@@ -35,7 +46,9 @@ extension Guard {
         actions += [.releaseAddress, .report(.address(isHeld: false))]
     }
 
-    /// Announces a new address, and lets the command go on if it waits for that address.
+    /// Handles the kernel's confirmation that the floating addresses were added or renewed.
+    ///
+    /// Newly added addresses are announced, and a service that was waiting for them is started.
     mutating func noteAddress(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         guard let held = address, let run else { return }
         if isNew || !held.isConfirmed || held.refusedSince != nil { restartAnnouncements(at: now) }
@@ -44,7 +57,7 @@ extension Guard {
         keepAddress(at: now, &actions)
         if address != nil { actions.append(.report(.address(isHeld: true))) }
         guard !held.isConfirmed else { return }
-        // The kernel may have kept the guard waiting.
+        // Adding the addresses may have taken so long that the lease is now about to expire.
         switch (phase, now < termination(of: run)) {
         case (.starting, true): launch(run.term, at: now, &actions)
         case (.starting, false): cancel(run, CommandEnd(nil, because: .lease), &actions)
@@ -57,13 +70,15 @@ extension Guard {
         address?.announcements = GuardPlan.announcements.map { now + .milliseconds($0) }
     }
 
+    /// Brings the next renewal forward, because an address was removed or its network has changed.
     mutating func hastenRenewal() {
         if let held = address { address?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetry }
     }
 
-    /// Ends a command that cannot have its address, or does not start it.
+    /// Stops the service, or cancels its start, because the kernel has refused a floating address.
     ///
-    /// A renewal is retried first, because a network manager removes a network while it reloads.
+    /// A refused renewal is first retried for a short time, because a network manager briefly
+    /// removes the network while it reloads.
     mutating func loseAddress(
         because reason: String, at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -92,7 +107,7 @@ extension Guard {
         actions.append(.report(.ended(run.term, end)))
     }
 
-    /// Renews the addresses, announces them, or removes them, if that is due.
+    /// Renews, announces or removes the floating addresses if it is time to do so.
     mutating func keepAddress(at now: Instant, _ actions: inout [GuardAction]) {
         guard var held = address else { return }
         guard now < addressLimit else { return releaseAddress(&actions) }

@@ -1,8 +1,11 @@
 internal import Raft
 
-/// The command starts under a lease, and ends before that lease does.
+/// The part of the guard that starts the service under a lease, and ends the service before the
+/// lease expires.
 extension Guard {
-    /// When the state of the command next requires an action.
+    /// When the current phase of the service next needs the guard to act.
+    ///
+    /// The value is `nil` if the phase has no time limit.
     var phaseDeadline: Instant? {
         switch phase {
         case .idle, .starting: nil
@@ -15,21 +18,35 @@ extension Guard {
         }
     }
 
-    /// When to ask the command to end, if there is no earlier order.
+    /// Returns when to send the stop signal if the lease is not extended in time.
+    ///
+    /// The service must be gone before its lease expires, because another peer may start the
+    /// service from then on. Suppose that peer 1 leads with an election timeout of 300 ms, and is
+    /// cut off from peers 2 and 3. Its lease is no longer extended, and expires at 1,000 ms.
+    ///
+    /// - At 940 ms, the guard sends SIGTERM, which gives the service 50 ms to exit.
+    /// - At 990 ms, the guard sends SIGKILL, which leaves the kernel 10 ms to end the processes.
+    /// - From 1,000 ms on, the new leader, peer 2, may start the service.
+    ///
+    /// If the guard sent SIGTERM only at 1,000 ms, the service could still be writing on peer 1
+    /// after it has started on peer 2. With `--cleanup`, both signals are sent 50 ms earlier, and
+    /// the cleanup is killed if it is still running at 990 ms.
     func termination(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
 
-    /// When to kill the command, whatever else is planned.
+    /// Returns when the service must be killed to be gone before its lease expires, even if it was
+    /// granted more time to stop.
     private func lastInstant(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
 
-    /// When a clean-up must have ended: before the lease ends, and before the guard of a dead
-    /// daemon ends.
+    /// Returns when the cleanup must have finished, which is shortly before the lease expires or,
+    /// if `raftd` is gone, before the guard exits.
     private func cleanupLimit(of run: Run) -> Instant {
         min(run.leaseUntil, exitLimit ?? .distantFuture) - GuardPlan.margin
     }
 
-    /// Runs the clean-up that a lost guard did not finish, or repeats one that has failed.
+    /// Runs the cleanup that a previous guard process did not finish, or retries a cleanup that has
+    /// failed.
     ///
-    /// No lease limits it, because this peer may no longer lead.
+    /// No lease limits this cleanup, because the peer may no longer be the leader.
     mutating func cleanUp(
         after term: Term, isRepeat: Bool, at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -40,14 +57,14 @@ extension Guard {
         actions.append(.spawn(.cleanup, term))
     }
 
-    /// Starts the command, unless its lease is about to end.
+    /// Begins a run of the service, unless its lease is about to expire.
     ///
-    /// The daemon may have been held up after it sent the order.
+    /// The lease is checked here because `raftd` may have been delayed after it sent the order.
     mutating func start(
-        _ term: Term, _ until: Instant, at now: Instant, _ actions: inout [GuardAction]
+        _ term: Term, _ leaseUntil: Instant, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard !isBusy else { return }
-        let run = Run(term: term, leaseUntil: until)
+        let run = Run(term: term, leaseUntil: leaseUntil)
         guard now < termination(of: run) else {
             return actions.append(.report(.ended(term, CommandEnd(nil, because: .lease))))
         }
@@ -59,7 +76,8 @@ extension Guard {
         }
     }
 
-    /// Starts the service of a run that has its lease and its address.
+    /// Starts the command or the systemd units, once the run has its lease and any floating
+    /// addresses.
     mutating func launch(_ term: Term, at now: Instant, _ actions: inout [GuardAction]) {
         switch plan.service {
         case .command: return actions.append(.spawn(.command, term))
@@ -71,15 +89,16 @@ extension Guard {
         note(.command, startedAs: 0, at: now, &actions)
     }
 
-    /// Extends the lease of the command; an old order never shortens it.
+    /// Extends the lease of the current run, but never shortens it.
     ///
-    /// If the command was asked to end because of its lease, a new lease does not save it: it may
-    /// be halfway through its end.
+    /// If the service is already stopping because its lease was running out, the extension is
+    /// ignored, because the service may be halfway through its shutdown.
     mutating func extend(_ until: Instant) {
         if case .terminating(_, because: .lease, _) = phase { return }
         change { $0.leaseUntil = max($0.leaseUntil, until) }
     }
 
+    /// Asks the service to stop, and arranges to kill it at `limit` at the latest.
     mutating func stop(by limit: Instant, at now: Instant, _ actions: inout [GuardAction]) {
         change { $0.stopBy = min($0.stopBy ?? limit, limit) }
         switch phase {
@@ -91,6 +110,9 @@ extension Guard {
         }
     }
 
+    /// Modifies the current run without changing the phase.
+    ///
+    /// This has no effect while the guard is idle.
     mutating func change(_ body: (inout Run) -> Void) {
         switch phase {
         case .idle: break
@@ -103,16 +125,18 @@ extension Guard {
         case .terminating(var run, let reason, let killAt):
             body(&run)
             phase = .terminating(run, because: reason, killAt: killAt)
-        case .killing(var run, let reason, let next, let pause):
+        case .killing(var run, let reason, let next, let interval):
             body(&run)
-            phase = .killing(run, because: reason, next: next, pause: pause)
+            phase = .killing(run, because: reason, next: next, pause: interval)
         case .cleaning(var run, let end, let limit):
             body(&run)
             phase = .cleaning(run, end, limit: limit)
         }
     }
 
-    /// Asks the command to end, and kills a running check, because it would only delay the end.
+    /// Asks the service to stop, and schedules its kill for `killAt`.
+    ///
+    /// A running health check is killed immediately, because it would only delay the stop.
     mutating func terminate(
         _ run: Run, _ checks: CheckSchedule?, because reason: CommandEnd.Reason, killAt: Instant,
         at now: Instant, _ actions: inout [GuardAction]
@@ -128,19 +152,21 @@ extension Guard {
         if checks?.isRunning == true { actions.append(.kill(.check)) }
     }
 
+    /// Kills all processes of the service, and enters the phase that repeats the kill until none is
+    /// left.
     mutating func kill(
         _ run: Run, because reason: CommandEnd.Reason, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
-        let pause = GuardPlan.killPauses.lowerBound
-        phase = .killing(run, because: reason, next: now + pause, pause: pause)
+        let interval = GuardPlan.killPauses.lowerBound
+        phase = .killing(run, because: reason, next: now + interval, pause: interval)
         if !units.isIdle { actions += units.kill(at: now).map(GuardAction.unit) }
         actions.append(.killAll)
     }
 
-    /// Kills a clean-up that takes too long.
+    /// Kills a cleanup that has run out of time.
     ///
-    /// The end is reported only when nothing is left of it.
+    /// The end of the run is reported only after all of the cleanup's processes have exited.
     private mutating func giveUpCleanup(
         _ run: Run, _ end: CommandEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -150,7 +176,7 @@ extension Guard {
         kill(run, because: end.reason, at: now, &actions)
     }
 
-    /// Kills what runs, without asking it to end first, because the daemon is dead.
+    /// Kills the service without first asking it to stop, because `raftd` has died.
     mutating func killUnlessEnded(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .starting(let run), .running(let run, _):
@@ -160,7 +186,8 @@ extension Guard {
         }
     }
 
-    /// Does everything that is due.
+    /// Enforces the deadlines of the current phase, by stopping or killing the service or its
+    /// cleanup.
     mutating func advance(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .idle, .starting: break
@@ -169,26 +196,33 @@ extension Guard {
             if now >= min(killAt, lastInstant(of: run)) {
                 kill(run, because: reason, at: now, &actions)
             }
-        case .killing(let run, let reason, let next, let pause) where now >= next:
+        case .killing(let run, let reason, let next, let interval) where now >= next:
             let longest = GuardPlan.killPauses.upperBound
-            // A spared unit does not linger, so a hand-over waits for it as long as the lease holds.
-            let longer = min(pause * 2, units.isSparing ? longest / 2 : longest)
-            phase = .killing(run, because: reason, next: now + longer, pause: longer)
+            // A unit that is allowed to finish its `ExecStop=` never reaches the longest interval,
+            // so it is not reported as lingering. A hand-over therefore waits for the unit as long
+            // as the lease holds.
+            let nextInterval = min(interval * 2, units.isSparing ? longest / 2 : longest)
+            phase = .killing(run, because: reason, next: now + nextInterval, pause: nextInterval)
             actions.append(.killAll)
-            // Together, the shorter pauses before this one are about as long as the longest.
-            if pause < longest, longer == longest { actions.append(.report(.lingers(run.term))) }
+            // The earlier intervals add up to about the longest one, so the first kill was about a
+            // second ago.
+            if interval < longest, nextInterval == longest {
+                actions.append(.report(.lingers(run.term)))
+            }
         case .cleaning(let run, let end, let limit) where now >= min(limit, cleanupLimit(of: run)):
             giveUpCleanup(run, end, at: now, &actions)
         case .killing, .cleaning: break
         }
     }
 
+    /// Stops the running service if its lease is about to expire, and otherwise starts or times out
+    /// its health check.
     private mutating func advance(
         _ run: Run, _ checks: CheckSchedule?, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard now < termination(of: run) else {
-            let last = lastInstant(of: run)
-            return terminate(run, checks, because: .lease, killAt: last, at: now, &actions)
+            let killTime = lastInstant(of: run)
+            return terminate(run, checks, because: .lease, killAt: killTime, at: now, &actions)
         }
         var run = run
         if now >= run.nextLook {
@@ -197,9 +231,9 @@ extension Guard {
             actions.append(.look)
         }
         guard var checks else { return }
-        let step = checks.advance(at: now)
+        let checkAction = checks.advance(at: now)
         phase = .running(run, checks)
-        switch step {
+        switch checkAction {
         case .start: actions.append(.spawn(.check, run.term))
         case .kill(let result):
             actions.append(.kill(.check))

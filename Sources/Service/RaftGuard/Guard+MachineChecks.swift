@@ -1,14 +1,22 @@
 internal import Raft
 
-/// With `--check-on all`, the check tests the machine, and the guard only reports its results.
+/// The part of the guard that runs the health check on leaders and followers alike (`--check-on
+/// all`).
+///
+/// Such a check tests the machine, so the guard only reports the results and never stops the
+/// service.
 extension Guard {
-    /// No check starts while the guard waits for the end of all its children, or is about to end.
+    /// Whether a check of the machine may run.
+    ///
+    /// It may not while the guard is waiting for all of its children to exit, or after `raftd` is
+    /// gone.
     private var mayCheckMachine: Bool {
         if case .killing = phase { false } else { daemon == .alive }
     }
 
     var machineCheckDeadline: Instant? { mayCheckMachine ? machineChecks?.deadline : nil }
 
+    /// Turns the health checks of the machine on or off, and kills a check that is still running.
     mutating func checkMachine(_ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
         machineChecks = isOn ? plan.check.map { CheckSchedule(ofMachine: $0, from: now) } : nil

@@ -1,15 +1,18 @@
 internal import Raft
 
-/// A standby runs without a lease, until the daemon orders it to lead.
+/// The part of the guard that runs a standby, which is a command that starts without a lease and
+/// waits until its peer leads.
 extension Guard {
-    /// A repeat of the clean-up that runs beside a standby.
+    /// A retry of a failed cleanup, which runs while the command is on standby.
     struct Repeat: Hashable {
         let term: Term
-        /// When to kill it; `nil` after the kill.
+        /// When to kill the cleanup.
+        ///
+        /// The value is `nil` once it has been killed.
         var limit: Instant?
     }
 
-    /// The run that the guard is busy with, if any.
+    /// The current run of the service, or `nil` while the guard is idle.
     var run: Run? {
         switch phase {
         case .idle: nil
@@ -19,33 +22,35 @@ extension Guard {
         }
     }
 
-    /// Whether the command runs without a lease, or a part of it does.
+    /// Whether the current run is a standby, which has no lease, even if it is already being
+    /// stopped.
     var isStandingBy: Bool { run?.isStandby == true }
 
     mutating func standBy(run number: UInt64, _ actions: inout [GuardAction]) {
         guard !isBusy else { return }
         var run = Run(term: .zero, leaseUntil: .distantFuture)
-        // A standby has taken nothing that belongs to the leader, so it needs no clean-up.
+        // A standby has not acquired any of the leader's resources, so it needs no cleanup.
         run.isStandby = true
         run.isCleanedUp = true
         phase = .starting(run)
         actions.append(.spawnStandby(run: number))
     }
 
-    /// Puts the standby under a lease, and confirms that unless the lease is about to end.
+    /// Puts the standby command under a lease, and confirms this to `raftd` unless the lease is
+    /// about to expire.
     mutating func lead(
-        _ term: Term, _ until: Instant, at now: Instant, _ actions: inout [GuardAction]
+        _ term: Term, _ leaseUntil: Instant, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard case .running(var run, _) = phase, run.isStandby, besideStandby == nil else {
             return
         }
         run.term = term
-        run.leaseUntil = until
+        run.leaseUntil = leaseUntil
         run.isStandby = false
         run.isCleanedUp = false
         phase = .running(run, plan.check.map { CheckSchedule($0, from: now) })
         restartChecks(at: now)
-        guard now < until - plan.noticeBeforeEnd else { return }
+        guard now < leaseUntil - plan.noticeBeforeEnd else { return }
         guard !plan.holdsAddress else { return takeAddress(at: now, &actions) }
         actions.append(.report(.started(term, process: run.process)))
     }
@@ -58,14 +63,16 @@ extension Guard {
         actions.append(.spawn(.cleanup, term))
     }
 
-    /// Kills a repeat beside the standby that takes too long.
+    /// Kills the cleanup that is being retried during a standby, if it has run out of time.
     mutating func limitRepeat(at now: Instant, _ actions: inout [GuardAction]) {
         guard let limit = besideStandby?.limit, now >= limit else { return }
         besideStandby?.limit = nil
         actions.append(.kill(.cleanup))
     }
 
-    /// Notes the end of a repeat beside the standby; `failure` is `nil` if it has succeeded.
+    /// Reports the outcome of a cleanup that was retried during a standby.
+    ///
+    /// `failure` is `nil` if the cleanup succeeded.
     mutating func endRepeat(_ failure: TaskFailure?, _ actions: inout [GuardAction]) {
         guard let ended = besideStandby.take() else { return }
         let failure = ended.limit == nil ? .tookTooLong : failure

@@ -1,7 +1,11 @@
 internal import Raft
 
-/// The guard's reactions to the processes that it started.
+/// The part of the guard that reacts when the command, a health check or a cleanup starts or ends.
 extension Guard {
+    /// Enters the running phase once the service has been launched, and schedules its health
+    /// checks.
+    ///
+    /// The start of a check or a cleanup needs no reaction.
     mutating func note(
         _ task: GuardTask, startedAs process: UInt32, at now: Instant,
         _ actions: inout [GuardAction]
@@ -10,13 +14,18 @@ extension Guard {
         let isActivating = plan.service == .units
         actions.append(
             .report(isActivating ? .activating(run.term) : .started(run.term, process: process)))
-        let check = run.isStandby || machineChecks != nil ? nil : plan.check
+        let needsOwnChecks = !run.isStandby && machineChecks == nil
+        let check = needsOwnChecks ? plan.check : nil
         phase = .running(run, check.map { CheckSchedule($0, from: now) })
         if check != nil { restartChecks(at: now) }
-        change { ($0.nextLook, $0.process) = (now + GuardPlan.lookInterval, process) }
+        change { run in
+            run.nextLook = now + GuardPlan.lookInterval
+            run.process = process
+        }
         if let stopBy = run.stopBy { stop(by: stopBy, at: now, &actions) }
     }
 
+    /// Handles a process that could not be started, which counts as a failure of its task.
     mutating func note(
         _ task: GuardTask, failedWith errno: UInt32, at now: Instant,
         _ actions: inout [GuardAction]
@@ -36,6 +45,7 @@ extension Guard {
         }
     }
 
+    /// Handles the exit of the command, a health check or a cleanup.
     mutating func note(
         _ task: GuardTask, endedWith end: ProcessEnd, at now: Instant,
         _ actions: inout [GuardAction]
@@ -51,10 +61,12 @@ extension Guard {
         }
     }
 
-    /// Handles the end of the command's main process: everything that it started has to end, too.
+    /// Handles the exit of the command's main process, after which all of its other processes have
+    /// to end too.
     ///
-    /// If the command was asked to end, the rest may use all the time that is left. The main
-    /// process may only be a shell that started the service.
+    /// If the command was asked to stop, the other processes may use the rest of the time to stop,
+    /// because the main process may be only a shell that started the service. Otherwise they are
+    /// killed immediately.
     private mutating func noteCommand(
         _ end: ProcessEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
@@ -66,12 +78,16 @@ extension Guard {
         }
     }
 
-    /// Begins the checks anew; they run only while all units are active, and not during a pause.
+    /// Restarts the health checks with a new grace period.
+    ///
+    /// The checks stay disabled while the peer is paused, or while any unit of the service is not
+    /// active.
     mutating func restartChecks(at now: Instant) {
         let isPaused = units.isPaused
         machineChecks?.restart(isSuspended: isPaused, at: now)
         guard case .running(let run, var checks?) = phase else { return }
-        checks.restart(isSuspended: isPaused || plan.service == .units && !units.areActive, at: now)
+        let isWaitingForUnits = plan.service == .units && !units.areActive
+        checks.restart(isSuspended: isPaused || isWaitingForUnits, at: now)
         if keepsGrace { checks.keepGrace() }
         phase = .running(run, checks)
     }
@@ -83,13 +99,19 @@ extension Guard {
         phase = .running(run, checks)
     }
 
-    /// Reports a command that a signal has stopped, and reports again when it continues.
+    /// Reports to `raftd` that a signal such as SIGSTOP has suspended a process of the command.
+    ///
+    /// If `process` is `nil`, the report says that the command is running again.
     mutating func note(stopped process: UInt32?, _ actions: inout [GuardAction]) {
         guard case .running(let run, _) = phase, run.stopped != process else { return }
         change { $0.stopped = process }
         actions.append(.report(.stopped(process: process)))
     }
 
+    /// Reports a health check's result to `raftd`, and stops the service if the check has failed
+    /// too many times in a row.
+    ///
+    /// `checks` is the schedule that has already recorded the result.
     mutating func note(
         _ result: CheckResult?, _ checks: CheckSchedule, of run: Run, at now: Instant,
         _ actions: inout [GuardAction]
@@ -100,16 +122,21 @@ extension Guard {
         terminate(run, checks, because: .check, killAt: now + plan.grace, at: now, &actions)
     }
 
+    /// Removes the floating addresses and starts the cleanup, once all processes of an ending
+    /// service have exited.
+    ///
+    /// If no cleanup has to run, the run is finished immediately.
     mutating func noteAllGone(at now: Instant, _ actions: inout [GuardAction]) {
         guard units.isIdle else { return }
-        let (run, reason): (Run, CommandEnd.Reason)
+        let run: Run
+        let reason: CommandEnd.Reason
         switch phase {
-        case .killing(let last, let cause, _, _):
-            run = last
-            reason = cause
-        case .terminating(let last, let cause, _) where last.exit != nil:
-            run = last
-            reason = cause
+        case .killing(let endingRun, let endReason, _, _):
+            run = endingRun
+            reason = endReason
+        case .terminating(let endingRun, let endReason, _) where endingRun.exit != nil:
+            run = endingRun
+            reason = endReason
         case .idle, .starting, .running, .terminating, .cleaning: return
         }
         releaseAddress(&actions)
@@ -120,12 +147,15 @@ extension Guard {
         actions += [.report(.cleaning(run.term)), .spawn(.cleanup, run.term)]
     }
 
-    /// Notes the outcome of a clean-up; `failure` is `nil` if it has succeeded.
+    /// Records the outcome of a cleanup, and reports a failure to `raftd`.
+    ///
+    /// `failure` is `nil` if the cleanup succeeded.
     mutating func noteCleanup(of run: Run, failure: TaskFailure?, _ actions: inout [GuardAction]) {
         uncleanedTerm = failure == nil ? nil : run.term
         if let failure { actions.append(.report(.cleanupFailed(failure))) }
     }
 
+    /// Returns to the idle phase, and reports to `raftd` that the run has ended.
     private mutating func finish(
         _ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction]
     ) {
@@ -133,8 +163,8 @@ extension Guard {
         guard !run.isRepeat else {
             return actions.append(.report(.repeated(hasSucceeded: uncleanedTerm == nil)))
         }
-        // Before this guard is ready, it cleans up after a lost one: the report that it is ready
-        // also says that the lost guard's command has ended.
+        // A guard that is not ready yet was cleaning up after the previous guard. Its `ready`
+        // report also tells `raftd` that the previous guard's service has ended.
         if isReady { actions.append(.report(.ended(run.term, end))) }
     }
 }

@@ -1,8 +1,10 @@
 internal import Raft
 
-/// The guard's reactions to the units that stand in for its command.
+/// The part of the guard that manages a service which consists of systemd units instead of a
+/// command.
 extension Guard {
-    /// Does everything about the units that is due.
+    /// Performs the actions that are due for the systemd units, and gives up on a start that
+    /// systemd has not accepted in time.
     mutating func keepUnits(at now: Instant, _ actions: inout [GuardAction]) {
         if units.isStartOverdue(at: now) {
             note(.refused("systemd does not answer"), at: now, &actions)
@@ -10,21 +12,25 @@ extension Guard {
         actions += units.advance(at: now).map(GuardAction.unit)
     }
 
-    /// Until when the will waits for a unit that finishes its `ExecStop=`; `nil` if there is none.
+    /// How long the last will is held back for a unit that is allowed to finish its `ExecStop=`.
     ///
-    /// The work of such a unit goes on meanwhile, so nothing may hurry a successor. After the
-    /// lease, the other peers need no will.
+    /// The value is `nil` if there is no such unit.
+    ///
+    /// The unit is still doing its work during that time, so the next leader must not be told to
+    /// start early. Once the lease has expired, the other peers no longer need the last will.
     var sparedUnitLimit: Instant? {
         guard units.hasSparedUnit, let run else { return nil }
         return run.leaseUntil.orEarlier(exitLimit)
     }
 
+    /// Passes an event from systemd to the `UnitController`, and reacts to the resulting change in
+    /// the state of the units.
     mutating func note(_ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]) {
-        let news = units.note(event, at: now)
+        let stateChange = units.note(event, at: now)
         for crash in units.takeCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
         }
-        switch (news, phase) {
+        switch (stateChange, phase) {
         case (.active(let process)?, .running(let run, _)):
             actions.append(.report(.started(run.term, process: process)))
             restartChecks(at: now)
@@ -32,7 +38,8 @@ extension Guard {
             actions.append(.report(.activating(run.term)))
             restartChecks(at: now)
         case (.ended(let end)?, .running(var run, let checks)):
-            // The other units get their grace, because each is a service of its own.
+            // The other units get their full time to stop, because each one is a service in its own
+            // right.
             run.exit = end.exit
             run.cause = end.cause
             terminate(

@@ -1,90 +1,140 @@
 package import Raft
 
-/// The small process beside the daemon that ends what the daemon started, and announces its death.
+/// The logic of the guard, a small companion process of `raftd` that ends the service before its
+/// lease expires and tells the other peers when `raftd` has died.
 ///
-/// The guard is a value: events go in, actions come out. It knows nothing of Raft except for its
-/// orders: a command may run until an instant, and some datagrams must leave when the daemon is
-/// dead.
+/// The lease is the time during which no other peer will start the service. A separate process
+/// enforces it, so that the service ends in time even if `raftd` hangs or crashes. The guard knows
+/// nothing about Raft. It only knows until when the service may run, and which datagrams to send
+/// after `raftd` has died (the ``LastWill``).
+///
+/// This type makes no system calls. `GuardProcess` in RaftDaemon, or the simulator, passes each
+/// ``GuardInput`` to ``handle(_:at:)`` and performs the returned actions. A run of the service goes
+/// through the phases `starting`, `running`, `terminating`, `killing` and `cleaning`, and skips
+/// those that it does not need. ``GuardPlan`` has the time limits. In `raftd`, ``GuardSupervisor``
+/// takes over if the guard itself fails.
+///
+/// A failing health check takes the following path:
+///
+/// 1. `advanceRunningService` starts a check whenever the `HealthCheckSchedule` says that one is
+///    due, and kills a check that times out.
+/// 2. The check's exit arrives in `handleTaskEnd`, which has the schedule count the failure.
+/// 3. `applyCheckResult` reports each counted failure to `raftd`. When the limit is reached (by
+///    default, 3 in a row), it calls `beginGracefulStop`, which asks the service to stop.
+/// 4. If the service is still running after ``GuardPlan/grace``, `advancePhase` kills it.
+/// 5. When no process is left, `handleDescendantsGone` removes the floating addresses and starts
+///    the cleanup, if there is one.
+/// 6. `finishRun` reports the end with the reason `check`. `raftd` then applies its ``ExitPolicy``,
+///    for example by handing the leadership over.
 package struct Guard: Hashable, Sendable {
     let plan: GuardPlan
     var phase = Phase.idle
     var daemon = Daemon.alive
     private var will = Will()
-    /// Whether the guard has reported that it is ready.
+    /// Whether the guard has told `raftd` that it is ready to start the service.
     private(set) var isReady = false
-    /// The term of the last command, if the clean-up after it has failed.
+    /// The term of the last run, if the cleanup after that run has failed.
     var uncleanedTerm: Term?
-    /// The repeat of the clean-up that runs beside a standby, if any.
+    /// The cleanup that is being retried while the command is on standby, if any.
     var besideStandby: Repeat?
-    /// The floating addresses, while this machine may have them.
+    /// The state of the floating addresses.
+    ///
+    /// The value is `nil` unless this machine holds them or is adding them.
     var address: HeldAddress?
-    /// The checks that run whether or not this peer leads, in place of those of a run.
+    /// The schedule of the health checks that run whether or not this peer leads (`--check-on
+    /// all`).
+    ///
+    /// While it is set, a run of the service has no checks of its own.
     var machineChecks: CheckSchedule?
-    /// Whether a run keeps the whole grace period of its check; see ``GuardOrder/keepGrace(_:)``.
+    /// Whether the health check's grace period lasts its full length even after a pass, as set by
+    /// ``GuardOrder/keepGrace(_:)``.
     var keepsGrace = false
     var units = UnitKeeper()
-    /// Until when to open the will once more if the command ends; later, its lease is over anyway.
+    /// Until when the guard sends the last will a second time if the service ends.
+    ///
+    /// After this time, the service's lease has expired or the guard exits. The value is `nil` if
+    /// no second sending is pending.
     private var laterWillUntil: Instant?
-    /// Whether the guard has repeated the clean-up without an order.
+    /// Whether the guard has already retried a failed cleanup on its own, after `raftd` was gone.
     private var hasMadeLastAttempt = false
 
-    /// The state of the command.
+    /// The stage that the service has reached between its start and the end of its cleanup.
     enum Phase: Hashable {
-        /// No command runs.
+        /// Neither the service nor the cleanup after it is running.
         case idle
+        /// The guard is waiting for the floating addresses to be added, or for the command to be
+        /// spawned.
         case starting(Run)
-        case running(Run, CheckSchedule?)
-        /// The command was asked to end, and so was everything that it started. They have time to
-        /// do so.
-        case terminating(Run, because: CommandEnd.Reason, killAt: Instant)
-        /// The command has ended or was killed, or its clean-up was killed.
+        /// The service is running.
         ///
-        /// The guard kills everything that is left, until nothing is left.
+        /// The schedule is `nil` if this run has no health checks of its own.
+        case running(Run, CheckSchedule?)
+        /// The service has been asked to stop, and will be killed if it is still running at
+        /// `killAt`.
+        case terminating(Run, because: CommandEnd.Reason, killAt: Instant)
+        /// The guard repeatedly kills all remaining processes, at growing intervals, until none is
+        /// left.
+        ///
+        /// This phase begins when the command has exited, or when the service or its cleanup has to
+        /// be killed.
         case killing(Run, because: CommandEnd.Reason, next: Instant, pause: Duration)
-        /// Everything has ended, and the clean-up runs.
+        /// All processes of the service have exited, and the cleanup is running.
         case cleaning(Run, CommandEnd, limit: Instant)
     }
 
-    /// A command that runs for a leadership, or stands by for one.
+    /// One run of the service, either for a term in which this peer leads or as a standby.
     struct Run: Hashable {
         var term: Term
         var leaseUntil: Instant
+        /// The id of the command's main process, or 0 if there is none.
         var process: UInt32 = 0
-        /// Whether the command has no lease yet.
+        /// Whether the command was started as a standby and has not been given a lease yet.
         var isStandby = false
+        /// The earliest kill time that `raftd` has ordered.
+        ///
+        /// The value is `nil` if `raftd` has not ordered a stop.
         var stopBy: Instant?
         var exit: ProcessEnd?
-        /// What happened to a unit or the address, in words.
+        /// A description of the problem with a unit or a floating address that ended the run.
+        ///
+        /// It is empty if there was no such problem.
         var cause = ""
-        /// Whether the main process succeeded and left something running.
+        /// Whether the main process exited successfully but left other processes running.
         var hasLeftOthers = false
-        /// When to look next for a process that a signal has stopped, and the one that the last
-        /// look found.
+        /// When to check next whether a signal such as SIGSTOP has suspended a process of the
+        /// command.
         var nextLook = Instant.zero
+        /// The id of the process that was last found suspended, or `nil` if none was.
         var stopped: UInt32?
-        /// Whether the clean-up has already used up its time.
+        /// Whether no cleanup follows this run, because it is a standby or because its cleanup has
+        /// already timed out.
         var isCleanedUp = false
-        /// Whether only the clean-up runs, because it has failed before.
+        /// Whether this run consists only of the retry of a failed cleanup.
         var isRepeat = false
     }
 
-    /// The state of the daemon.
+    /// Whether `raftd` is alive and, if it is gone, how far the guard has got with sending its last
+    /// will.
     enum Daemon: Hashable {
-        /// The daemon gives orders.
+        /// `raftd` is running, and the guard obeys its orders.
         case alive
-        /// The daemon is dead or about to end. First, the command has to end.
+        /// `raftd` has died or is quitting, and the guard is waiting for the service to end before
+        /// it sends the last will.
         case gone(since: Instant)
-        /// The will is open.
+        /// The guard began to send the last will at `startedAt`, and has sent the messages whose
+        /// delay is at most `sentUpTo`.
         case told(since: Instant, opened: Instant, upTo: Duration, isDone: Bool)
     }
 
-    /// A guard that has nothing to do yet.
+    /// Creates an idle guard that waits for orders from `raftd`.
     package init(_ plan: GuardPlan) { self.plan = plan }
 
-    /// Whether a command runs, or a part of it, or its clean-up.
+    /// Whether a run is in progress, from the start of the service until its processes and its
+    /// cleanup have ended.
     package var isBusy: Bool { phase != .idle }
 
-    /// Whether a repeat of the clean-up runs, or a part of it.
+    /// Whether a failed cleanup is being retried, or the processes of such a retry are being
+    /// killed.
     package var isRepeating: Bool {
         guard besideStandby == nil else { return true }
         return switch phase {
@@ -93,10 +143,15 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
-    /// Whether another peer may start its command; it waits neither for a repeat nor for a standby.
+    /// Whether the service has ended here, so that another peer may start it.
+    ///
+    /// A standby or the retry of a cleanup may still be running, because the next leader does not
+    /// wait for either.
     private var hasCommandEnded: Bool { !isBusy || isRepeating || isStandingBy }
 
-    /// When the guard next needs ``GuardInput/clockAdvanced``; `nil` if nothing is under way.
+    /// When the guard next needs the input ``GuardInput/clockAdvanced``.
+    ///
+    /// The value is `nil` if the guard is only waiting for other inputs.
     package var deadline: Instant? {
         [
             phaseDeadline, daemonDeadline, besideStandby?.limit, addressDeadline, units.deadline,
@@ -105,7 +160,8 @@ package struct Guard: Hashable, Sendable {
         .compactMap { $0 }.min()
     }
 
-    /// Takes one step: handles an event, and returns the actions that follow, in order.
+    /// Handles one input and everything that is due by `now`, and returns the actions to perform,
+    /// in order.
     package mutating func handle(_ input: GuardInput, at now: Instant) -> [GuardAction] {
         var actions: [GuardAction] = []
         switch input {
@@ -147,17 +203,17 @@ package struct Guard: Hashable, Sendable {
         return actions
     }
 
-    /// Repeats a failed clean-up once in the time that is left, because no daemon will order it.
+    /// Retries a failed cleanup once before the guard exits, because `raftd` is gone and cannot
+    /// order a retry.
     private mutating func makeLastAttempt(at now: Instant, _ actions: inout [GuardAction]) {
-        guard let uncleanedTerm, !isBusy, !hasMadeLastAttempt, let exitLimit,
-            now + GuardPlan.cleanupTime < exitLimit
-        else { return }
+        guard let term = uncleanedTerm, !isBusy, !hasMadeLastAttempt else { return }
+        guard let exitTime = exitLimit, now + GuardPlan.cleanupTime < exitTime else { return }
         hasMadeLastAttempt = true
-        cleanUp(after: uncleanedTerm, isRepeat: true, at: now, &actions)
+        cleanUp(after: term, isRepeat: true, at: now, &actions)
     }
 
-    /// Reports that the guard can start a command, as soon as nothing is left of a lost guard's
-    /// command.
+    /// Tells `raftd` that the guard can start the service, as soon as any cleanup after the
+    /// previous guard has finished.
     private mutating func reportReadiness(_ actions: inout [GuardAction]) {
         guard !isReady, !isBusy else { return }
         isReady = true
@@ -187,19 +243,22 @@ package struct Guard: Hashable, Sendable {
         case .will(let will): self.will = will
         case .quit:
             daemon = .gone(since: now)
-            // No lease limits a standby.
-            let span = isStandingBy ? plan.notice : GuardPlan.longestStopAtQuit
-            stop(by: now + span, at: now, &actions)
+            // A standby has no lease to limit its stop, so it gets the time that a service has when
+            // its lease runs out.
+            let timeToStop = isStandingBy ? plan.notice : GuardPlan.longestStopAtQuit
+            stop(by: now + timeToStop, at: now, &actions)
         }
     }
 
-    /// Kills the command, because without a daemon, there is no lease under which it could run.
+    /// Kills the service after `raftd` has died, because the service has no lease without `raftd`.
     private mutating func loseDaemon(at now: Instant, _ actions: inout [GuardAction]) {
         if daemon == .alive { daemon = .gone(since: now) }
         killUnlessEnded(at: now, &actions)
     }
 
-    /// When the guard ends at the latest; `nil` while there is a daemon.
+    /// The latest time at which the guard process exits after `raftd` is gone.
+    ///
+    /// The value is `nil` while `raftd` is alive.
     var exitLimit: Instant? {
         switch daemon {
         case .alive: nil
@@ -207,72 +266,85 @@ package struct Guard: Hashable, Sendable {
         }
     }
 
+    /// When the guard next has to send a part of the last will or to exit.
+    ///
+    /// The value is `nil` while `raftd` is alive.
     private var daemonDeadline: Instant? {
         switch daemon {
         case .alive: nil
         case .gone(let since): sparedUnitLimit ?? since + plan.patienceForEnd
         case .told(_, _, _, isDone: true): exitLimit
-        case .told(_, let opened, let last, isDone: false):
-            will.nextDelay(after: last).map { opened + $0 } ?? laterWillUntil
+        case .told(_, let startedAt, let sentUpTo, isDone: false):
+            will.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? laterWillUntil
         }
     }
 
-    /// Opens the will, sends the messages that are due, and ends the guard.
+    /// Sends the messages of the last will that are due, and exits the guard when its work is done.
     ///
-    /// The will opens when nothing is left of the command, or when that takes too long. In that
-    /// case it opens again at the command's end, so that the successor does not wait for the lease.
-    /// If the clean-up has failed, the rest of the lease is left for its repeats.
+    /// The guard begins to send when all processes of the service have exited, or when it has
+    /// waited too long for them. In the second case, it sends the last will again once the service
+    /// has ended, so that the next leader does not have to wait for the lease to expire. It does
+    /// not send again if the cleanup has failed, so that the rest of the lease remains for retries
+    /// of the cleanup.
     private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
+        // The last will was sent while the service was still running. Start over if the service has
+        // ended since.
         if let until = laterWillUntil, case .told(let since, _, _, _) = daemon,
             hasCommandEnded || now >= until
         {
             laterWillUntil = nil
             if hasCommandEnded, uncleanedTerm == nil { daemon = .gone(since: since) }
         }
+        // A unit that is finishing its `ExecStop=` holds the last will back. If the unit takes too
+        // long, no last will is sent.
         if case .gone(let since) = daemon, let limit = sparedUnitLimit {
             guard now >= limit else { return }
             daemon = .told(since: since, opened: now, upTo: .zero, isDone: true)
             actions.append(.closeSocket)
         }
         if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
-            daemon = .told(
-                since: since, opened: now, upTo: .microseconds(-1), isDone: false)
+            // The negative value makes the messages with a delay of zero due.
+            daemon = .told(since: since, opened: now, upTo: .microseconds(-1), isDone: false)
             if !hasCommandEnded, let run {
                 laterWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
             }
         }
-        guard case .told(let since, let opened, let last, let wasDone) = daemon else { return }
-        let span = now - opened
+        guard case .told(let since, let startedAt, let sentUpTo, let wasDone) = daemon else {
+            return
+        }
+        let elapsed = now - startedAt
         if !wasDone {
-            let due = will.due(after: last, upTo: span)
+            let due = will.due(after: sentUpTo, upTo: elapsed)
             for message in due {
                 guard let bytes = message.datagram(at: now, hasEnded: hasCommandEnded) else {
                     continue
                 }
                 actions.append(.send(bytes, to: message.address))
             }
-            let isDone = will.nextDelay(after: span) == nil && laterWillUntil == nil
-            daemon = .told(since: since, opened: opened, upTo: span, isDone: isDone)
+            let isDone = will.nextDelay(after: elapsed) == nil && laterWillUntil == nil
+            daemon = .told(since: since, opened: startedAt, upTo: elapsed, isDone: isDone)
             if isDone { actions.append(.closeSocket) }
         }
-        guard case .told(_, _, _, isDone: true) = daemon, let exitLimit else { return }
-        if !isBusy || now >= exitLimit { actions.append(.exit) }
+        guard case .told(_, _, _, isDone: true) = daemon, let exitTime = exitLimit else { return }
+        if !isBusy || now >= exitTime { actions.append(.exit) }
     }
 }
 
 extension Will {
-    /// The messages that are due after `last` and not later than `span`, in the order of the will.
-    fileprivate func due(after last: Duration, upTo span: Duration) -> [Message] {
-        messages.filter { $0.delays.contains { $0 > last && $0 <= span } }
+    /// Returns the messages that have a delay longer than `sentUpTo` and at most `elapsed`, in
+    /// their original order.
+    fileprivate func due(after sentUpTo: Duration, upTo elapsed: Duration) -> [Message] {
+        messages.filter { $0.delays.contains { $0 > sentUpTo && $0 <= elapsed } }
     }
 
-    /// When the next message is due after `span`, counted from the opening.
-    fileprivate func nextDelay(after span: Duration) -> Duration? {
-        messages.flatMap(\.delays).filter { $0 > span }.min()
+    /// Returns the shortest delay of any message that is longer than `elapsed`, or `nil` if no
+    /// message is left to send.
+    fileprivate func nextDelay(after elapsed: Duration) -> Duration? {
+        messages.flatMap(\.delays).filter { $0 > elapsed }.min()
     }
 }
 
 extension Instant {
-    /// Later than every reading of a clock.
+    /// An instant that is later than any real reading of the clock.
     static let distantFuture = Instant(microseconds: 1 << 53 - 1)
 }

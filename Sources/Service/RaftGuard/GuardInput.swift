@@ -1,120 +1,134 @@
 package import Raft
 
-/// Everything that can happen to a guard.
+/// An event that the guard process passes to ``Guard/handle(_:at:)``.
 package enum GuardInput: Hashable, Sendable {
-    /// The guard's process runs.
+    /// The guard process has started.
     ///
-    /// If the previous guard was lost, this one first cleans up after the command of this term.
+    /// If it replaces a guard that failed, it first runs the cleanup for the given term. The term
+    /// is `nil` if no cleanup is outstanding.
     case begun(cleaningUpAfter: Term?)
 
-    /// Time has passed; the guard needs this event when its ``Guard/deadline`` is reached.
+    /// Time has passed.
+    ///
+    /// The guard needs this input when its ``Guard/deadline`` is reached.
     case clockAdvanced
 
-    /// The daemon gave an order.
+    /// `raftd` has sent an order.
     case order(GuardOrder)
 
-    /// The daemon is dead, and the guard has read all its orders.
+    /// `raftd` has died, and the guard has read all of its orders.
     case daemonDied
 
-    /// A process was started: its program exists and could be run.
+    /// A process was started successfully, which means that its program exists and could be
+    /// executed.
     case spawned(GuardTask, process: UInt32)
 
-    /// A process could not be started; `errno` has the reason.
+    /// A process could not be started, for the reason in `errno`.
     case spawnFailed(GuardTask, errno: UInt32)
 
-    /// A process that the guard started has ended; processes that it started itself may live on.
+    /// A process that the guard started has exited, although its descendants may still be running.
     ///
-    /// `leavingOthers` is true if the command's main process succeeded, and something that it
-    /// started still runs. A program that goes into the background looks like this.
+    /// `leavingOthers` is true if the command's main process exited successfully and left other
+    /// processes running, as a program does when it puts itself into the background.
     case taskEnded(GuardTask, ProcessEnd, leavingOthers: Bool = false)
 
-    /// No child is left, and therefore no process that a child started, in whatever group or
-    /// session.
+    /// The guard has no children left, so no descendant is running in any process group or session.
     ///
-    /// This is certain, because the guard becomes the parent of every orphan among them.
+    /// This is certain because the guard is a subreaper, which adopts every orphaned descendant.
     case descendantsGone
 
-    /// The system did not allow the guard to kill a process.
+    /// The kernel did not allow the guard to kill a process.
     case killRefused(process: UInt32, errno: UInt32)
 
-    /// The result of ``GuardAction/look``: a process of the command that a signal has stopped;
-    /// `nil` if there is none.
+    /// The result of ``GuardAction/findSuspendedProcess``, with the id of a process of the command
+    /// that a signal such as SIGSTOP has suspended.
+    ///
+    /// The id is `nil` if no process is suspended.
     case looked(stopped: UInt32?)
 
-    /// The result of ``GuardAction/holdAddress``: this machine has the address, which it lacked
-    /// before if `isNew`.
+    /// ``GuardAction/holdAddress`` has succeeded, so this machine holds the floating addresses.
+    ///
+    /// `isNew` is true if an address was missing before or its interface has changed, so that it
+    /// has to be announced.
     case addressHeld(isNew: Bool)
 
-    /// The result of ``GuardAction/holdAddress``: the address cannot be added, for this reason.
+    /// ``GuardAction/holdAddress`` could not add a floating address, for the given reason.
     case addressRefused(String)
 
-    /// An address is gone, or its interface or network has changed since the last renewal.
+    /// A floating address has disappeared, or its interface or network has changed since the last
+    /// renewal.
     case addressDisturbed
 
+    /// Something has happened to the systemd units of the service.
     case unit(UnitEvent)
 }
 
 /// A kind of process that a guard starts.
 package enum GuardTask: Hashable, Sendable, CaseIterable {
-    /// The command, which runs only under a lease.
+    /// The service's command, which runs under a lease or as a standby.
     case command
-    /// The check of the command's health.
+    /// The health check (`--check-command`).
     case check
-    /// The clean-up after the command.
+    /// The cleanup that runs after the service has ended (`--cleanup`).
     case cleanup
 }
 
-/// Everything that a guard can do.
+/// An action that ``Guard`` asks its process to perform.
 package enum GuardAction: Hashable, Sendable {
-    /// Start a process for this term's leadership.
+    /// Start the process of a task for the given term.
     ///
-    /// Report the outcome (``GuardInput/spawned(_:process:)``,
-    /// ``GuardInput/spawnFailed(_:errno:)``) before you handle any other event.
+    /// The caller must pass the outcome (``GuardInput/spawned(_:process:)`` or
+    /// ``GuardInput/spawnFailed(_:errno:)``) to the guard before any other input.
     case spawn(GuardTask, Term)
 
-    /// Start the command as a standby, and report the outcome as for ``spawn(_:_:)``.
+    /// Start the command as a standby, without a lease, and pass the outcome to the guard as for
+    /// ``spawn(_:_:)``.
     case spawnStandby(run: UInt64)
 
-    /// Send the stop signal to the command's main process alone.
+    /// Send the stop signal only to the command's main process.
     case terminateMain
 
-    /// Send the stop signal to the command and everything that it has started.
+    /// Send the stop signal to the command and all of its descendants.
     case terminateAll
 
-    /// Kill the command and everything that it has started, as far as it can be found.
+    /// Kill the command and all of its descendants that can be found.
     ///
-    /// If the search takes long, the first attempt may miss processes that left the command's
-    /// group.
+    /// Where searching for descendants is slow, the first attempt may miss processes that have left
+    /// the command's process group.
     case killAll
 
-    /// Look for a process of the command that a signal has stopped
-    /// (``GuardInput/looked(stopped:)``).
+    /// Search for a process of the command that a signal such as SIGSTOP has suspended, and reply
+    /// with ``GuardInput/suspensionChecked(suspendedProcess:)``.
     case look
 
-    /// Kill one process that the guard started, with its process group.
+    /// Kill the process of one task, together with the processes that it has started.
     case kill(GuardTask)
 
-    /// Add the floating addresses or renew them, and report the outcome as for ``spawn(_:_:)``.
+    /// Add or renew the floating addresses, and pass the outcome to the guard before any other
+    /// input.
     case holdAddress
 
-    /// Tell the neighbours that this machine has the floating addresses.
+    /// Announce to the local network, by ARP or neighbour advertisement, that this machine holds
+    /// the floating addresses.
     case announceAddress
 
-    /// Remove the floating addresses.
+    /// Remove the floating addresses from this machine.
     case releaseAddress
 
+    /// Perform an action on the systemd units of the service.
     case unit(UnitAction)
 
-    /// Send a report to the daemon.
+    /// Send a report to `raftd`.
     case report(GuardReport)
 
-    /// Send a datagram of the will.
+    /// Send one datagram of the last will to another peer.
     case send([UInt8], to: [UInt8])
 
-    /// Close the peer's socket. Nothing else will be sent, and the host may now refuse datagrams to
-    /// the dead peer.
+    /// Close the guard's copy of the peer's UDP socket, because nothing more will be sent.
+    ///
+    /// From then on, the kernel can refuse datagrams that are sent to the dead peer.
     case closeSocket
 
-    /// End the guard's own process.
+    /// Exit the guard process.
     case exit
 }

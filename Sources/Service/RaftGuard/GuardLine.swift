@@ -1,23 +1,24 @@
 internal import Raft
 
-/// A message between the daemon and its guard, as one line of text.
+/// A message between `raftd` and its guard process, which is encoded as one line of text.
 package protocol GuardLine: Sendable {
-    /// The line, without its line feed.
+    /// The message encoded as a line of text, without the trailing line feed.
     var line: String { get }
 
-    /// Parses a line without its line feed; `nil` if it makes no sense.
+    /// Parses a line that has no trailing line feed, or returns `nil` if the line is malformed.
     init?(line: Substring)
 }
 
 extension GuardLine {
-    /// The bytes to write: the line and its line feed.
+    /// The encoded message with its trailing line feed, ready to be written to the other process.
     package var bytes: [UInt8] { Array(line.utf8) + [GuardLines<Self>.lineFeed] }
 }
 
-/// Reads lines from a stream that may cut them anywhere.
+/// Reassembles the messages between `raftd` and its guard from a byte stream that may be split at
+/// any point.
 ///
-/// An incomplete line is ignored, because its writer died before the end. So is a line that makes
-/// no sense.
+/// Malformed lines are ignored. An incomplete last line, which remains if the writer dies in the
+/// middle of a message, is never returned.
 package struct GuardLines<Line: GuardLine>: Sendable {
     private var unread: [UInt8] = []
 
@@ -25,7 +26,7 @@ package struct GuardLines<Line: GuardLine>: Sendable {
 
     package init() {}
 
-    /// Adds the next bytes of the stream, and returns the messages of all lines that they complete.
+    /// Appends the next bytes of the stream, and returns the messages whose lines are now complete.
     package mutating func take(_ bytes: some Collection<UInt8>) -> [Line] {
         unread += bytes
         guard let end = unread.lastIndex(of: Self.lineFeed) else { return [] }
@@ -35,7 +36,7 @@ package struct GuardLines<Line: GuardLine>: Sendable {
     }
 }
 
-/// The words of a line, in order.
+/// Reads the space-separated words of a line one at a time.
 struct Words {
     private var rest: ArraySlice<Substring>
 
@@ -43,7 +44,9 @@ struct Words {
 
     var isAtEnd: Bool { rest.isEmpty }
 
-    /// The next word, which stays in place.
+    /// The next word, without consuming it.
+    ///
+    /// The value is `nil` at the end of the line.
     var peek: Substring? { rest.first }
 
     mutating func next() -> Substring? { rest.popFirst() }
@@ -54,7 +57,8 @@ struct Words {
 
     mutating func instant() -> Instant? { number().map { Instant(microseconds: $0) } }
 
-    /// Reads the next word as bytes.
+    /// Reads the next word as hexadecimal bytes with the prefix `x`, or returns `nil` if it has
+    /// another form.
     mutating func bytes() -> [UInt8]? {
         guard let word = next(), word.first == "x" else { return nil }
         var digits = word.dropFirst()
@@ -69,14 +73,14 @@ struct Words {
         return bytes
     }
 
-    /// Reads the next word as text.
+    /// Reads the next word as hexadecimal bytes, and decodes them as UTF-8 text.
     mutating func text() -> String? { bytes().map { String(decoding: $0, as: UTF8.self) } }
 }
 
 extension [UInt8] {
-    /// The bytes as a word: a letter, and two digits for each byte.
+    /// The bytes encoded as the letter `x` followed by two hexadecimal digits for each byte.
     ///
-    /// Because of the letter, an empty array is a word as well.
+    /// The prefix ensures that even an empty array is encoded as a word.
     var hexadecimal: String {
         "x" + map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }

@@ -1,71 +1,88 @@
 package import Raft
 
-/// An order of the daemon to its guard, on one line.
+/// An order that `raftd` sends to its guard process.
 ///
-/// All instants are readings of this machine's clock, which both processes share. The guard obeys
-/// the orders in sequence, including all those that the daemon wrote before it died.
+/// All instants are readings of this machine's clock, which both processes share. The guard carries
+/// out the orders in sequence, including all those that `raftd` wrote before it died.
 package enum GuardOrder: Hashable, Sendable {
-    /// Run the command for this leadership, whose lease holds until this instant.
+    /// Start the service for the given term, under a lease that expires at `leaseUntil`.
     ///
-    /// The guard obeys only while nothing runs. It answers with ``GuardReport/started(_:process:)``
-    /// or ``GuardReport/cannotStart(_:errno:because:)``.
+    /// The guard ignores this order unless it is idle. It replies with
+    /// ``GuardReport/started(_:process:)`` or ``GuardReport/cannotStart(_:errno:because:)``.
     case start(Term, leaseUntil: Instant)
 
-    /// Run the command without a lease; the number of this run is the name of its socket.
+    /// Start the command as a standby, which runs without a lease until this peer leads.
     ///
-    /// The guard obeys and answers as for ``start(_:leaseUntil:)``, with the term zero.
+    /// The number of the run is used to name the command's socket. The guard treats this order like
+    /// ``start(_:leaseUntil:)``, and replies with the term zero.
     case standBy(run: UInt64)
 
-    /// The standby becomes the command of this leadership, whose lease holds until this instant.
+    /// Promote the standby to the service of the given term, under a lease that expires at
+    /// `leaseUntil`.
     ///
-    /// The guard obeys only while a standby runs. It confirms the lease with
+    /// The guard ignores this order unless a standby is running. It confirms the lease with
     /// ``GuardReport/started(_:process:)``.
     case lead(Term, leaseUntil: Instant)
 
-    /// The lease of the running command holds at least until this instant.
+    /// Extend the lease of the running service to at least the given time.
     ///
-    /// This has no effect after the command was asked to end because of its lease.
+    /// This has no effect once the guard has asked the service to stop because its lease was
+    /// running out.
     case extend(until: Instant)
 
-    /// End the command now, and kill it at this instant, or earlier if the lease ends.
+    /// Ask the service to stop now, and kill it at the given time, or earlier if the lease runs
+    /// out.
     ///
-    /// Of two such orders, the earlier instant counts.
+    /// If the guard receives several of these orders, the earliest time applies.
     case stop(by: Instant)
 
-    /// Remove the floating addresses now, even if the command still runs; this run never gets them back.
+    /// Remove the floating addresses now, even if the service is still running.
+    ///
+    /// The current run does not get them back.
     case releaseAddress
 
-    /// Announce the floating addresses as often as new ones, if this machine has them.
+    /// Repeat the initial burst of announcements for the floating addresses, if this machine holds
+    /// them.
     case announceAddress
 
-    /// Repeat the clean-up after the command of this term; zero if no command has run.
+    /// Retry the cleanup for the service of the given term, which is zero if the service has not
+    /// run yet.
     ///
-    /// The guard obeys only while nothing runs except a standby. It answers with
-    /// ``GuardReport/repeated(hasSucceeded:)``.
+    /// The guard ignores this order unless it is idle or runs only a standby. It replies with
+    /// ``GuardReport/cleanupRetryEnded(hasSucceeded:)``.
     case cleanUp(after: Term)
 
-    /// Begin or end to run the check whether or not this peer leads; its failures then end nothing.
+    /// Start or stop running the health check whether or not this peer leads (`--check-on all`).
+    ///
+    /// The guard only reports the failures of such checks, and does not stop the service.
     case checkMachine(Bool)
 
-    /// Whether the check's grace period lasts its whole time, instead of ending at the first pass.
+    /// Set whether the health check's grace period lasts its full length, instead of ending at the
+    /// first pass.
     ///
-    /// `true` also applies to a grace period that has begun, and `false` only to later ones.
+    /// `true` also applies to a grace period that has already begun, whereas `false` applies only
+    /// to later ones.
     case keepGrace(Bool)
 
-    /// Begin or end a pause, in which the guard runs no check, and neither starts nor misses a unit.
+    /// Begin or end a pause (`raftctl pause`).
+    ///
+    /// During a pause, the guard runs no health checks, starts no units, and does not treat a
+    /// stopped unit as a failure.
     case pause(Bool)
 
-    /// Send this when the daemon is dead, in place of the previous will; an empty will revokes that
-    /// one.
+    /// Replace the last will, which the guard sends after `raftd` has died.
+    ///
+    /// An empty last will revokes the previous one.
     case will(Will)
 
-    /// End the command if one runs, then send the will, and exit. The daemon ends in an orderly
-    /// way.
+    /// Stop the service if it is running, send the last will, and exit.
+    ///
+    /// `raftd` sends this order when it shuts down normally.
     case quit
 }
 
 extension GuardOrder: GuardLine {
-    /// The line, without its line feed.
+    /// The order encoded as a line of text, without the trailing line feed.
     package var line: String {
         switch self {
         case .start(let term, let until): "start \(term) \(until.microseconds)"
@@ -84,7 +101,8 @@ extension GuardOrder: GuardLine {
         }
     }
 
-    /// Parses a line without its line feed; `nil` if it is not an order.
+    /// Parses a line that has no trailing line feed, or returns `nil` if the line is not a valid
+    /// order.
     package init?(line: Substring) {
         var words = Words(line)
         guard let order = Self.read(&words), words.isAtEnd else { return nil }

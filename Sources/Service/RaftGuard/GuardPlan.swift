@@ -1,46 +1,59 @@
 internal import Raft
 
-/// The tasks of a guard, as far as they are known when it starts.
+/// The settings and time limits of a guard process, which are fixed when it starts.
+///
+/// The plan says what kind of service runs under the lease, whether there are floating addresses, a
+/// health check and a cleanup, and how the service is stopped. `raftd` and its guard use the same
+/// plan, so `raftd` can work out when the guard must have acted without asking it.
+///
+/// The most important limits count back from the end of the lease. The guard asks the service to
+/// stop ``noticeBeforeEnd`` before the lease expires, and kills the service ``stopTimeAtLeaseEnd``
+/// later. The remaining time is reserved for the kill to take effect, and for the cleanup.
 package struct GuardPlan: Hashable, Sendable {
-    /// What runs under the lease.
+    /// The kind of service that the guard runs under the lease.
     package enum Service: Hashable, Sendable, CaseIterable {
-        /// A child of the guard.
+        /// A command that runs as a child process of the guard.
         case command
-        /// Units that systemd starts; the guard treats them together as its command.
+        /// One or more systemd units, which the guard starts and stops together as one service.
         case units
-        /// Nothing, so the guard only holds the address.
+        /// There is no process to run, and the guard only holds the floating addresses.
         case nothing
     }
 
     package let service: Service
 
-    /// Whether this machine has floating addresses from before the command starts until its end.
+    /// Whether the guard adds floating addresses before the service starts, and removes them when
+    /// it has ended.
     package let holdsAddress: Bool
 
-    /// Whether a clean-up runs after each end of the command.
+    /// Whether a cleanup command runs each time the service has ended.
     package let hasCleanup: Bool
 
-    /// How to check the command's health; `nil` if there is no check.
+    /// The settings of the health check, or `nil` if there is no health check.
     package let check: CheckPlan?
 
-    /// How long a command may take to end after its check failed.
+    /// How long the service may take to stop after its health check has failed, before it is
+    /// killed.
     package let grace: Duration
 
-    /// How long it may take at any other stop, as long as its lease is renewed.
+    /// How long the service may take to stop for a reason other than a failed health check,
+    /// provided that its lease keeps being extended.
     package let plannedGrace: Duration
 
-    /// The signal that asks the command to end.
+    /// The signal that asks the command to stop.
     package let stopSignal: StopSignal
 
     /// Whether the stop signal first goes only to the command's main process.
     ///
-    /// The processes that it started get the signal when the main process has ended.
+    /// The other processes of the command get the signal when the main process has exited.
     package let stopsMainFirst: Bool
 
-    /// The shortest election timeout; the longer it is, the more patience the guard can afford.
+    /// The cluster's shortest election timeout.
+    ///
+    /// The longer it is, the longer the guard can afford to wait.
     let electionTimeout: Duration
 
-    /// The time between the request to end and the kill, if the lease runs out.
+    /// The time between the stop signal and the kill when the lease runs out.
     package let notice: Duration
 
     package init(
@@ -64,98 +77,118 @@ package struct GuardPlan: Hashable, Sendable {
 }
 
 extension GuardPlan {
-    /// How long before the lease ends the command is killed, because killing takes time, too.
+    /// How long before the lease expires the last kill is sent, because a kill takes time to have
+    /// an effect.
     static let margin = Duration.milliseconds(10)
 
-    /// The time before the end of the lease that is reserved for a clean-up.
+    /// The time that is reserved for the cleanup at the end of an expiring lease.
     static let cleanupTime = Duration.milliseconds(50)
 
-    /// How long a clean-up may take if the lease continues.
+    /// How long a cleanup may run before it is killed, unless the lease runs out first.
     package static let longestCleanup = Duration.seconds(10)
 
-    /// How long after its grace a command needs at most to end, including its clean-up.
+    /// The longest time from killing the service until it has ended and its cleanup has finished.
     ///
-    /// Only a process that the kernel cannot end takes longer.
+    /// Only a process that the kernel is unable to end takes longer.
     package var longestEnd: Duration { .seconds(1) + (hasCleanup ? Self.longestCleanup : .zero) }
 
-    /// How long the will waits for the end of a killed command: after that end, it can promise
-    /// more.
+    /// How long the guard waits for a killed service to exit before it sends the last will.
+    ///
+    /// The wait is worthwhile because the last will can tell the next leader more once the service
+    /// has ended.
     static let patience = Duration.milliseconds(40)
 
-    /// How long the will waits if there is also a clean-up.
+    /// How long the guard waits for a killed service to exit and for its cleanup to finish before
+    /// it sends the last will.
     static let patienceWithCleanup = Duration.milliseconds(100)
 
-    /// How long a guard outlives its daemon at most.
+    /// The longest time for which the guard process keeps running after `raftd` has died or quit.
     package static let longestAfterDeath = Duration.milliseconds(900)
 
-    /// How long a command has to end if its daemon quits, so that it ends before the guard does.
+    /// How long the service may take to stop when `raftd` quits, which is short enough for the
+    /// service to end before the guard exits.
     static let longestStopAtQuit = Duration.milliseconds(600)
 
-    /// How often a guard looks whether a signal has stopped its command.
+    /// How often the guard checks whether a signal such as SIGSTOP has suspended the command.
     ///
-    /// It wakes up for this only while its command is a standby.
+    /// The guard sets a timer for this only while the command is a standby. Otherwise it checks
+    /// when something else wakes it up.
     static let lookInterval = Duration.seconds(1)
 
-    /// The pauses between attempts to kill a command that has not ended: the first and the longest.
+    /// The first and the longest interval between repeated attempts to kill a service that has not
+    /// exited.
     static let killPauses = Duration.milliseconds(2)...Duration.seconds(1)
 
-    /// How long the kernel keeps an address that is not renewed, in seconds.
+    /// How long the kernel keeps a floating address that is not renewed, in seconds.
     ///
-    /// The kernel may be a second late, and the address must be gone within 4 s.
+    /// The address must be gone within 4 s, and the kernel may remove it a second late.
     package static let addressLifetime: UInt32 = 2
 
-    /// How often the guard renews the address; each time, every program that watches netlink wakes.
+    /// How often the guard renews the floating addresses.
+    ///
+    /// Each renewal wakes up every program that listens for netlink events.
     static let renewalInterval = Duration.seconds(1)
 
-    /// How soon the guard tries again if the kernel refuses a renewal.
+    /// How soon the guard tries again after the kernel has refused to renew a floating address.
     ///
-    /// No renewal follows another one sooner, even if a program keeps removing the address.
+    /// This is also the shortest time between two renewals, even if another program keeps removing
+    /// the address.
     static let renewalRetry = Duration.milliseconds(50)
 
-    /// How long a running service may lack the network of its addresses.
+    /// How long the service may keep running while the network of its floating addresses is
+    /// missing.
     ///
-    /// That is about as long as it may lack its peers.
+    /// This is about as long as a leader may keep running the service without hearing from its
+    /// peers.
     package var networkPatience: Duration { electionTimeout - notice }
 
-    /// How long the daemon waits for the next renewal.
+    /// How long `raftd` waits for the guard to renew the floating addresses before it replaces the
+    /// guard.
     ///
-    /// An address that expires in a pause comes back, so only a pause that outlasts a lease counts.
+    /// An address that expires while the guard is suspended is added again when the guard wakes up.
+    /// So only a suspension that lasts longer than a lease counts as a failure.
     var renewalLimit: Duration {
         max(.seconds(Self.addressLifetime), Self.renewalInterval + electionTimeout)
     }
 
-    /// When the guard announces a new address, in milliseconds after it was added.
+    /// When the guard announces a newly added floating address, in milliseconds after adding it.
     ///
-    /// An announcement may get lost, and a frozen machine may answer for the address for 3 s.
+    /// The announcement is repeated because it may get lost, and because a frozen former leader may
+    /// still answer for the address for 3 s.
     static let announcements = [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900]
 
-    /// How often the guard announces after that, because a router may trust its cache for hours.
+    /// How often the guard announces the floating addresses after the initial burst, because a
+    /// router may trust a stale cache entry for hours.
     static let announcementInterval = Duration.seconds(10)
 
-    /// How long before the end of its lease a command is killed.
+    /// How long before its lease expires the service is killed.
     var killBeforeEnd: Duration { Self.margin + (hasCleanup ? Self.cleanupTime : .zero) }
 
-    /// How long before the end of its lease a command is asked to end.
+    /// How long before its lease expires the service is asked to stop.
     ///
-    /// An extension that comes later has no effect, so the daemon must not count on one.
+    /// An extension of the lease that arrives after that point has no effect, so `raftd` must not
+    /// rely on it.
     package var noticeBeforeEnd: Duration { killBeforeEnd + notice }
 
-    /// How long the will waits for the end of the command.
+    /// The longest time for which the guard holds back the last will while it waits for the service
+    /// to end.
     var patienceForEnd: Duration { hasCleanup ? Self.patienceWithCleanup : Self.patience }
 }
 
-/// How a command's health is checked.
+/// The timing and the failure limit of the service's health check.
 package struct CheckPlan: Hashable, Sendable {
     /// The interval between two checks.
     package let interval: Duration
 
-    /// How long a check may take; a longer one counts as failed.
+    /// How long a check may run before it is killed and counts as failed.
     package let timeout: Duration
 
-    /// How many failures in a row end the command.
+    /// How many consecutive failures cause the service to be stopped.
     package let failures: UInt32
 
-    /// How long after the start failures do not count, unless a check has passed.
+    /// How long after the service has started failures are ignored.
+    ///
+    /// The first pass normally ends this grace period early.
     package let grace: Duration
 
     package init(

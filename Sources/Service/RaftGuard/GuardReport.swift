@@ -1,64 +1,73 @@
 package import Raft
 
-/// A report of the guard to the daemon, on one line.
+/// A report that the guard process sends to `raftd`.
 ///
-/// The term zero stands for a standby that has no lease yet.
+/// The term zero refers to a standby, which is a command that runs without a lease until its peer
+/// leads.
 package enum GuardReport: Hashable, Sendable {
-    /// The guard can start a command, because everything that a lost guard left behind is cleaned
-    /// up.
+    /// The guard is ready to start the service, and has cleaned up anything that a previous guard
+    /// left behind.
     case ready
 
-    /// systemd has the order to start the units, or restarts one of them.
+    /// systemd has been asked to start the units, or is restarting one of them.
     case activating(Term)
 
-    /// A unit has crashed, and the run goes on, because systemd restarts the unit.
+    /// A unit has crashed, but the run continues because systemd is restarting the unit.
     case crashed(Term, CommandEnd)
 
-    /// The guard stops the units without an order, because one of them or the address is gone.
+    /// The guard is stopping the units on its own, because a unit has ended or a floating address
+    /// was lost.
     case deactivating
 
-    /// This machine has the floating addresses, or no longer; the guard reports each renewal.
+    /// This machine has gained, renewed or released the floating addresses.
+    ///
+    /// The guard sends this report after every renewal.
     case address(isHeld: Bool)
 
-    /// The command runs: its program exists and could be run, or all units are active.
+    /// The service is running, because its command could be executed or all of its units are
+    /// active.
     ///
-    /// The process is 0 if there is none.
+    /// `process` is the id of the main process, or 0 if there is none.
     case started(Term, process: UInt32)
 
-    /// The command could not be started; `errno` has the reason.
+    /// The command could not be started, for the reason in `errno`.
     ///
-    /// There are also words if the number alone would mislead.
+    /// `because` has an explanation if the error number alone would be misleading.
     case cannotStart(Term, errno: UInt32, because: String = "")
 
-    /// The command and everything that it started have ended, and the clean-up begins.
+    /// All processes of the service have exited, and the cleanup is starting.
     case cleaning(Term)
 
-    /// The command and everything that it started have ended; the clean-up, if any, has run.
+    /// All processes of the service have exited, and the cleanup, if there is one, has run.
     case ended(Term, CommandEnd)
 
-    /// A process that the command started cannot be ended; `errno` has the reason.
+    /// The guard cannot kill a process of the command, for the reason in `errno`.
     ///
-    /// Mostly, the process runs with other rights. This is reported once for each process.
+    /// Usually the process runs with other privileges than the guard. Each process is reported only
+    /// once.
     case cannotEnd(process: UInt32, errno: UInt32)
 
-    /// The command was killed a second ago, but a part of it is still there, for this reason.
+    /// The service was killed a second ago, but a part of it has still not exited, for the given
+    /// reason.
     case lingers(Term, because: String = "")
 
-    /// A signal has stopped this process of the command; `nil` if none is stopped any longer.
+    /// A signal such as SIGSTOP has suspended this process of the command.
+    ///
+    /// The process is `nil` if no process is suspended any longer.
     case stopped(process: UInt32?)
 
-    /// The health check has a different result than before.
+    /// The health check has failed, or has begun to pass.
     case checked(CheckResult)
 
-    /// The clean-up has failed or took too long.
+    /// The cleanup has failed or timed out.
     case cleanupFailed(TaskFailure)
 
-    /// A repeat of the clean-up has ended, and nothing is left of it.
+    /// The retry of a cleanup has finished, and none of its processes is left.
     case repeated(hasSucceeded: Bool)
 }
 
 extension GuardReport: GuardLine {
-    /// The line, without its line feed.
+    /// The report encoded as a line of text, without the trailing line feed.
     package var line: String {
         switch self {
         case .ready: "ready"
@@ -82,7 +91,8 @@ extension GuardReport: GuardLine {
         }
     }
 
-    /// Parses a line without its line feed; `nil` if it is not a report.
+    /// Parses a line that has no trailing line feed, or returns `nil` if the line is not a valid
+    /// report.
     package init?(line: Substring) {
         var words = Words(line)
         guard let report = Self.read(&words), words.isAtEnd else { return nil }
@@ -170,10 +180,9 @@ extension Words {
         return (Term(term), result)
     }
 
-    /// How a process ended.
+    /// Reads a word that says how a process ended, such as `status:1` or `signal:9`.
     ///
-    /// The inner `nil` stands for "none", the outer one for a word that makes no
-    /// sense.
+    /// The result is `.some(nil)` for the word `none`, and `nil` for a malformed word.
     fileprivate mutating func end() -> ProcessEnd?? {
         if peek == "none" { return next().map { _ in nil } }
         switch numbered() {
@@ -192,7 +201,7 @@ extension Words {
         }
     }
 
-    /// A word and its number, such as `status:1`.
+    /// Reads a word that consists of a label and a number, such as `status:1`.
     private mutating func numbered() -> (Substring, UInt32)? {
         let parts = next()?.split(separator: ":", omittingEmptySubsequences: false) ?? []
         guard parts.count == 2, let number = UInt32(parts[1]) else { return nil }

@@ -1,109 +1,141 @@
 package import Raft
 
-/// The daemon's side of its guard: when to start one, when to act in its place, and when to replace
-/// it.
+/// Decides when `raftd` starts a guard process, when it ends the service in the guard's place, and
+/// when it replaces the guard.
 ///
-/// This is a value like the guard itself: events go in, actions come out. The daemon never signals
-/// a guard that works. Whenever the daemon ends, its orders end, and then the guard ends by itself.
+/// The guard normally ends the service before its lease expires, but the guard can itself be killed
+/// or hang. So `raftd` passes all orders and reports through this type, which handles these cases:
+///
+/// - If the guard misses a deadline, as judged by `LeaseWatchdog`, `raftd` kills the service
+///   itself. If the guard stays silent, it is replaced.
+/// - If the guard dies, `raftd` kills the processes that it left behind and starts a new guard,
+///   which first runs any outstanding cleanup.
+/// - If `raftd` shuts down, it orders the guard to quit, and waits a limited time for it.
+///
+/// `raftd` never signals a guard that is working. However `raftd` exits, the stream of orders ends,
+/// and the guard then exits by itself.
+///
+/// Like ``Guard``, this type makes no system calls. `GuardDriver` in RaftDaemon passes each input
+/// to ``handle(_:at:)`` and performs the returned actions.
 package struct GuardSupervisor: Hashable, Sendable {
     private enum Phase: Hashable {
-        /// No guard runs, and nothing is left of the last one. The next guard starts at this
-        /// instant.
-        case absent(until: Instant)
-        /// A guard runs.
-        case present(LeaseWatchdog)
-        /// The guard is gone, but perhaps not everything that it started.
+        /// No guard is running, and all processes of the previous guard have exited.
         ///
-        /// The daemon kills the rest again at `next`, after pauses that grow. A killed process may
-        /// end much later, when a disk lets go of it.
+        /// The next guard starts at `until`.
+        case absent(until: Instant)
+        /// A guard is running, and the watchdog checks that it meets its deadlines.
+        case present(LeaseWatchdog)
+        /// The guard is gone, but processes that it started may still be running.
+        ///
+        /// `raftd` kills them again at `nextKill`, at growing intervals. A killed process that is
+        /// blocked on a disk may exit much later.
         case clearing(next: Instant, pause: Duration)
-        /// The daemon may end.
+        /// There is nothing left to wait for, so `raftd` may exit.
         case left
     }
 
     private let plan: GuardPlan
     private var phase: Phase
-    /// The term of the last command that still needs a clean-up.
+    /// The term of the last run of the service, if its cleanup has yet to run.
     private var uncleanedTerm: Term?
-    /// The earliest start of the next guard: guards that are lost at once are replaced with a
-    /// pause.
+    /// The earliest time at which another guard may start, so that a guard that keeps dying
+    /// immediately is not restarted in a tight loop.
     private var pauseEnd = Instant.zero
-    /// The will that the next guard gets as well.
+    /// The current last will, which is kept so that it can be given to a replacement guard.
     private var will = Will()
-    /// When a daemon that has to end stops waiting; `nil` if it does not have to end.
+    /// When `raftd` stops waiting for the guard during a shutdown.
+    ///
+    /// The value is `nil` unless `raftd` is shutting down.
     private var leaveBy: Instant?
-    /// Why no guard could be started, if so; each reason is reported once.
+    /// Why the last attempt to start a guard failed, which is kept so that the same reason is
+    /// reported only once.
+    ///
+    /// The value is `nil` if no attempt has failed since a guard was last ready.
     private var problem: String?
-    /// Ends the units of a lost guard.
+    /// Kills the systemd units that a failed guard has left running.
     private var units = UnitKeeper()
 
-    /// Everything that can happen to the supervisor.
+    /// An event that `raftd` passes to ``GuardSupervisor/handle(_:at:)``.
     package enum Input: Hashable, Sendable {
-        /// Time has passed; needed when the ``GuardSupervisor/deadline`` is reached.
+        /// Time has passed.
+        ///
+        /// The supervisor needs this input when its ``GuardSupervisor/deadline`` is reached.
         case clockAdvanced
-        /// The server gives an order. Without a guard, the order is lost, except for a will.
+        /// The server has an order for the guard.
+        ///
+        /// If no guard is running, the order is dropped, except that a last will is kept for the
+        /// next guard.
         case order(GuardOrder)
         /// The guard sent a report.
         case report(GuardReport)
-        /// The guard has ended, or reads so slowly that its channel is full.
+        /// The guard has exited, or reads its orders so slowly that the channel is full.
         case guardLost
-        /// A guard could not be started.
+        /// A guard process could not be started, for the given reason.
         case cannotStart(String)
-        /// Nothing is left of what a guard started, except for processes that the system protects.
+        /// All processes that the failed guard started have exited, except for those that `raftd`
+        /// is not allowed to kill.
         case cleared
+        /// Something has happened to the systemd units that a failed guard has left running.
         case unit(UnitEvent)
-        /// The daemon has to end, and so has its command, whose lease ends at this instant.
+        /// `raftd` is shutting down, so the service, whose lease expires at `leaseUntil`, has to
+        /// end too.
         case leave(leaseUntil: Instant)
     }
 
-    /// Everything that the supervisor can ask for.
+    /// An action that the supervisor asks `raftd` to perform.
     package enum Action: Hashable, Sendable {
-        /// Start another guard; this is its first input.
+        /// Start a new guard process, which first runs the cleanup for the given term unless the
+        /// term is `nil`.
         case start(cleaningUpAfter: Term?)
-        /// Send the guard an order.
+        /// Send an order to the guard.
         case tell(GuardOrder)
-        /// Kill what the guard has started, as far as it can be found.
+        /// Kill all processes that the guard has started and that can be found, but not the guard
+        /// itself.
         case killCommand
-        /// Kill the guard and what it started, and let go of the guard.
+        /// Kill the guard and the processes that it has started, and close the channel to it.
         ///
-        /// The daemon then becomes the parent of what is left.
+        /// `raftd` then adopts any processes that remain.
         case killGuard
-        /// Kill the guard and what has come from it, and report when nothing is left
-        /// (``Input/cleared``).
+        /// Kill all remaining processes of the failed guard, and reply with ``Input/leftoversGone``
+        /// if none is left.
         case clear
-        /// Remove the floating addresses in the guard's place.
+        /// Remove the floating addresses, because the guard has failed to do so.
         case releaseAddress
+        /// Perform an action on the systemd units in the guard's place.
         case unit(UnitAction)
-        /// Tell the server that a unit of a lost guard finishes its `ExecStop=`.
+        /// Tell the server that a unit of the failed guard is still finishing its `ExecStop=`.
         case reportDeactivating
-        /// Tell the server that the guard and its command are gone.
+        /// Tell the server that the guard and the service are both gone.
         case reportGone
-        /// Tell the server that no guard can be started.
+        /// Tell the server that no guard can be started, for the given reason.
         case reportProblem(String)
     }
 
-    /// How long after the end of its lease a guard may take to quit.
+    /// How long after the lease has expired a shutting-down `raftd` waits for the guard to quit.
     static let longestQuit = Duration.seconds(2)
 
-    /// How long a daemon that has to end waits for what a guard left behind.
+    /// How long a shutting-down `raftd` waits for the processes of a failed guard to exit.
     static let longestClearing = Duration.seconds(1)
 
-    /// The pause before the next attempt if a guard cannot be started, or is lost at once.
+    /// The delay before the next attempt if a guard cannot be started or dies immediately.
     static let retryPause = Duration.seconds(1)
 
-    /// The pauses between attempts to kill what was left behind: the first and the longest.
+    /// The first and the longest interval between attempts to kill the processes of a failed guard.
     static let clearingPauses = Duration.milliseconds(1)...Duration.milliseconds(100)
 
-    /// Supervises the first guard, which has just started with this plan.
+    /// Creates a supervisor for the first guard process, which has just been started with the given
+    /// plan.
     package init(_ plan: GuardPlan, at now: Instant) {
         self.plan = plan
         phase = .present(LeaseWatchdog(plan, at: now))
     }
 
-    /// Whether the daemon may end, because there is nothing left to wait for.
+    /// Whether the shutdown is complete, so that `raftd` may exit.
     package var hasLeft: Bool { phase == .left }
 
-    /// When the supervisor next needs ``Input/clockAdvanced``; `nil` if nothing is under way.
+    /// When the supervisor next needs the input ``Input/clockAdvanced``.
+    ///
+    /// The value is `nil` if the supervisor is only waiting for other inputs.
     package var deadline: Instant? {
         let next: Instant? =
             switch phase {
@@ -112,16 +144,17 @@ package struct GuardSupervisor: Hashable, Sendable {
             case .clearing(let next, _): next.orEarlier(units.deadline)
             case .left: nil
             }
-        return hasLeft ? nil : next?.orEarlier(leaveBy) ?? leaveBy
+        guard !hasLeft else { return nil }
+        return next?.orEarlier(leaveBy) ?? leaveBy
     }
 
-    /// Takes one step: handles an event, and returns the actions that follow, in order.
+    /// Handles one input, and returns the actions to perform, in order.
     package mutating func handle(_ input: Input, at now: Instant) -> [Action] {
         let actions = react(to: input, at: now)
         return actions + units.advance(at: now).map(Action.unit)
     }
 
-    /// The removal of the addresses, if there are any.
+    /// The action that removes the floating addresses, or an empty list if the service has none.
     private var release: [Action] { plan.holdsAddress ? [.releaseAddress] : [] }
 
     private mutating func react(to input: Input, at now: Instant) -> [Action] {
@@ -147,7 +180,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             // The guard may have renewed the addresses while it was being killed.
             guard leaveBy == nil else { return release + finish(at: now) }
             phase = .absent(until: max(now, pauseEnd))
-            // The server must know this before another guard can take an order.
+            // The server must learn that this guard is gone before a new guard can accept an order.
             return release + [.reportGone]
         case .leave(let lease): return leave(lease, at: now)
         }
@@ -172,10 +205,12 @@ package struct GuardSupervisor: Hashable, Sendable {
         phase = .present(watchdog)
     }
 
+    /// Passes an order on to the guard, unless no guard is running or the guard is not in a state
+    /// to accept it.
     private mutating func give(_ order: GuardOrder, at now: Instant) -> [Action] {
         if case .will(let will) = order { self.will = will }
         guard case .present(let watchdog) = phase else { return [] }
-        // An order to start that was meant for a lost guard is not for the next one.
+        // An order to start that was meant for a failed guard must not reach its replacement.
         if case .start(let term, _) = order {
             guard watchdog.isIdle else { return [] }
             uncleanedTerm = plan.hasCleanup ? term : nil
@@ -191,30 +226,30 @@ package struct GuardSupervisor: Hashable, Sendable {
     }
 
     private mutating func advance(at now: Instant) -> [Action] {
-        if let leaveBy, now >= leaveBy { return giveUp(at: now) }
+        if let limit = leaveBy, now >= limit { return giveUp(at: now) }
         switch phase {
         case .absent(let until) where now >= until: return replace(at: now)
         case .present(var watchdog):
-            let step = watchdog.advance(at: now)
+            let watchdogAction = watchdog.advance(at: now)
             phase = .present(watchdog)
-            switch step {
+            switch watchdogAction {
             case .nothing: return []
             case .killCommand:
                 return [.killCommand] + (plan.service == .units ? [.unit(.kill)] : []) + release
             case .replaceGuard: return clear(at: now)
             }
-        case .clearing(let next, let pause) where now >= next:
+        case .clearing(let next, let interval) where now >= next:
             phase = .clearing(
-                next: now + pause, pause: min(pause * 2, Self.clearingPauses.upperBound))
+                next: now + interval, pause: min(interval * 2, Self.clearingPauses.upperBound))
             return [.clear]
         case .absent, .clearing, .left: return []
         }
     }
 
-    /// Kills the guard and what it has started.
+    /// Kills the guard, its processes and its units, and removes the floating addresses.
     private mutating func clear(at now: Instant) -> [Action] {
-        let pause = Self.clearingPauses.lowerBound
-        phase = .clearing(next: now + pause, pause: pause)
+        let interval = Self.clearingPauses.lowerBound
+        phase = .clearing(next: now + interval, pause: interval)
         if leaveBy != nil { leaveBy = now + Self.longestClearing }
         let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
         return [.killGuard] + kill + release + [.clear]
@@ -227,9 +262,9 @@ package struct GuardSupervisor: Hashable, Sendable {
             + (will.messages.isEmpty ? [] : [.tell(.will(will))])
     }
 
-    /// Lets the daemon end, unless a command still needs a clean-up.
+    /// Completes the shutdown of `raftd`, unless the cleanup after the service has yet to run.
     ///
-    /// In that case, one more guard makes a single attempt.
+    /// In that case, one more guard is started to make a single attempt at the cleanup.
     private mutating func finish(at now: Instant) -> [Action] {
         guard uncleanedTerm != nil else {
             phase = .left
@@ -240,10 +275,10 @@ package struct GuardSupervisor: Hashable, Sendable {
         return replace(at: now) + [.tell(.quit)]
     }
 
-    private mutating func leave(_ lease: Instant, at now: Instant) -> [Action] {
+    private mutating func leave(_ leaseUntil: Instant, at now: Instant) -> [Action] {
         switch phase {
         case .present:
-            leaveBy = max(now, lease) + Self.longestQuit
+            leaveBy = max(now, leaseUntil) + Self.longestQuit
             return [.tell(.quit)]
         case .clearing:
             leaveBy = now + Self.longestClearing
@@ -252,9 +287,9 @@ package struct GuardSupervisor: Hashable, Sendable {
         }
     }
 
-    /// Stops waiting.
+    /// Stops waiting for the guard or its processes, because the shutdown of `raftd` has timed out.
     ///
-    /// If a guard still runs, it is killed first.
+    /// If the guard is still running, it is killed first.
     private mutating func giveUp(at now: Instant) -> [Action] {
         guard case .present = phase else {
             phase = .left

@@ -1,8 +1,8 @@
-/// The jobs that systemd has at one instant, as `systemctl list-jobs` shows them.
+/// A snapshot of systemd's job queue, as shown by `systemctl list-jobs`.
 ///
-/// They reveal a stop that can never begin. For example, `frr.service` has `Before=network.target`,
-/// and `raftd` starts after that target. So at a shutdown, systemd stops `frr` only after `raftd`
-/// has exited, while `raftd` waits for `frr` to stop.
+/// The queue reveals a stop job that can never begin. For example, `frr.service` has
+/// `Before=network.target`, and `raftd` starts after that target. So during a shutdown, systemd
+/// stops `frr` only after `raftd` has exited, while `raftd` is waiting for `frr` to stop.
 package struct JobQueue: Hashable, Sendable {
     package struct Job: Hashable, Sendable {
         let unit: String
@@ -15,27 +15,33 @@ package struct JobQueue: Hashable, Sendable {
             self.isRunning = isRunning
         }
 
-        /// A restart begins with a stop, and is ordered like one until then.
+        /// Whether the job stops its unit.
+        ///
+        /// A restart counts too, because it begins with a stop and is ordered like one until then.
         fileprivate var isStop: Bool { type == "stop" || type == "restart" }
     }
 
     private let jobs: [Job]
     private let ownUnit: String
 
-    /// `ownUnit` is the unit in which this process runs.
+    /// Creates a snapshot of the given jobs, where `ownUnit` is the unit in which this process
+    /// runs.
     package init(_ jobs: [Job], ownUnit: String) {
         self.jobs = jobs
         self.ownUnit = ownUnit
     }
 
-    /// Whether the stop of this unit waits, although only peers are left for it to wait for.
+    /// Returns whether the unit's stop job is waiting although the only units that are stopping are
+    /// `raftd` units.
     ///
-    /// A stop waits only for other stops. While any other unit is stopping, that one may be a
-    /// dependent, which must end first. The peers of other clusters may be in the same deadlock.
+    /// A stop job waits only for other stop jobs. If any other unit is stopping, it may depend on
+    /// this unit and have to end first, so there is no deadlock yet. The `raftd` units of other
+    /// clusters do not count as such units, because they may be in the same deadlock.
     package func isStopDeadlocked(of unit: String) -> Bool {
         let stops = jobs.filter(\.isStop)
         let running = stops.filter(\.isRunning).map(\.unit)
-        return stops.contains { $0.unit == unit && !$0.isRunning } && !running.isEmpty
-            && running.allSatisfy { $0 == ownUnit || $0.hasPrefix("raftd@") }
+        let isWaiting = stops.contains { $0.unit == unit && !$0.isRunning }
+        let areOnlyPeersStopping = running.allSatisfy { $0 == ownUnit || $0.hasPrefix("raftd@") }
+        return isWaiting && !running.isEmpty && areOnlyPeersStopping
     }
 }

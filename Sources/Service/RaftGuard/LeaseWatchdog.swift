@@ -1,76 +1,99 @@
 internal import Raft
 
-/// The times by which a guard must have acted; the daemon knows them without asking the guard.
+/// Tracks the deadlines that the guard process must meet, so that `raftd` can step in if the guard
+/// hangs.
 ///
-/// A guard that stands still (a debugger, SIGSTOP) obeys no order and reports nothing. The daemon
-/// itself knows when a lease or a grace ends. If something still runs by then, the daemon ends it.
+/// A guard that is suspended, for example by a debugger or SIGSTOP, carries out no orders and sends
+/// no reports. But `raftd` knows from its own orders when the lease or the time to stop runs out.
+/// If the guard has not reported the end of the service by then, `raftd` kills the service itself.
+///
+/// Suppose that peer 1 is cut off from the other peers while its guard is suspended, and that its
+/// lease expires at 1,000 ms. The guard should have killed the service at 990 ms. Since no report
+/// arrives, `raftd` kills the service at 995 ms, and again every millisecond. At 1,495 ms, it
+/// replaces the silent guard. Without this watchdog, the service would keep running on peer 1 after
+/// peer 2 has started it.
 struct LeaseWatchdog: Hashable, Sendable {
     private enum Phase: Hashable {
-        /// The guard was started, and must report by this instant that it is ready.
+        /// The guard has been started, and must report that it is ready by `readyBy`.
         case starting(readyBy: Instant)
-        /// No command was ordered, or the last one has ended.
+        /// The service has not been started, or its last run has ended.
         case idle
-        /// A standby was ordered, which has no lease; the instants are as below.
+        /// `raftd` has ordered a standby, which has no lease.
+        ///
+        /// The deadlines have the same meaning as in `active`.
         case standingBy(stopBy: Instant?, startBy: Instant?)
-        /// A command was ordered. It must run by `startBy`, which is `nil` when it does.
+        /// `raftd` has ordered the service to run under a lease.
+        ///
+        /// The guard must confirm the start by `startBy`, which is `nil` once it has done so.
+        /// `stopBy` is `nil` unless a stop has been ordered.
         case active(leaseUntil: Instant, stopBy: Instant?, startBy: Instant?)
-        /// The command has ended, and its clean-up runs.
+        /// The service has ended, and its cleanup must finish by `limit`.
         case cleaning(leaseUntil: Instant, limit: Instant)
-        /// Everything should have ended at `since`; the daemon last killed it at `killed`.
+        /// The service or its cleanup should have ended at `since`, and `raftd` last killed it at
+        /// `lastKill`.
         case overdue(since: Instant, leaseUntil: Instant, killed: Instant)
     }
 
     private var phase: Phase
 
-    /// When the guard must have renewed the floating addresses; `nil` if it holds none.
+    /// When the guard must next have renewed the floating addresses.
+    ///
+    /// The value is `nil` if the guard does not hold them.
     private var addressUntil: Instant?
     private let renewalLimit: Duration
 
-    /// The next action of the daemon.
+    /// What `raftd` has to do about a guard that may have missed a deadline.
     enum Step: Hashable {
         case nothing
-        /// Kill what the guard has started.
+        /// Kill the processes that the guard has started.
         case killCommand
-        /// Kill the guard and what it has started, and start another guard.
+        /// Kill the guard and the processes that it has started, and start a new guard.
         case replaceGuard
     }
 
-    /// How long before the end of the lease the daemon stops relying on the guard.
+    /// How long before the lease expires `raftd` stops relying on the guard, and kills the service
+    /// itself.
     static let margin = Duration.milliseconds(5)
 
-    /// How long after a grace, or after the time for a clean-up, the daemon stops relying on the
-    /// guard.
+    /// How long `raftd` keeps relying on the guard after the time limit for a stop or a cleanup has
+    /// passed.
     static let patience = Duration.milliseconds(100)
 
-    /// How long a guard may take to get ready, apart from a clean-up, and to start a command.
+    /// How long the guard may take to become ready, not counting a cleanup, or to start the
+    /// service.
     ///
-    /// A guard that takes longer is replaced. Otherwise, a leader would extend the lease of a
-    /// command that does not run, for as long as it leads.
+    /// A guard that takes longer is replaced. Otherwise a leader would keep extending the lease of
+    /// a service that is not running.
     static let longestStart = Duration.seconds(5)
 
-    /// How long a guard may be silent about an end that is overdue; after that, it is replaced.
+    /// How long the guard may fail to report an overdue end of the service before the guard is
+    /// replaced.
     static let longestSilence = Duration.milliseconds(500)
 
-    /// How often the daemon kills what the guard started, after the lease has ended.
+    /// How often `raftd` repeats the kill of the guard's processes once the lease has run out.
     ///
-    /// An attempt may miss a process that is starting another one, or the new process.
+    /// A single attempt may miss a process that is forking, or its new child.
     static let killPause = Duration.milliseconds(1)
 
-    /// Watches a guard that has just started, and that may have to clean up first.
+    /// Creates a watchdog for a guard that has just started.
+    ///
+    /// If `isCleaningUp` is true, the guard gets extra time to run a cleanup before it must be
+    /// ready.
     init(_ plan: GuardPlan, at now: Instant, isCleaningUp: Bool = false) {
         renewalLimit = plan.renewalLimit
         let cleanup = isCleaningUp ? GuardPlan.longestCleanup : .zero
         phase = .starting(readyBy: now + cleanup + Self.longestStart)
     }
 
-    /// Whether the daemon may order a command: the guard is ready, and nothing is left of the last
-    /// command.
+    /// Whether `raftd` may order a start, because the guard is ready and the previous run of the
+    /// service has ended.
     var isIdle: Bool { phase == .idle }
 
-    /// Whether the daemon may order the command to lead.
+    /// Whether the guard has been ordered to run a standby, which `raftd` may then put under a
+    /// lease.
     var isStandingBy: Bool { if case .standingBy = phase { true } else { false } }
 
-    /// Notes an order to the guard.
+    /// Updates the deadlines for an order that `raftd` sends to the guard.
     mutating func note(_ order: GuardOrder, at now: Instant) {
         switch (order, phase) {
         case (.standBy, .idle): phase = .standingBy(stopBy: nil, startBy: now + Self.longestStart)
@@ -89,7 +112,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .active(
                 leaseUntil: lease, stopBy: min(limit, stopBy ?? limit), startBy: startBy)
         case (.cleanUp, .idle):
-            // A repeat has no lease, so only its own time limits it.
+            // The retry of a cleanup has no lease, so only the cleanup's timeout limits it.
             let limit = now + GuardPlan.longestCleanup + Self.patience
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
@@ -99,7 +122,7 @@ struct LeaseWatchdog: Hashable, Sendable {
         }
     }
 
-    /// Notes a report of the guard.
+    /// Updates the deadlines for a report that the guard has sent.
     mutating func note(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
         case (.address(let isHeld), _):
@@ -120,7 +143,9 @@ struct LeaseWatchdog: Hashable, Sendable {
         }
     }
 
-    /// When there is something to do, if no report comes before.
+    /// When `raftd` has to step in unless the guard sends a report first.
+    ///
+    /// The value is `nil` if the guard has no deadline to meet.
     var deadline: Instant? { phaseDeadline?.orEarlier(addressUntil) ?? addressUntil }
 
     private var phaseDeadline: Instant? {
@@ -133,15 +158,15 @@ struct LeaseWatchdog: Hashable, Sendable {
             min(lease - Self.margin, stopBy.map { $0 + Self.patience } ?? lease, startBy ?? lease)
         case .cleaning(let lease, let limit): min(lease - Self.margin, limit)
         case .overdue(let since, let lease, let killed):
-            // While the lease lasts, one kill is enough, because the guard also kills.
+            // While the lease lasts, one kill is enough, because the guard kills the service too.
             min(since + Self.longestSilence, max(lease - Self.margin, killed + Self.killPause))
         }
     }
 
-    /// Advances the watchdog, and returns what is due.
+    /// Checks whether the guard has missed a deadline, and returns what `raftd` has to do about it.
     mutating func advance(at now: Instant) -> Step {
         guard let deadline, now >= deadline else { return .nothing }
-        // Otherwise, a leader whose guard stands still would go on without its address.
+        // A leader whose guard hangs would otherwise keep leading without its floating addresses.
         if deadline == addressUntil { return .replaceGuard }
         switch phase {
         case .idle: return .nothing

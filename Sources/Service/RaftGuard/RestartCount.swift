@@ -1,12 +1,14 @@
 internal import Raft
 
-/// Counts how often systemd has restarted one unit, and decides when to give up on the unit.
+/// Counts how often systemd has restarted a unit, and decides when to give up on the unit.
 ///
-/// systemd's own start limit does not end a unit that loops with a delay of a few seconds.
+/// systemd's own start limit does not catch a crash loop in which the restarts are a few seconds
+/// apart.
 struct RestartCount: Hashable, Sendable {
-    /// systemd's own count.
+    /// The restart count (`NRestarts`) that systemd last reported.
     private var reported: UInt32 = 0
-    /// systemd's count, including a restart that is about to happen.
+    /// The restarts that this tracker has already counted, including one that systemd is about to
+    /// perform.
     private var counted: UInt32 = 0
     /// When the recent restarts happened, whether after a crash or after a clean exit.
     private var times: [Instant] = []
@@ -15,27 +17,36 @@ struct RestartCount: Hashable, Sendable {
     private var wasAwaitingRestart = false
     private var hasLongDelay = false
 
-    /// This many crashes in a row, or restarts within `window`, count as the end of the unit.
+    /// The number of consecutive crashes, or of restarts within `window`, at which the unit counts
+    /// as ended.
     static let limit = 3
     static let window = Duration.seconds(60)
 
-    /// A run of this length ends a series of crashes, as it does for a command.
+    /// How long the unit must stay active for its series of crashes to be forgotten.
+    ///
+    /// The same duration applies to a command.
     static let goodRun = Duration.seconds(60)
 
-    /// After the second crash in a row, a `RestartSec=` of this length is not worth waiting for.
+    /// The `RestartSec=` from which a unit is given up after its second consecutive crash, because
+    /// another restart is not worth waiting for.
     static let longDelay = Duration.seconds(5)
 
-    /// How often the unit has ended, if that is too often; `nil` while systemd may restart it.
+    /// The number of crashes or restarts, if there have been too many to keep the unit.
+    ///
+    /// The value is `nil` while systemd may keep restarting the unit.
     var excess: Int? {
         if times.count >= Self.limit { return Self.limit }
-        return crashesInARow >= (hasLongDelay ? 2 : Self.limit) ? crashesInARow : nil
+        let crashLimit = hasLongDelay ? 2 : Self.limit
+        return crashesInARow >= crashLimit ? crashesInARow : nil
     }
 
-    /// Records the state of the unit, and returns how often it has crashed since the last call.
+    /// Records the latest status of the unit, and returns how often the unit has crashed since the
+    /// previous call.
     mutating func update(with status: UnitStatus, at now: Instant) -> Int {
         if let activeSince {
-            // No check notices a start that times out again and again, however long each one
-            // takes. So only a unit that has become active is forgiven.
+            // Old restarts are forgotten only once the unit has become active. No health check
+            // would notice a start that times out again and again, so such restarts count however
+            // far apart they are.
             times.removeAll { $0 + Self.window < now }
             if now >= activeSince + Self.goodRun { crashesInARow = 0 }
         }
@@ -53,7 +64,8 @@ struct RestartCount: Hashable, Sendable {
     }
 
     private static func crashes(among restarts: Int, _ status: UnitStatus) -> Int {
-        // systemd forgets the failure when the next run starts, which may be before it answers.
+        // systemd forgets the failure when the next run starts, which may happen before it reports
+        // the status.
         if status.restartsOnlyAfterFailure, !status.hasRuntimeLimit { return restarts }
         let isPlanned = status.hasRuntimeLimit && status.failure == "timeout"
         return status.failure == nil || isPlanned ? 0 : 1
@@ -62,9 +74,10 @@ struct RestartCount: Hashable, Sendable {
     private mutating func countNewRestarts(in status: UnitStatus) -> Int {
         // systemd 252 counts a restart when it queues the job, and changes the state later.
         let isUncounted = status.state == .awaitingRestart && !status.hasJob
-        // A start by hand resets systemd's count.
+        // A manual start resets systemd's count.
         if status.restarts < reported { counted = 0 }
-        // It can also replace a restart that was already counted here.
+        // A manual start can also take the place of a pending restart that was already counted
+        // here.
         if isUncounted, !wasAwaitingRestart { counted = min(counted, status.restarts) }
         reported = status.restarts
         wasAwaitingRestart = status.state == .awaitingRestart

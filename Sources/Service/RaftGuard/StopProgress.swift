@@ -1,15 +1,21 @@
 internal import Raft
 
-/// Notices that systemd will never finish a stop that it has accepted, and chooses the remedy.
+/// Detects that systemd will never finish a stop that it has accepted, and decides how to get the
+/// stop going again.
+///
+/// A stop that another job has cancelled is requested again. A stop that is deadlocked (see
+/// `SystemdJobQueue`) is requested without regard to systemd's ordering.
 struct StopProgress: Hashable, Sendable {
-    /// Whether another job has cancelled the stop, as any start that pulls in the unit does.
+    /// Whether another job has cancelled the stop, as happens with any start that pulls in the
+    /// unit.
     private var isCancelled = false
     private var nextRepeat = Instant.zero
     private var deadlockedSince: Instant?
 
-    /// Records an answer about the units that have not ended.
+    /// Records the latest status of the units that have not stopped yet.
     ///
-    /// - Returns: The units to stop without regard to systemd's order; usually none.
+    /// - Returns: The names of the deadlocked units that must be stopped without regard to
+    ///   systemd's ordering. The list is usually empty.
     mutating func update(with units: [UnitStatus], at now: Instant) -> [String] {
         isCancelled = units.contains(where: \.needsStopJob)
         let deadlocked = units.filter(\.isStopDeadlocked)
@@ -17,20 +23,22 @@ struct StopProgress: Hashable, Sendable {
             deadlockedSince = nil
             return []
         }
-        // Between the end of one job and the start of the next, the queue looks like a deadlock too.
+        // The queue also looks deadlocked between the end of one job and the start of the next, so
+        // the state has to persist.
         let since = deadlockedSince ?? now
         deadlockedSince = since
         guard now >= since + UnitKeeper.lookInterval else { return [] }
         deadlockedSince = nil
-        // The units of the service still stop in their own order.
+        // The units of the service must still stop in the right order among themselves.
         let names = deadlocked.map(\.name)
         let first = deadlocked.filter { !$0.stopsAfter.contains(where: names.contains) }
         return first.isEmpty ? names : first.map(\.name)
     }
 
-    /// Whether to order the stop again now.
+    /// Returns whether to request a cancelled stop again now and, if so, postpones the next retry.
     ///
-    /// Each order causes signals, and each signal another request, so the repeats are spaced out.
+    /// The retries are spaced out because each request makes systemd send D-Bus signals, and each
+    /// signal would trigger another request.
     mutating func takeRepeat(at now: Instant) -> Bool {
         guard isCancelled, now >= nextRepeat else { return false }
         nextRepeat = now + UnitKeeper.lookInterval
@@ -39,6 +47,11 @@ struct StopProgress: Hashable, Sendable {
 }
 
 extension UnitStatus {
-    /// Whether the unit would keep running; one that changes without any job is already ending.
-    fileprivate var needsStopJob: Bool { !hasStopJob && (hasJob || state != .changing) }
+    /// Whether the unit would keep running without a new stop job.
+    ///
+    /// A unit that is changing state without any job is already on its way down.
+    fileprivate var needsStopJob: Bool {
+        let isEndingByItself = !hasJob && state == .changing
+        return !hasStopJob && !isEndingByItself
+    }
 }

@@ -1,6 +1,6 @@
-/// The signal that asks a command to end, with the number that Linux gives it.
+/// The Linux signal that asks the service's command to stop (`--stop-signal`).
 package struct StopSignal: Hashable, Sendable {
-    /// Its number, from 1 to 64.
+    /// The signal's number, from 1 to 64.
     package let number: UInt32
 
     /// SIGTERM, which nearly every program expects.
@@ -13,25 +13,26 @@ package struct StopSignal: Hashable, Sendable {
         "XCPU", "XFSZ", "VTALRM", "PROF", "WINCH", "IO", "PWR", "SYS",
     ]
 
-    /// Signals that stop a process or let it continue: none of them can end it.
+    /// The signals that suspend or resume a process, and therefore cannot end it.
     private static let endless = ["CONT", "STOP", "TSTP", "TTIN", "TTOU"]
 
-    /// The real-time signals, which have no fixed meaning; the C library reserves the numbers
-    /// below.
+    /// The numbers of the real-time signals, which have no fixed meaning.
+    ///
+    /// The C library reserves 32 and 33 for itself.
     private static let realTime: ClosedRange<UInt32> = 34...64
 
     private init(number: UInt32) { self.number = number }
 
-    /// Parses a signal as `docker stop --signal` does: `SIGQUIT`, `QUIT`, `3` or `SIGRTMIN+3`.
+    /// Parses a signal in the forms that `docker stop --signal` accepts, such as `SIGQUIT`, `QUIT`,
+    /// `3` or `SIGRTMIN+3`.
     ///
-    /// - Returns: `nil` if there is no such signal, or if it cannot end a process.
+    /// - Returns: `nil` if there is no such signal, or if the signal cannot end a process.
     package init?(_ text: String) {
         let upper = text.uppercased()
         let name = upper.hasPrefix("SIG") ? String(upper.dropFirst(3)) : upper
         let number = UInt32(text) ?? Self.names.firstIndex(of: name).map { UInt32($0) + 1 }
-        guard let number = number ?? Self.realTimeNumber(name),
-            number > 0, number <= Self.names.count || Self.realTime.contains(number)
-        else { return nil }
+        guard let number = number ?? Self.realTimeNumber(name), number > 0 else { return nil }
+        guard number <= Self.names.count || Self.realTime.contains(number) else { return nil }
         self.number = number
         guard !Self.endless.contains(self.name) else { return nil }
     }
@@ -53,6 +54,6 @@ package struct StopSignal: Hashable, Sendable {
 }
 
 extension StopSignal: CustomStringConvertible {
-    /// Such as `SIGTERM`.
+    /// The name of the signal, such as `SIGTERM`.
     package var description: String { "SIG\(name)" }
 }

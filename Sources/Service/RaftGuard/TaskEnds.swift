@@ -1,30 +1,32 @@
-/// How a check or a clean-up failed.
+/// The way in which a health check or a cleanup failed.
 package enum TaskFailure: Hashable, Sendable {
-    /// It ended like this.
+    /// The process exited with a nonzero status, or was ended by a signal.
     case ended(ProcessEnd)
 
-    /// It took too long, and was killed.
+    /// The process timed out, and the guard killed it.
     case tookTooLong
 
-    /// It could not be started; `errno` has the reason.
+    /// The process could not be started, for the reason in `errno`.
     case couldNotStart(errno: UInt32)
 
-    /// The failure that this end means; `nil` if the process succeeded.
+    /// Creates a failure from the way a process ended, or returns `nil` if the process exited with
+    /// status 0.
     init?(_ end: ProcessEnd) {
         guard end != .status(0) else { return nil }
         self = .ended(end)
     }
 }
 
-/// How a process ended.
+/// The exit status of a process, or the signal that ended it.
 package enum ProcessEnd: Hashable, Sendable {
-    /// By itself, with this status.
+    /// The process exited with this status.
     case status(UInt32)
 
-    /// By the signal with this number.
+    /// The process was ended by the signal with this number.
     case signal(UInt32)
 
-    /// The status that a shell reports: after a signal, 128 plus the number of the signal.
+    /// The exit status as a shell would report it, which is 128 plus the signal's number if a
+    /// signal ended the process.
     package var statusOfShell: UInt32 {
         switch self {
         case .status(let status): status
@@ -33,32 +35,41 @@ package enum ProcessEnd: Hashable, Sendable {
     }
 }
 
-/// How a command ended, and why.
+/// How and why a run of the service ended.
 package struct CommandEnd: Hashable, Sendable {
+    /// The reason why a run of the service ended.
     package enum Reason: String, Hashable, Sendable, CaseIterable {
-        /// The command was not asked to end.
+        /// The service ended without having been asked to.
         case itself
-        /// Its lease was running out.
+        /// The guard stopped the service because its lease was running out.
         case lease
+        /// `raftd` ordered the stop, or died.
         case ordered
-        /// Its check had failed too often in a row.
+        /// The guard stopped the service because its health check had failed too many times in a
+        /// row.
         case check
-        /// Its address could not be added.
+        /// A floating address could not be added or renewed.
         case address
-        /// systemd stopped it, because the machine shuts down.
+        /// systemd stopped the service because the machine is shutting down.
         case shutdown
     }
 
-    /// How its main process ended; `nil` if it was never started, because its lease was about to end.
+    /// How the service's main process ended.
+    ///
+    /// The value is `nil` if the service was never started, for example because its lease was about
+    /// to expire.
     package let exit: ProcessEnd?
 
     package let reason: Reason
 
-    /// Whether the main process succeeded and left something running, which was then ended.
+    /// Whether the main process exited successfully but left other processes running, which the
+    /// guard then ended.
     package let leavesOthers: Bool
 
-    /// What happened to a unit or an address, such as `failed (core-dump)`; empty if the reason
-    /// says it all.
+    /// A description of what happened to a unit or a floating address, such as `failed
+    /// (core-dump)`.
+    ///
+    /// It is empty if ``reason`` needs no further detail.
     package let cause: String
 
     package init(
@@ -70,24 +81,26 @@ package struct CommandEnd: Hashable, Sendable {
         leavesOthers = leavingOthers
     }
 
-    /// Whether the command seems to have gone into the background, where no guard can keep it.
+    /// Whether the command appears to have put itself into the background, where the guard cannot
+    /// supervise it.
     package var isInBackground: Bool { reason == .itself && leavesOthers }
 }
 
-/// The result of the last check of the command's health.
+/// The result of the service's most recent health check.
 package enum CheckResult: Hashable, Sendable {
-    /// The command is healthy.
+    /// The last check passed.
     case passing
 
-    /// The check has failed this often in a row; the last time, for this reason and with this
+    /// The check has failed `inARow` consecutive times, most recently with the given failure and
     /// output.
     ///
-    /// Failures in the grace period are not counted. If one follows a pass, it is reported with 0.
+    /// Failures during the grace period are not counted. If such a failure follows a pass, it is
+    /// reported with a count of 0.
     case failing(inARow: UInt32, TaskFailure, output: String = "")
 }
 
 extension ProcessEnd: CustomStringConvertible {
-    /// Such as `exited with status 1`, `was ended by signal 9`.
+    /// A phrase for messages, such as `exited with status 1` or `was ended by signal 9`.
     package var description: String {
         switch self {
         case .status(let status): "exited with status \(status)"
@@ -97,14 +110,21 @@ extension ProcessEnd: CustomStringConvertible {
 }
 
 extension CommandEnd {
-    /// Describes the end of a command and its reason, such as `exited with status 0 (SIGTERM
-    /// sent)`.
+    /// Returns a phrase that says how and why the service ended, such as `exited with status 0
+    /// (SIGTERM sent)`.
     package func description(under plan: GuardPlan) -> String {
         guard cause.isEmpty else { return cause }
         guard plan.service != .command, exit != nil else {
             return description(askedBy: plan.stopSignal)
         }
-        let end = plan.service == .nothing ? "released" : exit == .status(0) ? "stopped" : "killed"
+        let end =
+            if plan.service == .nothing {
+                "released"
+            } else if exit == .status(0) {
+                "stopped"
+            } else {
+                "killed"
+            }
         return switch reason {
         case .lease: "was \(end) (lease not renewed)"
         case .check: "was \(end) (its check failed)"

@@ -1,62 +1,74 @@
 package import Raft
 
-/// Everything that a ``UnitKeeper`` can do; each action covers all units.
+/// An action that a ``UnitController`` asks its caller to perform on the systemd units of the
+/// service.
 package enum UnitAction: Hashable, Sendable {
-    /// Allow systemd to start the units, which get this term.
+    /// Create the gate files that allow systemd to start the units, and pass the given term to the
+    /// units as `RAFT_TERM`.
     case openGate(Term)
 
-    /// Keep systemd from starting the units; a start that has passed the gate goes on.
+    /// Remove the gate files, so that systemd cannot start the units.
+    ///
+    /// A start that has already passed the gate continues.
     case shutGate
 
-    /// Shut the gate, kill the processes of the units, and report ``UnitEvent/killed(isEmpty:)``.
+    /// Prevent further starts of the units, kill their processes, and reply with
+    /// ``UnitEvent/killed(isEmpty:)``.
     ///
-    /// A unit that was active without a process, or ran only Docker's client, may finish its
-    /// `ExecStop=`.
+    /// A unit that was active without a process, or ran only the Docker client, is spared so that
+    /// it can finish its `ExecStop=`.
     case kill
 
-    /// Read the control groups, and report ``UnitEvent/changed`` if they differ from the last answer.
+    /// Read the units' control groups, and reply with ``UnitEvent/changed`` if their contents have
+    /// changed since systemd's last reply.
     case inspect
 
-    /// Send a request to systemd, without waiting for its answer.
+    /// Send a request to systemd, without waiting for the reply.
     case ask(UnitRequest)
 
-    /// The units have ended: stop listening to systemd.
+    /// Disconnect from systemd and remove the units' environment files, because the units have
+    /// ended.
     case finish
 }
 
-/// A request to systemd; its answer has the state of the units after the request.
+/// A request to systemd about the units of the service.
+///
+/// The reply contains the status of each unit after the request.
 package enum UnitRequest: Hashable, Sendable {
-    /// Forget the earlier failures of the units, and start them.
+    /// Reset the failed state of the units, and start them.
     case start
 
-    /// Only ask for the state.
+    /// Query the status of the units without changing anything.
     case watch
 
-    /// Stop the units, and forget their failures if `resets`.
+    /// Stop the units, and also reset their failed state if `resets` is true.
     case stop(resets: Bool)
 
-    /// Stop these units without waiting for the units that systemd would stop first.
+    /// Stop the named units without waiting for the units that systemd would normally stop first.
     case stopIgnoringOrder([String], resets: Bool)
 
-    /// Ask whether the units have ended, and forget their failures if `resets`.
+    /// Query whether the units have stopped, and also reset their failed state if `resets` is true.
     case awaitEnd(resets: Bool)
 }
 
-/// Everything that can happen to a ``UnitKeeper``.
+/// A reply from systemd or the result of an action, which the caller passes to a
+/// ``UnitController``.
 package enum UnitEvent: Hashable, Sendable {
-    /// systemd has answered the request, with one status for each unit.
+    /// systemd has replied to the pending request, with one status for each unit.
     case answered([UnitStatus], isShuttingDown: Bool = false)
 
-    /// The connection to systemd is lost, and with it the request, if there was one.
+    /// The connection to systemd has been lost, along with any pending request.
     case disconnected
 
-    /// The gate cannot be opened, or systemd refuses the start, for this reason.
+    /// The units cannot be started, because their gate files could not be created or systemd
+    /// refused the start.
     case refused(String)
 
-    /// Something about the units may have changed.
+    /// The state of a unit may have changed, so its status should be queried again.
     case changed
 
-    /// The result of ``UnitAction/kill``: whether the gate is shut and no process is left.
+    /// The result of ``UnitAction/kill``, in which `isEmpty` is true if the units can no longer
+    /// start and none of their processes is left.
     case killed(isEmpty: Bool)
 }
 
@@ -65,14 +77,14 @@ package struct UnitStatus: Hashable, Sendable {
     package enum State: Hashable, Sendable {
         /// The unit is stopped, or has failed.
         case inactive
-        /// The unit starts or stops.
+        /// The unit is starting or stopping.
         case changing
         /// The unit has ended, and `Restart=` is about to start it again.
         case awaitingRestart
         case active
     }
 
-    /// What runs in the control group of a unit.
+    /// A summary of the processes in a unit's control group.
     package enum Processes: Hashable, Sendable {
         case empty
         /// The unit has `Type=forking`, and a process has detached itself from the start command.
@@ -83,49 +95,59 @@ package struct UnitStatus: Hashable, Sendable {
     package var name: String
     package var state: State
 
-    /// Whether systemd has an order for the unit, as it does throughout `systemctl restart`.
+    /// Whether systemd has a job for the unit, as it does throughout a `systemctl restart`.
     package var hasJob: Bool
 
-    /// Whether that order is to stop the unit.
+    /// Whether systemd has a job to stop the unit.
     package var hasStopJob = false
 
-    /// Whether the stop can begin only after `raftd` has exited (see ``JobQueue``).
+    /// Whether the unit's stop job can begin only after `raftd` has exited (see
+    /// ``SystemdJobQueue``).
     package var isStopDeadlocked = false
 
-    /// The units that systemd stops before this one; known only while the units are being stopped.
+    /// The units that systemd stops before this one.
+    ///
+    /// The list is filled in only while the service is being stopped.
     package var stopsAfter: [String] = []
 
-    /// The main process; 0 if there is none.
+    /// The id of the unit's main process, or 0 if there is none.
     package var process: UInt32 = 0
 
-    /// How often `Restart=` has started the unit since its last start by hand.
+    /// How often `Restart=` has restarted the unit since it was last started explicitly.
     package var restarts: UInt32 = 0
 
-    /// systemd's word for the failure of the last run, such as `timeout`; `nil` if it succeeded.
+    /// systemd's `Result` for the last run, such as `timeout`.
+    ///
+    /// The value is `nil` if the run succeeded.
     package var failure: String?
 
     /// How the last main process ended.
     package var exit = ProcessEnd.status(0)
 
-    /// Whether a kill lets the unit finish its `ExecStop=`.
+    /// Whether the unit is exempt from being killed, because only its `ExecStop=` can end its work.
     package var isSpared = false
 
     /// The unit's `RestartSec=`.
     package var restartDelay = Duration.zero
 
-    /// Whether `Restart=` ignores a clean exit, so that every restart stands for a crash.
+    /// Whether the unit's `Restart=` does not apply to a clean exit, so that every restart
+    /// indicates a crash.
     package var restartsOnlyAfterFailure = false
 
-    /// Whether the unit has `RuntimeMaxSec=`, so that a timeout is a planned end.
+    /// Whether the unit has `RuntimeMaxSec=`, in which case a timeout is a planned end and not a
+    /// crash.
     package var hasRuntimeLimit = false
 
-    /// Whether the unit has `Type=forking`, as an init script has.
+    /// Whether the unit has `Type=forking`, as the units for init scripts do.
     package var isForking = false
 
-    /// What runs in the unit; `nil` unless it has `RemainAfterExit=yes`.
+    /// What kind of processes are in the unit's control group.
+    ///
+    /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
     package var processes: Processes?
 
-    /// Whether this status can change without a signal from systemd (``UnitAction/inspect``).
+    /// Whether the unit's control group has to be polled, because this status can change without a
+    /// D-Bus signal from systemd.
     package var needsInspection = false
 
     package init(_ name: String, _ state: State, hasJob: Bool = false) {

@@ -1,93 +1,137 @@
 package import Raft
 
-/// Starts systemd's units behind their gate, watches them, and ends them.
+/// Decides how to start, monitor, stop and kill the systemd units of the service.
 ///
-/// This is a value like the guard that owns it. The daemon has one too, for the units that a lost
-/// guard or an earlier run has left behind.
+/// Each unit has a gate, which is a file that must exist for systemd to start the unit. The
+/// controller opens the gate before it starts the units, and shuts the gate before it stops or
+/// kills them.
 ///
-/// A start that has passed the gate survives a kill. So the units are gone only when systemd has
-/// called them inactive after the gate was shut, and no process is left after that.
+/// This type makes no system calls. It returns ``UnitAction`` values, which `UnitDriver` in
+/// RaftResources performs, and receives the results in ``handle(_:at:)``. The ``Guard`` has one
+/// controller. `raftd` uses its own for units that a failed guard or an earlier `raftd` has left
+/// running.
+///
+/// Killing the processes once is not enough, because a start that has passed the gate survives the
+/// kill. Suppose that systemd on peer 1 has checked the gate of `nginx`, but has not spawned
+/// `ExecStart=` yet. The lease runs out, so the guard shuts the gate and finds the control group
+/// empty. If the guard now reported the end, peer 2 would start `nginx` while systemd goes on to
+/// start it on peer 1.
+///
+/// So the controller repeats the kill every 2 ms. The units count as gone only when systemd has
+/// reported them inactive after the gate was shut, and a later kill has found no process.
 package struct UnitKeeper: Hashable, Sendable {
     private enum Phase: Hashable {
         case idle
-        /// systemd must accept the start by this instant.
+        /// The start has been requested, and systemd must accept it by `limit`.
         case starting(limit: Instant)
         case running
-        /// A unit has ended by itself, and the owner is about to stop the others.
+        /// A unit has ended by itself, and the guard is about to stop the other units.
         case failed
         case stopping
-        /// The keeper kills whatever enters the units, and never waits for systemd to do so.
+        /// The controller repeatedly kills any process in the units' control groups, without
+        /// waiting for systemd to do so.
         case killing(next: Instant, areInactive: Bool)
     }
 
-    /// A change that the owner has to know.
+    /// A change in the state of the units to which the controller's caller has to react.
     package enum News: Hashable, Sendable {
+        /// All units are active, and the first unit has this main process.
         case active(process: UInt32)
+        /// The units were all active, but at least one of them no longer is, for example because
+        /// systemd is restarting it.
         case activating
         /// A unit has ended by itself, or cannot be started.
         case ended(CommandEnd)
-        /// Nothing is left of the units, and nothing can start them.
+        /// All processes of the units have exited, and the units cannot start again because their
+        /// gates are shut.
         case gone
     }
 
     private var phase = Phase.idle
-    /// The request that is under way, and the next one.
-    private var asked: UnitRequest?, wanted: UnitRequest?
-    /// When to ask again, if systemd says nothing before.
+    /// The request to which systemd has yet to reply, if any.
+    private var asked: UnitRequest?
+    /// The request to send once the pending request has been answered, if any.
+    private var wanted: UnitRequest?
+    /// When to query the units' status again unless systemd signals a change first.
+    ///
+    /// The value is `nil` if no query is scheduled.
     private var nextLook: Instant?
-    /// When to connect again.
+    /// When to reconnect to systemd after a lost connection.
+    ///
+    /// The value is `nil` if no reconnection is being delayed.
     private var nextConnection: Instant?
     private var restarts: [RestartCount] = []
     private var daemons: [DaemonWatch] = []
-    /// Whether a health check watches the units too.
+    /// Whether the service also has a health check, which changes how a unit's dead daemon is
+    /// detected.
     var hasHealthCheck = false
-    /// The crashes that systemd handles by itself, until the owner takes them.
+    /// The crashes after which systemd restarts the unit by itself, which are kept until
+    /// `takeCrashes()` is called.
     private var crashes: [CommandEnd] = []
-    /// When to read the control groups next, and the interval before that.
+    /// When to read the units' control groups next.
+    ///
+    /// The value is `nil` if they do not have to be polled.
     private var nextInspection: Instant?
     private var inspectionInterval = UnitKeeper.inspectionIntervals.lowerBound
-    /// Whether to forget failures; the operator should see one that the keeper has not caused.
+    /// Whether to reset the units' failed state when stopping them.
+    ///
+    /// This becomes false when a unit ends by itself, so that the operator can still see a failure
+    /// that the controller did not cause.
     private var resets = true
+    /// Whether the units are gone, so that the next `advance(at:)` resets the controller.
     private var isFinishing = false
     private var stopProgress = StopProgress()
-    /// The main process of the first unit; `nil` unless all units are active.
+    /// The id of the first unit's main process.
+    ///
+    /// The value is `nil` unless all units are active.
     private var process: UInt32?
-    /// Whether only units are left that may finish their `ExecStop=`.
+    /// Whether all units that have yet to stop are exempt from the kill, so that they can finish
+    /// their `ExecStop=`.
     private(set) var isSparing = false
-    /// Whether any such unit is left.
+    /// Whether any unit that has yet to stop is exempt from the kill, so that it can finish its
+    /// `ExecStop=`.
     private(set) var hasSparedUnit = false
-    /// Whether only the operator starts the units, so that their end is no failure.
+    /// Whether the operator has paused the peer, in which case the controller starts no unit and
+    /// does not treat a unit's end as a failure.
     private(set) var isPaused = false
 
     /// How long systemd may take to accept a start.
     static let longestSilence = Duration.seconds(10)
 
-    /// The pause between two kills, between two attempts to connect, and between two questions
-    /// about units that start or stop.
+    /// The interval between repeated kills of the units' processes.
     static let killPause = Duration.milliseconds(2)
+    /// The delay before reconnecting to systemd.
+    ///
+    /// It is also the interval between kills while only spared units are left.
     static let connectionPause = Duration.milliseconds(20)
+    /// The interval between status queries while a unit is starting or stopping.
     static let lookInterval = Duration.milliseconds(250)
 
-    /// The intervals between two readings of the control groups, which grow after each answer.
+    /// The first and the longest interval between two readings of the control groups.
     ///
-    /// The first is short, because systemd calls a unit active just before its program is executed.
+    /// The interval starts over after each reply from systemd, and then doubles. The first interval
+    /// is short because systemd reports a unit as active just before its program is executed.
     static let inspectionIntervals = Duration.milliseconds(20)...Duration.milliseconds(500)
 
     package init() {}
 
-    /// Whether nothing of the units runs, as far as this keeper has started or ended them.
+    /// Whether the controller is not running, starting or stopping any units.
+    ///
+    /// Units that another program has started may still be running.
     package var isIdle: Bool { phase == .idle }
 
     var areActive: Bool { process != nil }
 
-    /// When the keeper next needs ``advance(at:)``; `nil` if it only waits for systemd.
+    /// When ``advance(at:)`` has to be called next.
+    ///
+    /// The value is `nil` if the controller is only waiting for systemd.
     package var deadline: Instant? {
-        let own: Instant? =
+        let phaseDeadline: Instant? =
             switch phase {
             case .starting(let instant), .killing(let instant, _): instant
             case .idle, .running, .failed, .stopping: nil
             }
-        return [own, nextConnection, nextLook, nextInspection].compactMap(\.self).min()
+        return [phaseDeadline, nextConnection, nextLook, nextInspection].compactMap(\.self).min()
     }
 
     package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
@@ -96,13 +140,16 @@ package struct UnitKeeper: Hashable, Sendable {
         return [.openGate(term)]
     }
 
-    /// Returns the crashes since the last call, except for one that has ended the service.
+    /// Returns and forgets the crashes since the previous call, except for a crash that has ended
+    /// the service.
     mutating func takeCrashes() -> [CommandEnd] {
         defer { crashes = [] }
         return crashes
     }
 
-    /// Begins a pause, or ends it and starts the units that should run.
+    /// Begins or ends a pause (`raftctl pause`).
+    ///
+    /// When the pause ends, the units are started again if the service should be running.
     mutating func pause(_ isPaused: Bool, at now: Instant) {
         self.isPaused = isPaused
         guard !isPaused, !isIdle, !isEnding else { return }
@@ -133,12 +180,14 @@ package struct UnitKeeper: Hashable, Sendable {
         }
     }
 
-    /// Whether systemd has had its time to accept the start.
+    /// Returns whether systemd has failed to accept the start of the units in time.
     package func isStartOverdue(at now: Instant) -> Bool {
         if case .starting(let limit) = phase { now >= limit } else { false }
     }
 
-    /// Returns the actions that are due; call this after each of the other methods.
+    /// Returns the requests, kills and inspections that are due.
+    ///
+    /// Call this method after every other method that changes the controller.
     package mutating func advance(at now: Instant) -> [UnitAction] {
         guard !isFinishing else {
             let previous = self
@@ -150,8 +199,8 @@ package struct UnitKeeper: Hashable, Sendable {
         }
         var actions: [UnitAction] = []
         if case .killing(let next, let areInactive) = phase, now >= next {
-            let pause = isSparing ? Self.connectionPause : Self.killPause
-            phase = .killing(next: now + pause, areInactive: areInactive)
+            let interval = isSparing ? Self.connectionPause : Self.killPause
+            phase = .killing(next: now + interval, areInactive: areInactive)
             actions.append(.kill)
         }
         if phase != .running { nextInspection = nil }
@@ -160,8 +209,8 @@ package struct UnitKeeper: Hashable, Sendable {
             nextInspection = now + inspectionInterval
             actions.append(.inspect)
         }
-        if nextLook.map({ now >= $0 }) == true { look(at: now) }
-        if nextConnection.map({ now >= $0 }) == true { nextConnection = nil }
+        if let due = nextLook, now >= due { look(at: now) }
+        if let due = nextConnection, now >= due { nextConnection = nil }
         if isPaused, wanted == .start { wanted = .watch }
         if asked == nil, nextConnection == nil, let request = wanted.take() {
             asked = request
@@ -170,6 +219,8 @@ package struct UnitKeeper: Hashable, Sendable {
         return actions
     }
 
+    /// Queues a request for the units' status, or for the retry of a cancelled stop, unless another
+    /// request is already queued.
     private mutating func look(at now: Instant) {
         nextLook = nil
         switch phase {
@@ -183,15 +234,15 @@ package struct UnitKeeper: Hashable, Sendable {
     }
 }
 
-// What systemd and the kernel say.
+// The handling of replies from systemd and of the results of kills.
 extension UnitKeeper {
-    /// Notes an event, and returns the news that it brings.
+    /// Handles an event, and returns the resulting change in the state of the units, if any.
     package mutating func note(_ event: UnitEvent, at now: Instant) -> News? {
         switch event {
         case .changed: look(at: now)
         case .disconnected where isIdle: break
         case .disconnected:
-            // `systemctl daemon-reexec` closes the connection, and may lose an order.
+            // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
             asked = nil
             nextConnection = now + Self.connectionPause
             if case .starting = phase { wanted = .start }
@@ -208,7 +259,8 @@ extension UnitKeeper {
         case .answered(let units, let isShuttingDown):
             hasSparedUnit = units.contains { $0.isSpared && $0.state != .inactive }
             switch asked.take() {
-            // An answer from before the end of a pause is out of date.
+            // If a pause has ended since this request was sent, a start is queued and the reply is
+            // out of date.
             case .start?, .watch?:
                 return wanted == .start ? nil : watch(units, isShuttingDown, at: now)
             case .stop?, .stopIgnoringOrder?, .awaitEnd?: awaitEnd(of: units, at: now)
@@ -218,12 +270,14 @@ extension UnitKeeper {
         return nil
     }
 
+    /// Handles the status of units that are being stopped, and moves on to the final kill once all
+    /// of them are inactive.
     private mutating func awaitEnd(of units: [UnitStatus], at now: Instant) {
-        let left = units.filter { $0.state != .inactive }
-        isSparing = !left.isEmpty && left.allSatisfy(\.isSpared)
-        let deadlocked = stopProgress.update(with: left, at: now)
+        let remaining = units.filter { $0.state != .inactive }
+        isSparing = !remaining.isEmpty && remaining.allSatisfy(\.isSpared)
+        let deadlocked = stopProgress.update(with: remaining, at: now)
         if !deadlocked.isEmpty { wanted = .stopIgnoringOrder(deadlocked, resets: resets) }
-        guard left.isEmpty else {
+        guard remaining.isEmpty else {
             return nextLook = now + Self.lookInterval
         }
         // With `KillMode=process`, an inactive unit may still have processes.
@@ -232,6 +286,8 @@ extension UnitKeeper {
         nextLook = nil
     }
 
+    /// Handles the status of units that should be running, and returns the change in their state,
+    /// if any.
     private mutating func watch(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> News? {
@@ -243,28 +299,31 @@ extension UnitKeeper {
         if daemons.count != units.count { daemons = units.map { _ in DaemonWatch() } }
         for (index, unit) in zip(restarts.indices, units) {
             daemons[index].update(with: unit, hasHealthCheck: hasHealthCheck, at: now)
-            // `raftd` may get its own signal much later, and the followers must know of the stop.
+            // `raftd` may get its own stop signal much later, and the followers must learn of the
+            // shutdown now.
             if isShuttingDown, unit.hasStopJob, !isPaused { return fail(.atShutdown) }
             guard !isPaused, let end = judge(unit, number: index, at: now) else { continue }
             return fail(isShuttingDown ? .atShutdown : end)
         }
-        let known = process
+        let previousProcess = process
         let areWorking =
             units.allSatisfy { $0.state == .active } && !daemons.contains(where: \.isDead)
         process = areWorking ? units.first?.process : nil
-        // systemd reads the files of a stopped unit again for each question, and a pause may be long.
-        let areAtRest = units.allSatisfy {
-            $0.state == .active || $0.state == .inactive && !$0.hasJob
+        // Polling stops for an inactive unit, because systemd rereads its files for every query,
+        // and a pause may last a long time.
+        let areAtRest = units.allSatisfy { unit in
+            let isStopped = unit.state == .inactive && !unit.hasJob
+            return unit.state == .active || isStopped
         }
         let isSettled = areAtRest && !daemons.contains(where: \.needsConfirmation)
         nextLook = isSettled ? nil : now + Self.lookInterval
         inspectionInterval = Self.inspectionIntervals.lowerBound
         nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
-        guard process != known else { return nil }
+        guard process != previousProcess else { return nil }
         return process.map { .active(process: $0) } ?? .activating
     }
 
-    /// Counts the crashes of a unit, and returns the end of the service if the unit has caused it.
+    /// Records a unit's new crashes, and returns how the service ended if this unit has ended it.
     private mutating func judge(_ unit: UnitStatus, number index: Int, at now: Instant)
         -> CommandEnd?
     {
@@ -280,7 +339,8 @@ extension UnitKeeper {
             let event = "has no process left, although systemd calls it active"
             end = unit.end(event, hasFailed: true, isAlone: isAlone)
         }
-        // The end of the service is counted as an exit, too.
+        // The crash that ends the service is counted with the service's end, so it is left out
+        // here.
         let handled = end == nil ? count : count - 1
         if handled > 0 {
             let event = "failed\(unit.failure.map { " (\($0))" } ?? ""), and systemd restarts it"
@@ -298,11 +358,14 @@ extension UnitKeeper {
 }
 
 extension UnitStatus {
-    /// The end of the service, which this unit has caused by this event.
+    /// Returns a `CommandEnd` that names this unit and the event as its cause.
+    ///
+    /// `isAlone` is true if the service has no other units.
     fileprivate func end(_ event: String, hasFailed: Bool, isAlone: Bool) -> CommandEnd {
-        // A unit can fail although its main process has not, as in `ExecStartPre=`.
-        CommandEnd(
-            hasFailed && exit == .status(0) ? .status(1) : exit, because: .itself,
+        // A unit can fail although its main process has not, for example in `ExecStartPre=`.
+        let hasFailedElsewhere = hasFailed && exit == .status(0)
+        return CommandEnd(
+            hasFailedElsewhere ? .status(1) : exit, because: .itself,
             cause: (isAlone ? event : "ended, because \(name) \(event)")
                 + ": see journalctl -u \(name)")
     }

@@ -1,28 +1,37 @@
 package import Raft
 
-/// The datagrams that the guard sends when the daemon is dead; the daemon wrote them while it
-/// lived.
+/// The datagrams that the guard process sends to the other peers after `raftd` has died, like a
+/// last will in MQTT.
 ///
-/// The guard knows nothing of Raft. It only knows when it may send which datagram: a message has
-/// several versions, and the guard sends the first one that is true.
+/// The last will lets another peer take over without waiting for a timeout. `raftd` prepares the
+/// datagrams while it is alive, because the guard knows nothing about Raft.
+///
+/// What may safely be said depends on the situation at the time of sending. For example, a datagram
+/// may say that the lease is free only if the service has ended. So each message has several
+/// versions with conditions, and the guard sends the first version whose conditions hold.
 package struct Will: Hashable, Sendable {
-    /// The messages, in any order, because each has its own times.
+    /// The messages to send.
+    ///
+    /// Their order does not matter, because each message has its own schedule.
     package let messages: [Message]
 
-    /// A will with these messages; an empty one announces nothing.
+    /// Creates a last will with the given messages.
+    ///
+    /// An empty last will sends nothing.
     package init(_ messages: [Message] = []) { self.messages = messages }
 
-    /// The message to one peer.
+    /// The part of the last will that is addressed to one peer.
     package struct Message: Hashable, Sendable {
-        /// The peer's address, as the process that owns the socket writes it.
+        /// The recipient's socket address, in the encoding of the process that owns the socket.
         package let address: [UInt8]
 
-        /// When to send the message, counted from the opening of the will, ascending.
+        /// When to send the message, as ascending delays from the moment at which the guard begins
+        /// to send the last will.
         ///
-        /// There are several times, because datagrams get lost.
+        /// The message is sent several times because datagrams can get lost.
         package let delays: [Duration]
 
-        /// The possible datagrams, the best first.
+        /// The alternative datagrams for this message, in order of preference.
         package let versions: [Version]
 
         package init(to address: [UInt8], after delays: [Duration], versions: [Version]) {
@@ -32,12 +41,14 @@ package struct Will: Hashable, Sendable {
         }
     }
 
-    /// A datagram, and the conditions under which it is true.
+    /// One alternative datagram for a message of the last will, with the conditions under which it
+    /// may be sent.
     package struct Version: Hashable, Sendable {
-        /// When the datagram becomes true: a client may rely on a lease until then.
+        /// The earliest time at which the datagram may be sent, because a client may rely on the
+        /// lease until then.
         package let validFrom: Instant
 
-        /// Whether it is true only if no command runs, and everything that a command started has
+        /// Whether the datagram may be sent only after the service and all of its processes have
         /// ended.
         package let needsEnd: Bool
 
@@ -52,17 +63,23 @@ package struct Will: Hashable, Sendable {
 }
 
 extension Will.Message {
-    /// The datagram that may be sent at this instant, if any.
+    /// Returns the first version of the message that may be sent now, or `nil` if there is none.
+    ///
+    /// `hasEnded` says whether the service has ended.
     func datagram(at now: Instant, hasEnded: Bool) -> [UInt8]? {
-        versions.first { now >= $0.validFrom && (hasEnded || !$0.needsEnd) }?.bytes
+        let version = versions.first { version in
+            let isEndConditionMet = hasEnded || !version.needsEnd
+            return now >= version.validFrom && isEndConditionMet
+        }
+        return version?.bytes
     }
 }
 
 extension Will {
-    /// The will as the words of a line.
+    /// The last will encoded as words, for the line that carries it from `raftd` to the guard.
     var words: [String] { messages.flatMap(\.words) }
 
-    /// Reads all remaining words as a will.
+    /// Parses all remaining words of a line as a last will, or returns `nil` if they are malformed.
     init?(_ words: inout Words) {
         var messages: [Message] = []
         while words.peek != nil {

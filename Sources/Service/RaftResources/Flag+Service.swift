@@ -1,7 +1,7 @@
 package import RaftCommandLine
 internal import RaftGuard
 
-// The flags about the service, which `raftd` takes and `raftctl init` passes on.
+// The flags that describe the service, which `raftd` accepts and `raftctl init` passes on to it.
 extension Flag {
     package static let unit = Flag(
         "--unit", .required("NAME"),

@@ -1,10 +1,11 @@
 internal import RaftPOSIX
 
-/// Why this machine cannot hold an address or a unit, and what to do about it.
+/// An error that explains why this machine cannot hold a floating address or run a systemd unit,
+/// and what to do about it.
 package struct ResourceProblem: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
 
-    /// Whether a system call has failed, so that another attempt may succeed.
+    /// Whether the error comes from a failed system call, so that another attempt may succeed.
     package let mayPass: Bool
 
     package init(_ description: String, mayPass: Bool = false) {
@@ -12,7 +13,8 @@ package struct ResourceProblem: Error, Hashable, Sendable, CustomStringConvertib
         self.mayPass = mayPass
     }
 
-    /// Makes system calls, and converts their errors.
+    /// Runs `body`, and converts a failed system call into a `ResourceError` whose message begins
+    /// with `subject`.
     static func calling<Success>(
         for subject: @autoclosure () -> String, _ body: () throws(SystemError) -> Success
     ) throws(ResourceProblem) -> Success {

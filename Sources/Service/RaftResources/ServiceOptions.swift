@@ -2,48 +2,73 @@ package import RaftCommandLine
 package import RaftGuard
 internal import RaftPOSIX
 
-/// The service that a peer holds under its lease, as its flags describe it.
+/// The command-line options that describe the service which a peer runs while it leads.
+///
+/// The service is either a command or a set of systemd units. Floating addresses can be added to
+/// either, or can be the whole service. The other options say how the service is checked, stopped
+/// and cleaned up after.
+///
+/// `raftd` and `raftctl` both parse these flags with ``init(_:)``, which applies the defaults and
+/// rejects flags that contradict each other. So `raftctl init` accepts the same service as the
+/// `raftd` that it sets up.
 package struct ServiceOptions: Hashable, Sendable {
-    /// The program and its arguments; empty for none.
+    /// The service's program and its arguments.
+    ///
+    /// The array is empty if the service has no command.
     package let command: [String]
     package let units: [UnitName]
     package let addresses: [FloatingAddress]
 
-    /// Whether the command starts on every peer, and asks for the lease when it is warm.
+    /// Whether the command starts on every peer in advance, and asks for the lease once it has
+    /// warmed up (`--standby`).
     package let isStandby: Bool
     package let exitPolicy: ExitPolicy
 
-    /// Shell commands: after each end of the service, for its health, and on each change of leader.
-    package let cleanup: String?, check: String?, onChange: String?
+    /// The shell command that runs each time the service has ended, or `nil` if there is none.
+    package let cleanup: String?
+
+    /// The shell command that checks the service's health, or `nil` if there is none.
+    package let check: String?
+
+    /// The shell command that runs whenever the leader changes, or `nil` if there is none.
+    package let onChange: String?
     package let checkPlan: CheckPlan
     package let checkScope: CheckScope
 
-    /// The time to stop after a failed check, and at a planned stop.
-    package let grace: Duration, plannedGrace: Duration
+    /// How long the service may take to stop after its health check has failed.
+    package let grace: Duration
+
+    /// How long the service may take to stop when the stop is planned, as in a hand-over.
+    package let plannedGrace: Duration
     package let stopSignal: StopSignal
     package let stopsMainFirst: Bool
 
-    /// The flags about the service, in the order of the help.
+    /// The flags that describe the service, in the order in which the help lists them.
     package static let flags: [Flag] = [
         .unit, .floatingAddress, .onChange, .standby, .onExit, .grace, .stopSignal, .stopMainFirst,
         .cleanup, .checkCommand, .checkOn, .checkInterval, .checkTimeout, .checkFailures,
         .checkGrace,
     ]
 
-    /// The flags of which every value counts.
+    /// The flags that may be given several times, with each occurrence adding a value.
     package static let repeatable: [Flag] = [.unit, .floatingAddress]
 
-    /// The file by which `raftctl` tells a run of `raftd` that its unit has another service by now.
+    /// Returns the path of the file with which `raftctl` tells a running `raftd` that its service
+    /// options have changed, so that it needs a restart.
+    ///
+    /// `invocation` is systemd's `INVOCATION_ID` for that run of `raftd`.
     package static func restartMark(of invocation: String) -> String {
         "/run/raft/.\(invocation).restart"
     }
 
-    /// What that peer reports after a reload, beside the keys of the file that need a restart.
+    /// The key that `raftd` reports after a reload if its service options have changed.
+    ///
+    /// It is listed together with the keys of the cluster file whose changes need a restart.
     package static let restartKey = "service"
 
-    /// Reads the flags, and the command after `--`.
+    /// Parses the service's flags, and the command that follows `--`.
     ///
-    /// - Throws: `UsageError`, which names the first mistake.
+    /// - Throws: `UsageError`, which describes the first invalid or conflicting flag.
     package init(_ arguments: ParsedArguments) throws(UsageError) {
         let defaults = (plan: GuardPlan(), check: CheckPlan())
         command = arguments.rest ?? []
@@ -65,14 +90,17 @@ package struct ServiceOptions: Hashable, Sendable {
             grace: arguments.time(.checkGrace) ?? defaults.check.grace)
         checkScope = try arguments.choice(.checkOn) ?? .leader
         grace = try arguments.time(.grace) ?? defaults.plan.grace
-        // systemd enforces the unit's own time, which the unit may extend while it stops.
-        plannedGrace = units.isEmpty || arguments.has(.grace) ? grace : .seconds(86_400)
+        // systemd enforces a unit's own stop timeout, which the unit may extend while it is
+        // stopping.
+        let usesUnitTimeout = !units.isEmpty && !arguments.has(.grace)
+        plannedGrace = usesUnitTimeout ? .seconds(86_400) : grace
         stopSignal = try arguments.stopSignal() ?? defaults.plan.stopSignal
         stopsMainFirst = arguments.has(.stopMainFirst)
-        if let mistake = mistake(in: arguments) { throw arguments.mistake(mistake) }
+        if let conflict = mistake(in: arguments) { throw arguments.mistake(conflict) }
     }
 
-    /// The first flags that do not fit together, if any.
+    /// Returns an error message for the first flags that do not fit together, or `nil` if all of
+    /// them do.
     private func mistake(in arguments: ParsedArguments) -> String? {
         if !units.isEmpty {
             guard command.isEmpty else { return "--unit excludes a command: give one of the two" }
@@ -103,7 +131,7 @@ package struct ServiceOptions: Hashable, Sendable {
 }
 
 extension ParsedArguments {
-    /// All values of the flag, each once.
+    /// Parses all values of a repeatable flag, and drops duplicates.
     fileprivate func distinct<Value: Equatable>(
         _ flag: Flag, _ expected: String, _ parse: (String) -> Value?
     ) throws(UsageError) -> [Value] {
@@ -115,14 +143,17 @@ extension ParsedArguments {
         return found
     }
 
-    /// The value of the flag as a time, up to a day; a number alone is in seconds.
+    /// Parses the flag's value as a duration of at most a day, or returns `nil` if the flag is
+    /// absent.
+    ///
+    /// A number without a unit means seconds.
     fileprivate func time(
         _ flag: Flag, atLeast least: Duration = .zero
     ) throws(UsageError) -> Duration? {
         try duration(flag, in: least ... .seconds(86_400), unit: .seconds)
     }
 
-    /// The shell command of a flag; `nil` if it is empty.
+    /// Returns the flag's value as a shell command, or `nil` if the flag is absent or empty.
     fileprivate func shellCommand(_ flag: Flag) -> String? {
         value(flag).flatMap { $0.isEmpty ? nil : $0 }
     }

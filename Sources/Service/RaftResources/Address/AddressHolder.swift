@@ -2,26 +2,31 @@ internal import RaftCommandLine
 package import RaftGuard
 internal import RaftPOSIX
 
-/// Adds the floating addresses to this machine, announces them, and removes them.
+/// Adds, announces and removes the floating IP addresses of this machine.
 ///
-/// Each of these takes a few system calls, and starts no process.
+/// The guard decides when to do so, and this class makes the system calls. Each operation takes
+/// only a few calls, and starts no process. `raftd` has an instance of its own, to remove the
+/// addresses if the guard fails.
+///
+/// The addresses are added with a lifetime of a few seconds, which the guard keeps renewing with
+/// ``addOrRenew()``. So the kernel removes them even if `raftd` and its guard are both killed.
 package final class AddressHolder {
     private let addresses: [FloatingAddress]
     private let routing: RoutingSocket
     private let frames: FrameSocket?
     private let changes: InterfaceWatch?
 
-    /// The addresses as they were added last, and the place of each.
+    /// The addresses as they were last added, each with its interface and prefix length.
     private var held: [Held] = []
 
     private typealias Held = (address: InterfaceAddress, place: FloatingAddress.Placement)
 
-    /// Opens the sockets.
+    /// Opens the sockets that are needed to manage the given addresses.
     ///
-    /// Only a holder that `announces` keeps its socket for frames. That socket would delay the death
-    /// of the daemon by 10 ms, and with it the hand-over.
+    /// The raw socket for Ethernet frames stays open only if `announces` is true. In `raftd`, that
+    /// socket would delay the exit of the process by 10 ms, and therefore the hand-over too.
     ///
-    /// - Throws: ``ResourceProblem``, if this process lacks the rights.
+    /// - Throws: ``ResourceError`` if this process lacks the necessary capabilities.
     package init(_ addresses: [FloatingAddress], announces: Bool) throws(ResourceProblem) {
         self.addresses = addresses
         routing = try ResourceProblem.calling(for: "--floating-ip", RoutingSocket.init)
@@ -37,10 +42,13 @@ package final class AddressHolder {
             announces ? try ResourceProblem.calling(for: "--floating-ip", InterfaceWatch.init) : nil
     }
 
-    /// The descriptor to wait on before ``isDisturbed()``; `nil` while no address is held.
+    /// The file descriptor to wait on before calling ``needsRenewal()``.
+    ///
+    /// The value is `nil` while no address is held.
     package var descriptor: CInt? { held.isEmpty ? nil : changes?.descriptor }
 
-    /// Whether the kernel has reported a change that calls for a renewal.
+    /// Returns whether the kernel has reported that an address has disappeared, or that its
+    /// interface or network has changed.
     package func isDisturbed() -> Bool {
         guard !held.isEmpty, changes?.reset() == true else { return false }
         return zip(addresses, held).contains { floating, held in
@@ -50,33 +58,38 @@ package final class AddressHolder {
         }
     }
 
-    /// Adds the addresses, or renews them; returns the outcome for the guard.
+    /// Adds the floating addresses or renews their lifetime, and returns the outcome as an input
+    /// for the guard.
     package func hold() -> GuardInput {
         var isNew = false
         var added: [Held] = []
         do throws(ResourceProblem) {
             for floating in addresses {
                 let present = try floating.present(routing)
-                let place = try floating.place(among: present, routing)
-                let index = place.interface.index
-                // With another prefix, the kernel would add an IPv4 address a second time.
+                let placement = try floating.place(among: present, routing)
+                let index = placement.interface.index
+                // An existing address keeps its prefix length. With another length, the kernel
+                // would add an IPv4 address a second time.
                 let known = present.first {
                     $0.address == floating.address && $0.interface == index
                 }
-                // A network that has gone may return, so the address must not become its primary one.
+                // The prefix does not get shorter, because a missing network may return, and the
+                // floating address must not become its primary address.
                 let last = held.first { $0.address.address == floating.address }
-                let prefix = known?.prefix ?? max(place.prefix, last?.address.prefix ?? 0)
+                let prefix = known?.prefix ?? max(placement.prefix, last?.address.prefix ?? 0)
                 let address = InterfaceAddress(
                     floating.address, prefix: prefix, on: index, isPermanent: false)
-                try add(address, to: place.interface)
-                if place.prefix < prefix {
-                    // This fails while the interface is down, which the daemon reports.
+                try add(address, to: placement.interface)
+                if placement.prefix < prefix {
+                    // This fails while the interface is down, which `raftd` reports separately.
                     try? routing.addRoute(
-                        from: address, prefix: place.prefix, forSeconds: GuardPlan.addressLifetime)
+                        from: address, prefix: placement.prefix,
+                        forSeconds: GuardPlan.addressLifetime)
                 }
-                added.append((address, place))
-                // The neighbours have heard nothing if the interface had no carrier.
-                isNew = isNew || known == nil || last?.place.interface != place.interface
+                added.append((address, placement))
+                // If the interface has changed, for example by regaining its carrier, the
+                // neighbours may have missed the announcements.
+                isNew = isNew || known == nil || last?.place.interface != placement.interface
             }
         } catch {
             return .addressRefused("\(error)")
@@ -97,21 +110,24 @@ package final class AddressHolder {
         }
     }
 
-    /// Announces the addresses; a failure counts as a lost frame.
+    /// Announces the floating addresses to the local network.
+    ///
+    /// A failure to send is ignored, like a lost frame.
     package func announce() {
-        for (held, place) in held {
-            let interface = place.interface
-            guard let own = interface.hardwareAddress else { continue }
-            let frame = NeighbourFrames(about: held.address, from: own)
+        for (held, placement) in held {
+            let interface = placement.interface
+            guard let hardwareAddress = interface.hardwareAddress else { continue }
+            let frame = NeighbourFrames(about: held.address, from: hardwareAddress)
                 .announcement(isRouter: held.address.family == .ipv6 && interface.forwardsIPv6)
             try? frames?.send(frame, through: interface.index)
         }
     }
 
-    /// Removes the addresses, even if another program has added them.
+    /// Removes the floating addresses from this machine, even if another program has added them.
     ///
-    /// A permanent address stays unless it is on the interface of the floating one, because it may
-    /// be this machine's only address. If the removal fails, the address still expires.
+    /// A permanent address is removed only from the interface on which the floating address
+    /// belongs, because elsewhere it may be the machine's only address. If a removal fails, an
+    /// address that `raftd` added still expires by itself.
     package func release() {
         held = []
         for floating in addresses {

@@ -1,33 +1,42 @@
 package import RaftPOSIX
 internal import RaftCommandLine
 
-/// An address that moves with the leader: `ADDRESS[/PREFIX][%INTERFACE]`.
+/// An IP address that moves to whichever machine leads, written as `ADDRESS[/PREFIX][%INTERFACE]`.
 package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
-    /// The address, without a port and without a scope.
+    /// The IP address, without a port or a scope.
     package let address: SocketAddress
 
-    /// The length of its network's prefix, which counts only if the interface lacks that network.
+    /// The prefix length of the address's network, or `nil` if none was given.
+    ///
+    /// It is ignored if the address is in one of the interface's subnets.
     package let prefix: Int?
 
-    /// The name of its interface; `nil` for the one whose network contains the address.
+    /// The name of the network interface for the address.
+    ///
+    /// If it is `nil`, the interface whose network contains the address is used.
     package let interface: String?
 
-    /// The rights to add an address and to announce it, as systemd writes them.
+    /// The Linux capabilities that are needed to add and announce an address, in the format of a
+    /// systemd unit file.
     package static let capabilities = "CAP_NET_ADMIN CAP_NET_RAW"
 
-    /// Where an address belongs on this machine.
+    /// The network interface and prefix length with which a floating address is added on this
+    /// machine.
     package struct Placement: Hashable, Sendable {
         package let interface: NetworkInterface
         package let prefix: Int
 
-        /// Why clients cannot reach the address there; `nil` if they can.
+        /// Why clients cannot reach the address through this interface, or `nil` if they can.
         package var problem: String? {
             guard interface.isUp else { return "\(interface.name.printable) is down" }
             return interface.hasCarrier ? nil : "\(interface.name.printable) has no carrier"
         }
     }
 
-    /// Parses an address; `nil` for a name, and for an address that no single machine can have.
+    /// Parses `ADDRESS[/PREFIX][%INTERFACE]`.
+    ///
+    /// The result is `nil` for malformed text, a host name, or a wildcard, multicast or broadcast
+    /// address.
     package init?(_ text: String) {
         let named = text.split(separator: "%", omittingEmptySubsequences: false)
         let parts = named[0].split(separator: "/", omittingEmptySubsequences: false)
@@ -38,56 +47,63 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         self.address = address
         prefix = parts.count == 2 ? UInt8(parts[1]).map(Int.init) ?? 0 : nil
         interface = named.count == 2 ? String(named[1]) : nil
-        guard (1...bits).contains(prefix ?? bits), interface?.isInterfaceName ?? true else {
-            return nil
-        }
+        let isPrefixValid = prefix.map { (1...bits).contains($0) } ?? true
+        let isInterfaceValid = interface?.isInterfaceName ?? true
+        guard isPrefixValid, isInterfaceValid else { return nil }
     }
 
     package var description: String {
         host + (prefix.map { "/\($0)" } ?? "") + (interface.map { "%\($0)" } ?? "")
     }
 
-    /// The address alone, in its shortest form.
+    /// The IP address in its shortest text form, without the prefix and the interface.
     package var host: String { address.hostText }
 
     private var bits: Int { address.family == .ipv4 ? 32 : 128 }
 
-    /// Whether a shell command contains the address, in any spelling.
+    /// Returns whether a text, such as a shell command, contains this address in any notation.
     package func isNamed(in command: String) -> Bool {
         let alphabet = address.family == .ipv4 ? "0123456789." : "0123456789abcdefABCDEF:"
         return command.split { !alphabet.contains($0) }
             .contains { SocketAddress(host: String($0), port: 0) == address }
     }
 
-    /// Finds the interface for the address.
+    /// Determines the interface and prefix length with which to add the address on this machine.
     ///
-    /// - Throws: ``ResourceProblem``, if this machine lacks the interface or the network.
+    /// - Throws: ``ResourceError`` if this machine lacks the interface or the network.
     package func place() throws(ResourceProblem) -> Placement {
         let routing = try ResourceProblem.calling(for: host, RoutingSocket.init)
         return try place(among: present(routing), routing)
     }
 
-    /// Why this machine cannot serve at the address at present; `nil` if it can.
+    /// Why this machine currently cannot serve clients at the address, or `nil` if it can.
     package var problem: String? {
         do { return try place().problem } catch { return "\(error)" }
     }
 
-    /// Whether this machine has the address, on any interface and from any program.
+    /// Whether the address is assigned to any interface of this machine, no matter which program
+    /// added it.
     package var isHere: Bool { present.contains { $0.address == address } }
 
-    /// Whether this machine has the address with a lifetime, as from another `raftd` or from DHCP.
+    /// Whether the address is assigned to this machine with a limited lifetime, for example by
+    /// another `raftd` or by DHCP.
     package var isLeasedHere: Bool { present.contains { $0.address == address && !$0.isPermanent } }
 
-    /// Whether this machine has the address, and no other one with which it could reach these peers.
+    /// Returns whether this machine has the address and has no other address from which it could
+    /// reach the given peers.
     package func isNeeded(toReach peers: [SocketAddress]) -> Bool {
         let present = present.filter { !$0.address.isLoopback }
         guard let own = present.first(where: { $0.address == address }),
             !present.contains(where: { $0.address != address && $0.networkContains(address) })
         else { return false }
-        return peers.contains(where: own.networkContains) || own.isPermanent && present == [own]
+        let isOnlyAddress = own.isPermanent && present == [own]
+        return peers.contains(where: own.networkContains) || isOnlyAddress
     }
 
-    /// Whether it is the last address of its IPv4 network; a /31 has no broadcast (RFC 3021).
+    /// Whether this is the broadcast address of its IPv4 network, which is the network's last
+    /// address.
+    ///
+    /// A /31 network has no broadcast address (RFC 3021).
     package var isBroadcast: Bool {
         let known = present.filter { $0.address != address && $0.networkContains(address) }
         let ones = (~address.hostBytes.reduce(0) { $0 << 8 | UInt32($1) }).trailingZeroBitCount
@@ -97,7 +113,8 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
 
     private var present: [InterfaceAddress] { (try? present(RoutingSocket())) ?? [] }
 
-    /// The addresses of this machine that are of the same family.
+    /// Returns the addresses of this machine that are in the same family (IPv4 or IPv6) as the
+    /// floating address.
     func present(_ routing: RoutingSocket) throws(ResourceProblem) -> [InterfaceAddress] {
         try ResourceProblem.calling(for: host) { () throws(SystemError) in
             try routing.addresses(address.family)
@@ -119,15 +136,16 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         guard let found else {
             throw ResourceProblem("there is no interface \((interface ?? "for \(host)").printable)")
         }
-        // With the network's own prefix, it could become the primary address. It would then be the
-        // source of outgoing traffic, and its removal would take the machine's own address along.
+        // If the interface already has the network, the address is added as /32 or /128. With the
+        // network's prefix, it could become the primary address. It would then be the source of
+        // outgoing traffic, and removing it would also remove the machine's own address.
         let hasNetwork = networks.contains { $0.interface == found.index }
         return Placement(interface: found, prefix: hasNetwork ? bits : prefix ?? bits)
     }
 }
 
 extension String {
-    /// Whether Linux allows this name for an interface.
+    /// Whether Linux allows this string as the name of a network interface.
     fileprivate var isInterfaceName: Bool {
         (1...15).contains(systemBytes.count)
             && !contains { $0 == "/" || $0 == ":" || $0.isWhitespace }

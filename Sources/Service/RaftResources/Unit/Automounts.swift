@@ -1,15 +1,17 @@
 internal import RaftPOSIX
 
-/// The directories at which the kernel mounts a disk as soon as a process looks inside.
+/// The automount points of a machine, at which a file system is mounted as soon as a process
+/// accesses them.
 ///
-/// A follower must not look for the service's files there, or it would mount the leader's disk.
+/// A follower must not look for the service's files in these directories, because it would mount
+/// the leader's disk.
 package struct Automounts: Hashable, Sendable {
     private var directories: [String] = []
 
-    /// No directories.
+    /// Creates an empty list of automount points.
     init() {}
 
-    /// Reads a table in the format of `/proc/self/mounts`.
+    /// Finds the automount points in a mount table that has the format of `/proc/self/mounts`.
     init(table: String) {
         for line in table.split(separator: "\n") {
             let fields = line.split(separator: " ")

@@ -1,17 +1,20 @@
 internal import RaftPOSIX
 
-/// The control group of a unit, whose directory exists only while the unit runs.
+/// The control group (cgroup v2) of a systemd unit, whose directory exists only while the unit is
+/// running.
 struct ControlGroup {
     let path: String
 
-    /// The names of Docker's client and its helpers, which the kernel cuts to 15 bytes.
+    /// The process names of the Docker client and its helpers, truncated to the 15 bytes that the
+    /// kernel keeps.
     ///
-    /// A prefix would not do: `docker-registry` and `docker-entrypoint.sh` are servers.
+    /// Matching the prefix `docker` would be wrong, because `docker-registry` and
+    /// `docker-entrypoint.sh` are servers.
     private static let dockerClients = [
         "docker", "docker-compose", "docker-buildx", "docker-credenti",
     ]
 
-    /// Whether no process is in this group or in a group below it.
+    /// Whether this control group and all of its subgroups have no processes.
     var isEmpty: Bool {
         do throws(SystemError) {
             return try WholeFile.read("\(path)/cgroup.events", atMost: 256)
@@ -21,7 +24,7 @@ struct ControlGroup {
         }
     }
 
-    /// The processes in this group, without those in groups below it.
+    /// The processes in this control group, excluding those in its subgroups.
     var processes: [ProcessID] {
         let list = (try? WholeFile.read("\(path)/cgroup.procs", atMost: .max)) ?? []
         return list.split(separator: UInt8(ascii: "\n")).compactMap {
@@ -29,7 +32,7 @@ struct ControlGroup {
         }
     }
 
-    /// Kills all processes, and returns whether none was left.
+    /// Kills all processes in the control group, and returns whether the group was already empty.
     func kill() -> Bool {
         guard !isEmpty else { return true }
         try? WholeFile.write("1", to: "\(path)/cgroup.kill")
@@ -40,10 +43,11 @@ struct ControlGroup {
         processes.contains { Self.dockerClients.contains($0.name ?? "") }
     }
 
-    /// Whether Docker's client is all that runs here, so that a kill would miss the container.
+    /// Returns whether the Docker client is all that runs in this control group, in which case a
+    /// kill would miss the container.
     ///
-    /// `control` is the command that systemd runs beside the client, if any, such as an
-    /// `ExecStartPost=` that waits for the container. It does not count, nor do its children.
+    /// `control` is the control process that systemd runs alongside the client, if any, such as an
+    /// `ExecStartPost=` that waits for the container. That process and its descendants are ignored.
     func holdsOnlyDockerClient(besides control: ProcessID?) -> Bool {
         let all = processes
         let service = all.filter { process in
@@ -61,7 +65,8 @@ struct ControlGroup {
         return hasClient && subgroups.allSatisfy(\.isEmpty)
     }
 
-    /// Whether a process has left the process group of the command that started it, as a daemon does.
+    /// Returns whether any process has left the process group of the command that started it, as a
+    /// daemon does.
     func holdsProcess(detachedFrom starter: ProcessID) -> Bool {
         processes.contains { process in process.group.map { $0 != starter } ?? false }
     }

@@ -2,27 +2,30 @@ internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// A service that systemd has on this machine.
+/// A systemd service that is installed on this machine, with its control group and its settings.
 package struct InstalledUnit: Hashable, Sendable {
-    /// Its real name, even if it was found by an alias.
+    /// The unit's canonical name, even if it was looked up by an alias.
     package let name: UnitName
 
-    /// The directory of its control group, which exists only while the unit runs.
+    /// The directory of the unit's control group, which exists only while the unit is running.
     package let controlGroup: String
 
-    /// Its settings; empty if another process has found the unit.
+    /// The unit's systemd settings.
+    ///
+    /// They are empty if another process looked up the unit, as `raftd` does for its guard.
     package private(set) var rules: UnitRules
 
-    /// A unit that another process has found.
+    /// Creates a unit without settings from the name and the control group that another process has
+    /// looked up.
     package init(_ name: UnitName, controlGroup: String) {
         self.name = name
         self.controlGroup = controlGroup
         rules = UnitRules(name, .list([]))
     }
 
-    /// Asks systemd for a unit.
+    /// Looks up a unit in systemd, and checks that this process can start and kill it.
     ///
-    /// - Throws: ``ResourceProblem``, if this process could not start the unit or could not kill it.
+    /// - Throws: ``ResourceError`` if this process would be unable to start or to kill the unit.
     package init(_ given: UnitName) throws(ResourceProblem) {
         guard WholeFile.exists("/run/systemd/system") else {
             throw ResourceProblem(
@@ -42,17 +45,17 @@ package struct InstalledUnit: Hashable, Sendable {
             return try SystemdConnection().ask(calls, until: limit).map { $0.body[0] }
         }
         let entry = replies[0][0]
-        let top = Self.hierarchy + replies[1].text
+        let rootGroup = Self.hierarchy + replies[1].text
         guard entry[2].text == "loaded", let name = UnitName(entry[0].text) else {
             throw Self.problem(of: given, inState: entry[2].text)
         }
-        guard WholeFile.isWritable("\(top)/init.scope/cgroup.kill") else {
+        guard WholeFile.isWritable("\(rootGroup)/init.scope/cgroup.kill") else {
             throw ResourceProblem(
                 "--unit needs cgroup.kill, which is missing or read-only here: use Linux 5.14 or "
                     + "later with cgroup v2, and no ProtectControlGroups= in the unit of raftd")
         }
         let rules = UnitRules(name, replies[2])
-        self.init(name, controlGroup: top + Self.group(of: name, in: rules["Slice"].text))
+        self.init(name, controlGroup: rootGroup + Self.group(of: name, in: rules["Slice"].text))
         self.rules = rules
     }
 
@@ -67,20 +70,24 @@ package struct InstalledUnit: Hashable, Sendable {
         }
     }
 
-    /// Where the control groups of version 2 are mounted: alone, or beside those of version 1.
+    /// The mount point of the cgroup v2 hierarchy, which depends on whether cgroup v1 is mounted as
+    /// well.
     static var hierarchy: String {
         WholeFile.exists("/sys/fs/cgroup/cgroup.controllers")
             ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified"
     }
 
-    /// The group that systemd makes for a unit; the slice `a-b.slice` lies in `a.slice`.
+    /// Returns the path of the control group that systemd creates for a unit in the given slice.
+    ///
+    /// Slices are nested by name, so `a-b.slice` is inside `a.slice`.
     static func group(of unit: UnitName, in slice: String) -> String {
-        let words = slice.dropLast(".slice".count).split(separator: "-")
-        let slices = words.indices.map { words[...$0].joined(separator: "-") + ".slice" }
+        let components = slice.dropLast(".slice".count).split(separator: "-")
+        let slices = components.indices.map { components[...$0].joined(separator: "-") + ".slice" }
         return (slices + ["\(unit)"]).map { "/\(isReserved($0) ? "_" : "")\($0)" }.joined()
     }
 
-    /// Whether the kernel could have a file with this name, so that systemd escapes it.
+    /// Returns whether systemd escapes this name in a control group's path, because it could
+    /// collide with one of the kernel's own files.
     private static func isReserved(_ name: String) -> Bool {
         let controllers = ["cpu", "cpuacct", "cpuset", "io", "blkio", "memory", "devices", "pids"]
         let stem = name.split(separator: ".").dropLast().joined(separator: ".")

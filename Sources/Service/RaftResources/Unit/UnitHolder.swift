@@ -3,29 +3,51 @@ internal import RaftCommandLine
 package import RaftGuard
 package import RaftPOSIX
 
-/// Performs what a `UnitKeeper` (of RaftGuard) decides: at the gates, in the control groups, and
-/// with systemd.
+/// Performs the actions that RaftGuard's `UnitController` decides on for the systemd units of the
+/// service.
 ///
-/// Nothing here blocks or starts a process.
+/// The driver works in three places:
+///
+/// - In `/run/raft`, it creates and removes the gate files that allow the units to start (see
+///   ``UnitGate``).
+/// - In the units' control groups, it inspects and kills processes directly, so a kill does not
+///   depend on systemd.
+/// - Over D-Bus, it sends requests to systemd, and turns the replies into `UnitEvent` values.
+///
+/// The driver also decides which units are spared from a kill. If a unit is active without a
+/// process or runs only the Docker client, only its `ExecStop=` can end its work. A marker file
+/// records that decision for the guard, `raftd` and the fallback in `raftd`'s own unit.
+///
+/// No method blocks or starts a process.
 package final class UnitHolder {
     private let gates: [UnitGate]
     private let variables: String
 
-    /// The control group of each unit; a reload of systemd may move it to another slice.
+    /// The control group of each unit.
+    ///
+    /// The paths can change, because a reload of systemd may move a unit to another slice.
     private var groups: [ControlGroup]
 
-    /// The settings and states of the units when `raftd` started; empty in the guard.
+    /// The settings and states that the units had when `raftd` started.
+    ///
+    /// In the guard process, each entry is empty.
     private let initialRules: [UnitRules]
 
-    /// What systemd has last said about each unit; empty unless this holder watches them.
+    /// What systemd last reported about each unit.
+    ///
+    /// The array is empty unless the driver is monitoring running units.
     private var observations: [UnitObservation] = []
 
     private var connection: SystemdConnection?
 
-    /// The calls of the request that is under way, and their replies so far.
-    private var calls: [BusCall] = [], replies: [BusMessage] = []
+    /// The D-Bus calls that make up the pending request.
+    private var calls: [BusCall] = []
 
-    /// Holds units for the peer with this id in this cluster.
+    /// The replies to `calls` that have arrived so far.
+    private var replies: [BusMessage] = []
+
+    /// Creates a driver for the given units, which receive `cluster` and the peer's `id` as
+    /// environment variables.
     package init(_ units: [InstalledUnit], cluster: String, id: String) {
         gates = units.map { UnitGate($0.name, cluster: cluster) }
         groups = units.map { ControlGroup(path: $0.controlGroup) }
@@ -33,28 +55,34 @@ package final class UnitHolder {
         variables = "RAFT_CLUSTER=\(cluster.inEnvironmentFile)\nRAFT_ID=\(id)\n"
     }
 
-    /// The descriptor to wait on before ``receive()``; `nil` while there is no connection.
+    /// The file descriptor to wait on before calling ``receive()``.
+    ///
+    /// The value is `nil` while there is no connection to systemd.
     package var descriptor: CInt? { connection?.descriptor }
 
-    /// Whether an earlier run has started the units, and has not seen their end.
+    /// Whether an earlier `raftd` started the units and exited before they had ended.
     package var wereAbandoned: Bool { gates.contains { WholeFile.exists($0.environmentPath) } }
 
-    /// Lets the containers that run when `raftd` starts finish their `ExecStop=`.
+    /// Exempts the container units that are already running when `raftd` starts from being killed,
+    /// so that they can finish their `ExecStop=`.
     ///
-    /// The earlier run's decision is lost, because systemd has emptied the runtime directory.
+    /// The marker files of the earlier `raftd` are lost, because systemd has emptied the runtime
+    /// directory.
     package func spareContainersOfEarlierRun() {
-        for (index, rules) in initialRules.enumerated() {
-            let phase = UnitPhase(
-                activeState: rules["ActiveState"].text, subState: rules["SubState"].text,
+        for (index, settings) in initialRules.enumerated() {
+            let state = UnitPhase(
+                activeState: settings["ActiveState"].text, subState: settings["SubState"].text,
                 hasJob: false)
-            let observation = UnitObservation(phase) { rules[$0] }
+            let observation = UnitObservation(state) { settings[$0] }
             guard observation.inspect(groups[index]).isContainer else { continue }
             try? makeDirectory(of: gates[index])
             spare(true, gates[index])
         }
     }
 
-    /// Performs an action, and returns its immediate results.
+    /// Performs an action, and returns the events that result immediately.
+    ///
+    /// Later replies from systemd arrive through ``receive()``.
     package func perform(_ action: UnitAction) -> [UnitEvent] {
         switch action {
         case .openGate(let term):
@@ -62,8 +90,10 @@ package final class UnitHolder {
         case .shutGate: _ = shutGates()
         case .kill:
             let areShut = shutGates()
-            let groups = zip(groups, gates).filter { !WholeFile.exists($1.exitedPath) }.map(\.0)
-            return [.killed(isEmpty: groups.map { $0.kill() }.allSatisfy(\.self) && areShut)]
+            let killable = zip(groups, gates).filter { !WholeFile.exists($1.exitedPath) }.map(\.0)
+            // `map` kills every group before `allSatisfy` can stop at one that was not empty.
+            let wereEmpty = killable.map { $0.kill() }.allSatisfy(\.self)
+            return [.killed(isEmpty: wereEmpty && areShut)]
         case .inspect:
             let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
             return hasChanged ? [.changed] : []
@@ -89,7 +119,8 @@ package final class UnitHolder {
         }
     }
 
-    /// Returns whether all gates are shut.
+    /// Removes the gate files so that the units cannot start, and returns whether all of them are
+    /// gone.
     private func shutGates() -> Bool {
         // The processes may have changed since the last inspection.
         for (index, unit) in observations.enumerated() where WholeFile.exists(gates[index].path) {
@@ -99,15 +130,16 @@ package final class UnitHolder {
         return gates.map { try? WholeFile.remove($0.path) }.allSatisfy { $0 != nil }
     }
 
+    /// Creates or removes the marker file that exempts a unit from being killed.
     private func spare(_ isSpared: Bool, _ gate: UnitGate) {
         try? isSpared ? WholeFile.write("", to: gate.exitedPath) : WholeFile.remove(gate.exitedPath)
     }
 
-    /// The processes in the units, without those in groups below theirs.
+    /// The processes in the units' control groups, excluding those in subgroups.
     package var processes: [ProcessID] { groups.flatMap(\.processes) }
 }
 
-// The conversation with systemd.
+// Requests to systemd, and the handling of its replies.
 extension UnitHolder {
     private var units: [UnitName] { gates.map(\.unit) }
 
@@ -115,7 +147,9 @@ extension UnitHolder {
         guard let connection = connection ?? (try? SystemdConnection()) else {
             return [.disconnected]
         }
-        (self.connection, calls, replies) = (connection, calls(for: request), [])
+        self.connection = connection
+        calls = calls(for: request)
+        replies = []
         connection.queue(calls)
         return receive()
     }
@@ -130,14 +164,16 @@ extension UnitHolder {
         func properties(_ names: [String]) -> [BusCall] {
             units.flatMap { unit in names.map { .property($0, of: unit) } }
         }
-        // A kill counts as a failure, and a few quick starts would hit the unit's start limit.
+        // systemd counts a kill as a failure, and a few quick starts would hit the unit's start
+        // limit.
         let reset = units.map { BusCall.manager("ResetFailedUnit", "\($0)") }
         switch request {
         case .start:
             return reset + units.map { .manager("StartUnit", "\($0)", "replace") }
                 + calls(for: .watch)
         case .watch:
-            // In this order, a restart between two calls is not counted twice.
+            // The calls are in this order so that a restart between two of them is not counted
+            // twice.
             return properties(["NRestarts"]) + [.list(units), .property("SystemState")]
                 + properties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
                 + properties(["ControlGroup", "Restart", "RestartUSec"])
@@ -156,7 +192,7 @@ extension UnitHolder {
         }
     }
 
-    /// Reads what systemd has sent.
+    /// Reads the replies and signals that systemd has sent, and returns the resulting events.
     package func receive() -> [UnitEvent] {
         guard let connection else { return [] }
         guard let messages = try? connection.exchange() else {
@@ -170,10 +206,11 @@ extension UnitHolder {
         return (isAnswered ? takeAnswer() : []) + (hasChanged ? [.changed] : [])
     }
 
-    /// Records which units a kill must spare, for every process that could kill them.
+    /// Updates the marker files that tell every process which could kill the units which of them to
+    /// spare.
     ///
-    /// Once the gate is shut, no further unit is spared. Otherwise a killed unit would be spared as
-    /// soon as its `ExecStop=` runs Docker's client.
+    /// Once a unit's gate is shut, the unit can no longer become exempt. Otherwise a killed unit
+    /// would be spared as soon as its `ExecStop=` runs the Docker client.
     private func updateSparing(_ phases: [UnitPhase], isWatching: Bool) {
         for (index, phase) in phases.enumerated() {
             let gate = gates[index]
@@ -189,12 +226,14 @@ extension UnitHolder {
         }
     }
 
+    /// Converts the complete set of replies to the pending request into events with the status of
+    /// each unit.
     private func takeAnswer() -> [UnitEvent] {
-        let answers = Array(zip(calls, replies))
+        let exchanges = Array(zip(calls, replies))
         calls = []
         replies = []
         func value(_ call: BusCall) -> BusValue {
-            answers.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
+            exchanges.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
         }
         let entries = value(.list(units)).list
         guard entries.count == units.count else {
@@ -208,7 +247,7 @@ extension UnitHolder {
             }
         }
         let phases = entries.map { UnitPhase($0) }
-        let isWatching = answers.contains { call, _ in call == .property("SystemState") }
+        let isWatching = exchanges.contains { call, _ in call == .property("SystemState") }
         observations = []
         for index in gates.indices where isWatching {
             let unit = gates[index].unit
@@ -235,7 +274,7 @@ extension UnitHolder {
             return status
         }
         let isShuttingDown = value(.property("SystemState")).text == "stopping"
-        let refusal = answers.first { $0.member == "StartUnit" && $1.kind == .error }
+        let refusal = exchanges.first { $0.member == "StartUnit" && $1.kind == .error }
         let refused = isShuttingDown ? nil : refusal?.1.body[0].text
         return (refused.map { [.refused($0.printable)] } ?? [])
             + [.answered(statuses, isShuttingDown: isShuttingDown)]
@@ -243,7 +282,8 @@ extension UnitHolder {
 }
 
 extension UnitStatus {
-    /// Reads an entry of `ListUnitsByNames`, and the properties of its unit.
+    /// Creates a status from an entry in systemd's reply to `ListUnitsByNames` and from the unit's
+    /// properties.
     init(_ unit: UnitName, _ entry: BusValue, property: (String) -> BusValue) {
         let state: State =
             switch entry[3].text {
@@ -272,9 +312,10 @@ extension UnitStatus {
 }
 
 extension String {
-    /// The text as a quoted value in a file for `EnvironmentFile=`.
+    /// The string quoted and escaped as a value for a systemd `EnvironmentFile=`.
     ///
-    /// It looks at scalars, because a `Character` can hide a quotation mark under a combining accent.
+    /// The escaping works on Unicode scalars, because a `Character` can hide a quotation mark under
+    /// a combining accent.
     var inEnvironmentFile: String {
         let special = #"\"$`"#.unicodeScalars
         let escaped = unicodeScalars.map { special.contains($0) ? "\\\($0)" : "\($0)" }

@@ -1,27 +1,33 @@
 internal import RaftGuard
 internal import RaftPOSIX
 
-/// What systemd has last said about a unit, as far as it decides how to read its control group.
+/// The part of a unit's last reported state that is needed to interpret the processes in its
+/// control group.
 struct UnitObservation {
-    /// What matters about the processes of the unit; systemd does not say when this changes.
+    /// A summary of the processes in a unit's control group, which can change without a signal from
+    /// systemd.
     struct Contents: Equatable {
-        /// `nil` unless the unit stays active without processes.
+        /// What kind of processes are in the control group.
+        ///
+        /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
         var processes: UnitStatus.Processes?
-        /// Whether only `ExecStop=` can end the unit's work, because that is a Docker container.
+        /// Whether the unit's work runs in a Docker container, so that only `ExecStop=` can end it.
         var isContainer = false
     }
 
-    /// The properties that ``init(_:property:)`` reads.
+    /// The names of the systemd properties that ``init(_:property:)`` reads.
     static let properties = ["Type", "RemainAfterExit", "ExecStart", "ExecStop", "ControlPID"]
 
     private let phase: UnitPhase
     private let remainsAfterExit: Bool
     private let hasStopCommand: Bool
     private let control: ProcessID?
-    /// The process that ran `ExecStart=`, if the unit is one that forks, and still runs.
+    /// The process that ran `ExecStart=`.
+    ///
+    /// The value is `nil` unless the unit has `Type=forking` and is running.
     private let starter: ProcessID?
 
-    /// The contents of the control group when systemd answered.
+    /// The contents of the control group at the time of systemd's reply.
     var contents = Contents()
 
     init(_ phase: UnitPhase, property: (String) -> BusValue) {
@@ -36,8 +42,12 @@ struct UnitObservation {
         starter = hasForked ? process(property("ExecStart")[0][7]) : nil
     }
 
-    /// Whether the contents of the control group can matter.
-    var needsInspection: Bool { !phase.hasEnded && (remainsAfterExit || hasStopCommand) }
+    /// Whether the control group has to be read, because the unit could have a dead daemon or run a
+    /// container.
+    var needsInspection: Bool {
+        guard !phase.hasEnded else { return false }
+        return remainsAfterExit || hasStopCommand
+    }
 
     func inspect(_ group: ControlGroup) -> Contents {
         var contents = Contents()
@@ -54,22 +64,29 @@ struct UnitObservation {
         return contents
     }
 
-    /// Whether a kill must spare the unit; `nil` if the earlier decision stands.
+    /// Returns whether the unit must be exempt from a kill, because only its `ExecStop=` can end
+    /// its work.
+    ///
+    /// The result is `nil` while the unit is stopping or reloading, in which case the earlier
+    /// decision still applies.
     func mustSpare(_ contents: Contents) -> Bool? {
         guard !phase.isInTransition else { return nil }
-        return contents.isContainer || phase.isExited && contents.processes == .empty
+        let isActiveWithoutProcess = phase.isExited && contents.processes == .empty
+        return contents.isContainer || isActiveWithoutProcess
     }
 
-    /// The same for the moment at which the gate is shut, when this observation may be out of date.
+    /// Like `mustSpare(_:)`, but for the moment at which the gate is shut, when this observation
+    /// may be out of date.
     ///
-    /// A process in a unit that had none is then most likely its `ExecStop=`.
+    /// If a unit that had no process now has one, that process is most likely its `ExecStop=`, so
+    /// the earlier decision still applies.
     func mustSpareAtStop(_ contents: Contents) -> Bool? {
         guard phase.isExited else { return mustSpare(contents) }
         return contents.processes == .empty ? true : nil
     }
 }
 
-/// The state of a unit in systemd's own words.
+/// A unit's `ActiveState` and `SubState` as systemd reports them, and whether the unit has a job.
 struct UnitPhase {
     let activeState: String
     let subState: String
@@ -82,14 +99,16 @@ struct UnitPhase {
         ["inactive", "failed"].contains(activeState) || subState == "auto-restart"
     }
 
-    /// Whether the unit stops or reloads, or is about to, so that its commands may be running.
+    /// Whether the unit is stopping or reloading, or is about to, so that its stop or reload
+    /// commands may be running.
     var isInTransition: Bool {
-        ["deactivating", "reloading"].contains(activeState) || activeState == "active" && hasJob
+        let isAboutToChange = activeState == "active" && hasJob
+        return ["deactivating", "reloading"].contains(activeState) || isAboutToChange
     }
 }
 
 extension UnitPhase {
-    /// Reads an entry of `ListUnitsByNames`.
+    /// Creates the state from an entry in systemd's reply to `ListUnitsByNames`.
     init(_ entry: BusValue) {
         self.init(activeState: entry[3].text, subState: entry[4].text, hasJob: entry[7].number != 0)
     }

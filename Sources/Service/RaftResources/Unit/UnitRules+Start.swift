@@ -1,11 +1,13 @@
-// What else is involved when a unit starts: other units, mounts and its working directory.
+// The other units, the mounts and the working directory that are involved when a unit starts.
 extension UnitRules {
-    /// The mounts that systemd adds by itself, as for `PrivateTmp=` and `StateDirectory=`.
+    /// The mount units that systemd adds as dependencies by itself, for example for `PrivateTmp=`
+    /// and `StateDirectory=`.
     static let implicitMounts = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map {
         "\($0).mount"
     }
 
-    /// The working directory of the unit's commands; `~` stands for the home of its user.
+    /// The working directory of the unit's commands, in which `~` stands for the home directory of
+    /// the unit's user.
     var workingDirectory: String {
         // systemd puts `!` before a directory that may be missing.
         let directory = String(self["WorkingDirectory"].text.drop { $0 == "!" })
@@ -18,7 +20,7 @@ extension UnitRules {
             .filter { $0.hasSuffix(".service") }.compactMap(UnitName.init)
     }
 
-    /// Whether a start also starts a unit that could mount a disk or write files.
+    /// Whether starting this unit also starts another unit that could mount a disk or write files.
     var startsOtherWork: Bool {
         let harmless =
             Self.implicitMounts
@@ -30,7 +32,8 @@ extension UnitRules {
         }
     }
 
-    /// Whether the unit may see another file at this path than the rest of the machine does.
+    /// Returns whether the unit's private mounts may show it a different file at this path than the
+    /// rest of the machine sees.
     func mountsOwnFiles(at path: String) -> Bool {
         let roots = ["RootDirectory", "RootImage"].map { self[$0].text }
         let images = ["MountImages", "ExtensionImages", "ExtensionDirectories"].map {

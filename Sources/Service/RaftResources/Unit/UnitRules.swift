@@ -1,6 +1,12 @@
 internal import RaftCommandLine
 
-/// The settings of a unit, and how far a lease can hold a unit that has them.
+/// The systemd properties of a unit, and the checks of whether `raftd` can confine such a unit to
+/// the leader.
+///
+/// The properties are a snapshot that was read over D-Bus, and the subscript looks them up by
+/// systemd's names. `reasonToRefuse(among:)` rejects units that cannot work as a service at all,
+/// such as timer jobs. The extensions analyze the unit's sandbox, environment and dependencies for
+/// ``GatedUnit`` and ``UnitWarnings``.
 package struct UnitRules: Hashable, Sendable {
     let name: UnitName
     private let properties: BusValue
@@ -16,6 +22,7 @@ package struct UnitRules: Hashable, Sendable {
         Set(keys.flatMap { self[$0].list.map(\.text) }).filter { $0.hasSuffix(".\(kind)") }.sorted()
     }
 
+    /// Returns the command lines of a setting such as `ExecStart=`, each as a list of arguments.
     func commands(_ key: String) -> [[String]] {
         self[key].list.map { $0[1].list.map(\.text) }
     }
@@ -27,7 +34,8 @@ package struct UnitRules: Hashable, Sendable {
     private var isOneshot: Bool { self["Type"].text == "oneshot" }
     var remainsAfterExit: Bool { self["RemainAfterExit"].number != 0 }
 
-    /// How long systemd lets the unit stop, up to a day for each step.
+    /// The longest time that systemd allows the unit for stopping, counting at most a day for each
+    /// step.
     ///
     /// `TimeoutStopSec=` applies to each stop command, and once more after the stop signal.
     package var longestStop: Duration {
@@ -35,15 +43,16 @@ package struct UnitRules: Hashable, Sendable {
         return timeout * (self["ExecStop"].list.count + 1 + self["ExecStopPost"].list.count)
     }
 
-    /// The units of this type that systemd starts together with this one.
+    /// Returns the units of the given type that systemd starts together with this unit.
     func dependencies(ofType type: String = "service") -> [String] {
         units("Wants", "Requires", "BindsTo", of: type)
     }
 
-    /// The services that systemd stops together with this one.
+    /// The services that systemd stops together with this unit.
     var dependents: [String] { units("RequiredBy", "RequisiteOf", "BoundBy", "ConsistsOf") }
 
-    /// What a setting such as `ExecStart=` runs, also inside `sh -c`.
+    /// Returns the programs that a setting such as `ExecStart=` runs, including those inside `sh
+    /// -c`.
     func programs(_ key: String) -> [SimpleCommand] {
         var reader = CommandReader()
         return commands(key).flatMap { reader.commands(in: $0) }
@@ -55,32 +64,43 @@ package struct UnitRules: Hashable, Sendable {
             .allSatisfy(\.doesNothing)
     }
 
-    /// Whether systemd has loaded a drop-in with this gate, of any version.
+    /// Returns whether systemd has loaded a drop-in with this gate, no matter which release wrote
+    /// it.
     package func has(_ gate: UnitGate) -> Bool {
         commands("ExecCondition").contains { $0.dropFirst() == ["-e", gate.path] }
     }
 
-    /// Whether the gate stops a start; `SuccessExitStatus=` applies to its conditions too.
+    /// Returns whether the gate, when shut, actually prevents the unit from starting.
+    ///
+    /// A gate can be ineffective because `SuccessExitStatus=` also applies to its `ExecCondition=`
+    /// commands.
     package func isHeld(by gate: UnitGate) -> Bool {
-        has(gate) && !succeeds(with: 1)
-            || commands("ExecCondition").contains { $0.last == gate.script } && !succeeds(with: 254)
+        let isBlockedByTest = has(gate) && !succeeds(with: 1)
+        let hasScript = commands("ExecCondition").contains { $0.last == gate.script }
+        let isBlockedByScript = hasScript && !succeeds(with: 254)
+        return isBlockedByTest || isBlockedByScript
     }
 
-    /// The units that do the work of this one, and are not among those of the service.
+    /// Returns the units that do the actual work if this unit only pulls them in, as `postgresql`
+    /// does with `postgresql@15-main`.
     ///
-    /// systemd starts them before it looks at the gate. A unit that does work of its own, such as
-    /// `nfs-server`, has helpers but no workers.
+    /// Units in `held`, which are already part of the service, are left out.
+    ///
+    /// systemd starts such units before it checks this unit's gate, so they could run on any
+    /// machine. A unit that does work of its own, such as `nfs-server`, has helpers but no workers.
     package func workers(besides held: [UnitName]) -> [String] {
         guard isOneshot, remainsAfterExit, programs("ExecStart").allSatisfy(\.doesNothing) else {
             return []
         }
         let parts = units("ConsistsOf")
+        let areAllDependenciesWorkers = doesNothing && parts.isEmpty
         let workers =
-            doesNothing && parts.isEmpty ? dependencies() : dependencies().filter(parts.contains)
+            areAllDependenciesWorkers ? dependencies() : dependencies().filter(parts.contains)
         return workers.filter { !held.map(\.description).contains($0) }
     }
 
-    /// Why the unit cannot be a part of a service with these units; `nil` if it can.
+    /// Returns why this unit cannot be part of a service that consists of the units in `held`, or
+    /// `nil` if it can.
     package func reasonToRefuse(among held: [UnitName]) -> String? {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
         if case let workers = workers(besides: held), !workers.isEmpty {
@@ -89,7 +109,9 @@ package struct UnitRules: Hashable, Sendable {
                 + "write \(Self.flags(for: workers)) instead"
         }
         let timer = units("TriggeredBy", of: "timer").first
-        if timer != nil && self["Restart"].text != "always" || isOneshot && !remainsAfterExit {
+        let isTimerJob = timer != nil && self["Restart"].text != "always"
+        let isOneshotJob = isOneshot && !remainsAfterExit
+        if isTimerJob || isOneshotJob {
             return
                 "\(name) is a job\(timer.map { " of \($0)" } ?? ""), which the leader would repeat "
                 + "without end: see \"Run a job once a night\" in the manual"

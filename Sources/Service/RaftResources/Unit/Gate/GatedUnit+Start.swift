@@ -1,12 +1,15 @@
 internal import RaftPOSIX
 
-// Whether a unit could start on this machine, as far as that shows without starting it.
+// Predicts whether a unit could start on this machine, without starting it.
 extension GatedUnit {
-    /// Why a start would fail, in a few words; `nil` if nothing says that it would.
+    /// Returns a short reason why the unit would fail to start on this machine, or `nil` if no
+    /// reason is known.
     ///
-    /// A false alarm would make `raftctl check` fail for good, so this is `nil` in doubt.
+    /// Uncertain cases return `nil`, because a false alarm would make `raftctl check` fail
+    /// permanently.
     ///
-    /// Unless the unit `isAlone` in its service, another unit may mount a disk for it.
+    /// `isAlone` is true if the service has no other units. Otherwise another unit might mount a
+    /// disk with the files that are missing now.
     package func obstacleToStart(isAlone: Bool) -> String? {
         if let problem = Self.description(ofLoadState: rules["LoadState"].text) {
             return "\(gate.unit) \(problem)"
@@ -41,9 +44,10 @@ extension GatedUnit {
             .filter { !$0.contains(where: "*?[".contains) }
     }
 
-    /// The program of the unit's first command, if the start fails without it.
+    /// The program of the unit's first command, or an empty list if the unit might start even
+    /// though that program is missing here.
     ///
-    /// A later program may be installed by an earlier command, so it says nothing.
+    /// The programs of later commands are not checked, because an earlier command may install them.
     private var firstProgram: [String] {
         let commands = ["ExecCondition", "ExecStartPre", "ExecStart"].flatMap { rules[$0].list }
         guard let first = commands.first(where: { !gate.isOwnCondition($0[1].texts) }) else {
@@ -57,16 +61,18 @@ extension GatedUnit {
         return [program]
     }
 
-    /// Whether a file that `raftd` does not find may still be there when the unit starts.
+    /// Returns whether a file that `raftd` cannot find now might still exist when the unit starts.
     private static func mayAppear(_ path: String, _ othersMayProvideFiles: Bool) -> Bool {
-        // `raftd` has temporary directories of its own, and /run fills when units start.
+        // `raftd` has private temporary directories, and files appear in /run as units start.
         if ["/run", "/var/run", "/tmp", "/var/tmp"].contains(where: path.isAtOrBelow) {
             return true
         }
-        // Only packages write these directories, but a link there can lead to another disk.
+        // Only packages install files in these directories, but a symbolic link there can point to
+        // another disk.
         let isPackaged = ["/bin", "/sbin", "/usr/bin", "/usr/sbin"].contains(
             where: path.isAtOrBelow)
         let isLink = (try? FileOwnership(of: path, followsLink: false))?.isSymbolicLink == true
-        return othersMayProvideFiles && (isLink || !isPackaged)
+        let mayBeOnOtherDisk = isLink || !isPackaged
+        return othersMayProvideFiles && mayBeOnOtherDisk
     }
 }

@@ -1,24 +1,30 @@
 internal import Raft
 internal import RaftPOSIX
 
-/// A unit of the service together with its gate, as systemd reported them at one moment.
+/// A snapshot of a unit's systemd settings, together with the gate that keeps the unit from
+/// starting without the lease.
 ///
-/// The gate's conditions are programs that systemd runs with the unit's environment. If they run
-/// as root, the service's account can use that environment against them. For example, the user
-/// `app` adds `LD_PRELOAD=/home/app/own.so` to its own `.env` file, and at the next start, root
-/// loads that library. So the conditions run as the unit's user, unless the unit's sandbox would
-/// then keep the gate shut.
+/// This type decides whether the gate's `ExecCondition=` commands run as root, and predicts whether
+/// the unit could start on this machine.
+///
+/// systemd runs those commands with the unit's environment. If they run as root, the service's
+/// account can exploit that environment. For example, the user `app` adds
+/// `LD_PRELOAD=/home/app/own.so` to its own `.env` file, and at the next start, root loads that
+/// library. So the commands run as the unit's user, unless the unit's sandbox would then keep the
+/// gate shut.
 package struct GatedUnit: Hashable, Sendable {
     package let gate: UnitGate
     package let rules: UnitRules
 
-    /// Whether the unit has `PermissionsStartOnly=`, which runs every condition as root.
+    /// Whether the unit has `PermissionsStartOnly=`, which makes systemd run every `ExecCondition=`
+    /// as root.
     var runsConditionsAsRoot = false
 
-    /// Whether `raftd@NAME` keeps other users out of the directory with the gate's file.
+    /// Whether the `RuntimeDirectoryMode=` of `raftd@NAME` keeps other users out of the directory
+    /// that contains the gate file.
     var isGateDirectoryPrivate = false
 
-    /// A service that this unit requires and that systemd cannot load, with its load state.
+    /// A service that this unit requires but that is masked or not installed, if there is one.
     var brokenRequirement: Requirement?
 
     var automounts = Automounts()
@@ -28,26 +34,35 @@ package struct GatedUnit: Hashable, Sendable {
         let loadState: String
     }
 
-    /// Whether systemd has the unit's settings; it has none of a masked or missing unit.
+    /// Whether systemd has loaded the unit's settings, which it has not for a masked or missing
+    /// unit.
     package var isLoaded: Bool { rules["LoadState"].text == "loaded" }
 
-    /// The text of the gate's drop-in for this unit.
+    /// The text of the systemd drop-in that installs the gate for this unit.
     package var dropIn: String { gate.dropIn(asRoot: reasonForRoot != nil) }
 
-    /// Whether ``dropIn`` should replace the loaded gate.
+    /// Whether the gate that systemd has loaded should be replaced with ``dropIn``.
     ///
-    /// Either that gate runs as root without need, as earlier releases wrote it, or it may not open.
+    /// This is the case if the loaded gate runs as root unnecessarily, as the gates of earlier
+    /// releases do, or if it needs root to open but does not run as root.
     package var hasOutdatedGate: Bool {
-        rules.has(gate) && loadedGateHasRootPrefix != (reasonForRoot != nil)
+        let needsRootPrefix = reasonForRoot != nil
+        return rules.has(gate) && loadedGateHasRootPrefix != needsRootPrefix
     }
 
-    /// If the gate has to run as root: a path through which another user can steer it.
+    /// A path that a non-root user can change to make the gate's commands run that user's code as
+    /// root.
+    ///
+    /// The value is `nil` if there is no such path, if the gate does not run as root, or if the
+    /// unit itself runs as root.
     package var pathThatExposesRoot: String? {
-        guard runsConditionsAsRoot || reasonForRoot != nil, !rules.runsAsRoot else { return nil }
+        let gateRunsAsRoot = runsConditionsAsRoot || reasonForRoot != nil
+        guard gateRunsAsRoot, !rules.runsAsRoot else { return nil }
         return rules.changeableLoaderInput(ignoring: gate.environmentPath)
     }
 
-    /// The warning about ``pathThatExposesRoot``.
+    /// A warning that a user could become root through ``pathThatExposesRoot``, or `nil` if there
+    /// is no such path.
     package var rootWarning: String? {
         guard let path = pathThatExposesRoot else { return nil }
         let reason = reasonForRoot ?? "PermissionsStartOnly="
@@ -56,15 +71,20 @@ package struct GatedUnit: Hashable, Sendable {
             + "path and its directories, or remove \(reason)"
     }
 
-    /// A setting that certainly keeps the loaded gate shut, even on the leader; `nil` in doubt.
+    /// A sandbox setting that is certain to make the loaded gate block every start of the unit,
+    /// even on the leader.
     ///
-    /// This happens if the sandbox was tightened after the gate was written.
+    /// The value is `nil` if no setting is certain to do so.
+    ///
+    /// This happens if the sandbox was tightened after the gate was installed.
     var settingThatShutsGate: String? {
         guard rules.has(gate), !loadedGateHasRootPrefix, !runsConditionsAsRoot else { return nil }
         return rules.settingThatHidesFiles(of: gate)
     }
 
-    /// The setting because of which the gate needs the prefix `+`; `nil` if it opens without.
+    /// The setting that forces the gate's commands to run as root, with the prefix `+`.
+    ///
+    /// The value is `nil` if the gate opens without that prefix.
     private var reasonForRoot: String? {
         guard !runsConditionsAsRoot else { return nil }
         if isGateDirectoryPrivate, !rules.runsAsRoot { return "the peer's RuntimeDirectoryMode=" }
@@ -79,9 +99,9 @@ package struct GatedUnit: Hashable, Sendable {
 }
 
 extension GatedUnit {
-    /// Asks systemd for a unit, even if the unit is masked or missing.
+    /// Reads a unit's settings from systemd, even if the unit is masked or missing.
     ///
-    /// - Throws: ``ResourceProblem``, if systemd does not answer.
+    /// - Throws: ``ResourceError`` if systemd does not reply.
     package init(_ name: UnitName, cluster: String) throws(ResourceProblem) {
         self = try ResourceProblem.calling(for: "systemd does not answer") {
             () throws(SystemError) in
@@ -93,27 +113,27 @@ extension GatedUnit {
         -> GatedUnit
     {
         let limit = Instant.now + SystemdConnection.timeout
-        func answer(to call: BusCall) throws(SystemError) -> BusValue {
+        func result(of call: BusCall) throws(SystemError) -> BusValue {
             let reply = try systemd.ask([call], until: limit)[0]
             return reply.kind == .reply ? reply.body[0] : .list([])
         }
-        let rules = UnitRules(gate.unit, try answer(to: .properties(of: gate.unit)))
+        let rules = UnitRules(gate.unit, try result(of: .properties(of: gate.unit)))
         var unit = GatedUnit(gate: gate, rules: rules)
         unit.automounts = .ofThisMachine
 
         // systemd leaves this deprecated setting out of the list of all properties.
-        let startOnly = try answer(to: .property("PermissionsStartOnly", of: gate.unit))
+        let startOnly = try result(of: .property("PermissionsStartOnly", of: gate.unit))
         unit.runsConditionsAsRoot = startOnly.number != 0
 
         if let peer = gate.peerUnit,
-            case .number(let mode) = try answer(to: .property("RuntimeDirectoryMode", of: peer))
+            case .number(let mode) = try result(of: .property("RuntimeDirectoryMode", of: peer))
         {
             unit.isGateDirectoryPrivate = mode & 0o001 == 0
         }
 
         let required = rules.requiredServices
         guard !required.isEmpty else { return unit }
-        unit.brokenRequirement = try answer(to: .list(required)).list
+        unit.brokenRequirement = try result(of: .list(required)).list
             .map { Requirement(name: $0[0].text, loadState: $0[2].text) }
             .first { ["masked", "not-found"].contains($0.loadState) }
         return unit

@@ -1,4 +1,4 @@
-/// The name of a systemd service, with its suffix.
+/// The name of a systemd service, including the suffix `.service`.
 package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     package let description: String
 
@@ -10,7 +10,9 @@ package struct UnitName: Hashable, Sendable, CustomStringConvertible {
         "device",
     ]
 
-    /// Parses `nginx` or `nginx.service`; `nil` for a template, and for another kind of unit.
+    /// Parses a name such as `nginx` or `nginx.service`.
+    ///
+    /// The result is `nil` for an invalid name, a template, or a unit that is not a service.
     package init?(_ text: String) {
         description = text.hasSuffix(".service") ? text : text + ".service"
         guard description.utf8.count <= 255, !stem.isEmpty, stem.first != "@", stem.last != "@",
@@ -20,9 +22,21 @@ package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Keeps a unit from starting on a machine without the lease.
+/// The files and the systemd drop-in that keep a unit from starting on a machine that does not hold
+/// the lease.
 ///
-/// A drop-in makes each start of the unit depend on a file, which the guard creates and removes.
+/// The drop-in makes every start of the unit depend on a gate file in `/run/raft`. The guard opens
+/// the gate by creating that file before it starts the unit, and shuts the gate by removing the
+/// file before it stops the unit.
+///
+/// Suppose that peer 1 leads and runs `nginx`, and a package upgrade on peer 2 runs `systemctl
+/// restart nginx`. Without the gate, `nginx` would now run on both machines. With the gate, systemd
+/// on peer 2 finds no `/run/raft/web/nginx.service.gate` (for a cluster named `web`), so the
+/// command succeeds but starts nothing. When peer 2 later gets the lease, its guard creates the
+/// file, and `nginx` can start.
+///
+/// This type only computes paths and texts. `raftctl` installs the drop-in, and ``UnitDriver``
+/// creates and removes the files.
 package struct UnitGate: Hashable, Sendable {
     package let unit: UnitName
     private let cluster: String
@@ -35,34 +49,42 @@ package struct UnitGate: Hashable, Sendable {
     /// The runtime directory of `raftd@CLUSTER`, which systemd removes when that unit ends.
     var directory: String { "/run/raft/\(cluster)" }
 
-    /// The file that exists while the unit may start.
+    /// The path of the gate file, which exists only while the unit is allowed to start.
     var path: String { "\(directory)/\(unit.description.plain).gate" }
 
-    /// The file with the variables of the unit, which exists until the unit has ended.
+    /// The path of the file with the unit's `RAFT_` environment variables, which exists from the
+    /// opening of the gate until the unit has ended.
     var environmentPath: String { "\(directory)/\(unit.description.plain).env" }
 
-    /// The file that exists while the unit is active without a process or runs only Docker's client,
-    /// and during the stop after that.
+    /// The path of the marker file that exempts the unit from being killed.
     ///
-    /// Only `ExecStop=` can end the work of such a unit, so nothing kills it. The drop-ins of
-    /// earlier releases know the file by this name.
+    /// The file exists while the unit is active without a process or runs only the Docker client,
+    /// and during the stop that follows. Only `ExecStop=` can end the work of such a unit. The file
+    /// name ends in `.exited` because the drop-ins of earlier releases look for that name.
     var exitedPath: String { "\(directory)/\(unit.description.plain).exited" }
 
-    /// The second condition exits with 254, because some units count status 1 as a success.
+    /// The shell script of the gate's second `ExecCondition=`.
+    ///
+    /// It exits with 254 if the gate file is missing, because some units treat status 1 as a
+    /// success.
     var script: String { "test -e \(path) || exit 254" }
 
     package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }
 
-    /// The programs of the gate's conditions.
+    /// The programs that the gate's `ExecCondition=` commands run.
     static let programs = ["/usr/bin/test", "/bin/sh"]
 
-    /// The unit of the peer that opens this gate; `nil` if no unit can have the cluster's name.
+    /// The name of the `raftd` unit that opens this gate.
+    ///
+    /// The value is `nil` if the cluster's name does not fit into a valid unit name.
     var peerUnit: UnitName? { UnitName("raftd@\(cluster)") }
 
-    /// The text of the drop-in; ``GatedUnit`` decides whether its conditions run as root.
+    /// Returns the text of the drop-in, whose commands run as root if ``GatedUnit`` has decided
+    /// that they must.
     ///
-    /// `ConditionPathExists=` spares a follower the unit's `ExecStopPost=`, but systemd skips it at a
-    /// restart. Earlier releases recognize the gate by the arguments of `test`.
+    /// `ConditionPathExists=` keeps a follower from running the unit's `ExecStopPost=`. It is not
+    /// enough on its own, because systemd skips it at a restart. Earlier releases recognize the
+    /// gate by the arguments of `test`.
     func dropIn(asRoot: Bool) -> String {
         let prefix = asRoot ? "+" : ""
         return """
@@ -76,15 +98,19 @@ package struct UnitGate: Hashable, Sendable {
             """
     }
 
-    /// Whether a command line is one of this gate's conditions.
+    /// Returns whether a command line is one of the `ExecCondition=` commands of this gate.
     func isOwnCondition(_ arguments: [String]) -> Bool {
         arguments.dropFirst() == ["-e", path] || arguments.last == script
     }
 
-    /// The lines for `[Service]` of `raftd@NAME` that let it end units, and systemd end it if frozen.
+    /// The `[Service]` settings for `raftd@NAME` that allow `raftd` to kill units, and make systemd
+    /// kill `raftd` if it freezes.
     package static let supervision = ["User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"]
 
-    /// The line for `raftd@NAME` that ends the unit after `raftd` and its guard, whatever their user.
+    /// The `ExecStopPost=` line for `raftd@NAME` that ends the unit if `raftd` and its guard have
+    /// exited without doing so.
+    ///
+    /// The command runs as root, whichever user `raftd` runs as.
     package var lastResort: String {
         let name = unit.description.split(separator: "\\", omittingEmptySubsequences: false)
             .joined(separator: "\\\\")
@@ -102,16 +128,18 @@ extension UInt8 {
         return character.isASCII && (character.isLetter || character.isNumber)
     }
 
-    /// Whether the byte means nothing special to systemd, to a shell, or in a path.
+    /// Whether the byte has no special meaning to systemd, to a shell or in a path.
     fileprivate var isPlain: Bool { isLetterOrDigit || "-_.".utf8.contains(self) }
 }
 
 extension String {
-    /// The text as a part of a path: each special byte becomes `+` and two digits.
+    /// The string escaped for use as a path component, with each special byte replaced by `+` and
+    /// two hexadecimal digits.
     fileprivate var plain: String {
         let areDots = allSatisfy { $0 == "." }
         return utf8.map { byte in
-            byte.isPlain && !areDots ? String(Unicode.Scalar(byte)) : "+\(byte.hexadecimal)"
+            let isKept = byte.isPlain && !areDots
+            return isKept ? String(Unicode.Scalar(byte)) : "+\(byte.hexadecimal)"
         }.joined()
     }
 }

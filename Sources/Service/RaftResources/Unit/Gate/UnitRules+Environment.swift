@@ -1,11 +1,11 @@
 internal import RaftPOSIX
 
-// Whether a user other than root can make the unit's commands load code of that user's choice.
+// Determines whether a non-root user can make the unit's commands load code of that user's choice.
 extension UnitRules {
-    /// A path that steers the dynamic loader of the unit's commands, and that not only root can
-    /// change; `nil` if there is none.
+    /// Returns a path that influences the dynamic loader of the unit's commands and that a non-root
+    /// user can change, or `nil` if there is none.
     ///
-    /// That is an environment file, or a path in a variable such as `LD_PRELOAD`.
+    /// Such a path is either an environment file or a path in a variable such as `LD_PRELOAD`.
     func changeableLoaderInput(ignoring ownFile: String) -> String? {
         let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
         let files = patterns.flatMap(WholeFile.paths(matching:))
@@ -19,7 +19,8 @@ extension UnitRules {
             .first(where: Self.othersMayChange)
     }
 
-    /// The paths from which an assignment such as `LD_LIBRARY_PATH=/a:/b` lets programs load code.
+    /// Returns the paths from which an assignment such as `LD_LIBRARY_PATH=/a:/b` makes programs
+    /// load code.
     private func loaderPaths(in assignment: String) -> [String] {
         let parts = assignment.split(separator: "=", maxSplits: 1)
         guard parts.count == 2 else { return [] }
@@ -39,13 +40,14 @@ extension UnitRules {
         return entries.map { String($0).resolved(in: workingDirectory) }
     }
 
-    /// Whether a user other than root can write a file, or replace it through its directories.
+    /// Returns whether a non-root user can write to a file, or can replace it through one of its
+    /// parent directories.
     private static func othersMayChange(_ path: String) -> Bool {
         // `WorkingDirectory=~` is the home of the unit's user.
         if path.hasPrefix("~") { return true }
         return (path.pathAndParents + WholeFile.resolved(path).pathAndParents).contains {
             guard let status = try? FileOwnership(of: $0) else { return false }
-            // An access control list that lets another user write shows as the group's bit.
+            // If an access control list lets another user write, the group's write bit is set.
             return status.user != 0 || status.permissions & 0o022 != 0
         }
     }

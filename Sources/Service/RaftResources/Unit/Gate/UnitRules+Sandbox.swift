@@ -1,11 +1,13 @@
 internal import RaftPOSIX
 
-// Whether the gate's conditions can run as the unit's user, inside the unit's sandbox.
+// Determines whether the gate's `ExecCondition=` commands can run as the unit's user, inside the
+// unit's sandbox.
 //
 // Only the settings that the prefix `+` lifts matter here. `RootDirectory=`, `BindPaths=` and
-// `TemporaryFileSystem=` apply to a command with that prefix too.
+// `TemporaryFileSystem=` apply even to a command with that prefix.
 extension UnitRules {
-    /// The system calls of the loader, `test` and the shell that a filter can forbid.
+    /// The system calls that the gate's commands need (for the dynamic loader, `test` and the
+    /// shell) and that `SystemCallFilter=` can forbid.
     static let systemCallsOfGate: Set<String> = {
         let always: Set = [
             "access", "arch_prctl", "brk", "close", "faccessat", "fcntl", "fstat", "getcwd",
@@ -23,11 +25,13 @@ extension UnitRules {
         ["", "root", "0"].contains(self["User"].text) && self["DynamicUser"].number == 0
     }
 
-    /// A setting that may keep the gate shut without the prefix `+`; `nil` if there is none.
+    /// Returns a sandbox setting that might make the gate's commands fail unless they run as root
+    /// (prefix `+`), or `nil` if there is none.
     ///
-    /// In doubt, this names the setting: a gate that stays shut is noticed only at a failover.
+    /// Uncertain cases return the setting, because a gate that never opens would be noticed only
+    /// during a failover.
     func settingThatMayBlock(_ gate: UnitGate) -> String? {
-        // Only the kernel knows what these allow.
+        // Only the kernel knows what these security profiles allow.
         for key in [
             "AppArmorProfile", "SELinuxContext", "SmackProcessLabel", "RestrictFileSystems",
         ]
@@ -38,12 +42,13 @@ extension UnitRules {
         return settingThatHidesFiles(of: gate) ?? settingThatNeedsRoot
     }
 
-    /// A setting that certainly keeps the gate shut without the prefix `+`; `nil` if there is none.
+    /// Returns a sandbox setting that is certain to make the gate's commands fail unless they run
+    /// as root (prefix `+`), or `nil` if there is none.
     func settingThatHidesFiles(of gate: UnitGate) -> String? {
         if !paths(of: "NoExecPaths").isEmpty, !Self.codeOfGate.allSatisfy(mayExecute) {
             return "NoExecPaths="
         }
-        // The programs find the loader through links in these directories.
+        // The gate's programs find the dynamic loader through links in these directories.
         let directories = ["/bin", "/lib", "/lib64"].filter(WholeFile.exists).map(
             WholeFile.resolved)
         let needed = Self.codeOfGate + directories + [gate.path]
@@ -57,14 +62,16 @@ extension UnitRules {
     private var filtersSystemCallsOfGate: Bool {
         let filter = self["SystemCallFilter"]
         let isAllowList = filter[0].number != 0
-        // An entry can name the error of its call, as in `mount:EPERM`.
+        // An entry can specify the error that its system call returns, as in `mount:EPERM`.
         let listed = filter[1].texts.map { String($0.prefix { $0 != ":" }) }
         return isAllowList
             ? !Self.systemCallsOfGate.isSubset(of: listed)
             : !Self.systemCallsOfGate.isDisjoint(with: listed)
     }
 
-    /// Whether `NoExecPaths=` and `ExecPaths=` allow a file; the longer matching path decides.
+    /// Returns whether `NoExecPaths=` and `ExecPaths=` allow a file to be executed.
+    ///
+    /// The setting with the longest matching path wins.
     private func mayExecute(_ file: String) -> Bool {
         func longestMatch(in key: String) -> Int {
             paths(of: key).filter(file.isAtOrBelow).map(\.count).max() ?? 0
@@ -73,11 +80,15 @@ extension UnitRules {
         return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
     }
 
-    /// A setting that may work only for the unit's own commands as root, or after them.
+    /// A setting that may work only for the unit's privileged commands, or only after they have
+    /// run.
+    ///
+    /// The value is `nil` if there is none.
     ///
     /// For example, `ExecStartPre=+chown app /srv/app` lets the user enter `WorkingDirectory=`, but
-    /// it runs after the gate. Such a command gives root the unit's environment anyway. The answer
-    /// must not depend on the files, which differ while the leader has a disk mounted.
+    /// it runs after the gate. Such a command already exposes root to the unit's environment, so
+    /// running the gate as root adds no risk. The result must not depend on the files, which differ
+    /// while the leader has a disk mounted.
     private var settingThatNeedsRoot: String? {
         let commands = self["ExecStartPreEx"].list + self["ExecStartEx"].list
         let flags = Set(commands.flatMap { $0[2].texts })
@@ -89,12 +100,16 @@ extension UnitRules {
             .map { "\($0)=" }
     }
 
-    /// The paths of a setting, without their prefixes and symbolic links.
+    /// Returns the paths in a setting, with the prefixes `-` and `+` removed and symbolic links
+    /// resolved.
     private func paths(of key: String) -> [String] {
         self[key].texts.map { WholeFile.resolved(String($0.drop { "-+".contains($0) })) }
     }
 
-    /// The gate's programs, and the C library and the loader, which this process uses too.
+    /// The paths of all files that the gate's commands execute.
+    ///
+    /// These are the programs themselves, and the C library and the dynamic loader, which are found
+    /// in this process's own memory map.
     private static let codeOfGate: [String] = {
         let maps = (try? WholeFile.read("/proc/self/maps", atMost: .max)) ?? []
         let libraries = String(systemBytes: maps).split(whereSeparator: \.isWhitespace).filter {

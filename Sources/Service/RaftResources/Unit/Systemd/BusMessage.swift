@@ -1,30 +1,36 @@
-/// A value in a message of D-Bus; a variant is the value that it contains.
+/// A value in a D-Bus message.
+///
+/// A variant is represented by the value that it contains.
 enum BusValue: Hashable, Sendable {
     case number(UInt64)
     case text(String)
-    /// An array or a structure.
+    /// A D-Bus array or struct.
     case list([BusValue])
 
     var number: UInt64 { if case .number(let number) = self { number } else { 0 } }
     var text: String { if case .text(let text) = self { text } else { "" } }
     var list: [BusValue] { if case .list(let values) = self { values } else { [] } }
 
-    /// The elements of a list of texts.
+    /// The elements of a list of strings.
     var texts: [String] { list.map(\.text) }
 
-    /// An element of a list; an empty list if there is none.
+    /// Returns the element of a list at the given index, or an empty list if there is no such
+    /// element.
     subscript(index: Int) -> BusValue { list.dropFirst(index).first ?? .list([]) }
 
-    /// A value in a dictionary, such as a unit's properties; an empty list if there is none.
+    /// Returns the value for a key in a dictionary, such as a unit's properties, or an empty list
+    /// if the key is missing.
     subscript(key: String) -> BusValue { list.first { $0[0].text == key }?[1] ?? .list([]) }
 }
 
-/// A call of one of systemd's methods, whose arguments are texts or lists of texts.
+/// A D-Bus method call to systemd, whose arguments are strings or lists of strings.
 struct BusCall: Hashable {
-    let path: String, interface: String, member: String
+    let path: String
+    let interface: String
+    let member: String
     let arguments: [BusValue]
 
-    /// The message, as "Message Protocol" in the specification of D-Bus describes it.
+    /// Encodes the call as described under "Message Protocol" in the D-Bus specification.
     func bytes(serial: UInt32) -> [UInt8] {
         var body: [UInt8] = []
         for argument in arguments { body.append(argument) }
@@ -67,19 +73,25 @@ extension [UInt8] {
     }
 }
 
-/// A reply or a signal from systemd.
+/// A D-Bus message from systemd, which is a reply, an error or a signal.
 struct BusMessage: Hashable {
     enum Kind: UInt8 { case call = 1, reply, error, signal }
 
     let kind: Kind?
 
-    /// The object and the name of a signal.
-    private(set) var path = "", member = ""
+    /// The path of the object that emitted a signal.
+    private(set) var path = ""
 
-    /// The values of a reply, or the words of an error; the keeper needs none of a signal.
+    /// The name of a signal, such as `JobRemoved`.
+    private(set) var member = ""
+
+    /// The return values of a reply, or the text of an error.
+    ///
+    /// The body of a signal is not decoded, because nothing needs it.
     private(set) var body = BusValue.list([])
 
-    /// Takes the first message from the bytes; `nil` if it is not complete yet.
+    /// Removes the first message from `unread` and decodes it, or returns `nil` if the message is
+    /// not complete yet.
     init?(from unread: inout ArraySlice<UInt8>) {
         var reader = BusReader(unread)
         guard unread.count >= 16, let start = reader.value(of: "(yyyyuuu)") else { return nil }
@@ -101,14 +113,15 @@ struct BusMessage: Hashable {
     }
 }
 
-/// Reads the values of one message.
+/// Decodes the values in one D-Bus message.
 private struct BusReader {
     private let bytes: ArraySlice<UInt8>
     private var offset = 0
 
     init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
-    /// Reads a value of the type with this signature; `nil` if the bytes have none.
+    /// Reads a value with the given D-Bus type signature, or returns `nil` if the bytes do not
+    /// contain such a value.
     mutating func value(of signature: String) -> BusValue? {
         var types = signature[...]
         return value(of: &types)
@@ -173,13 +186,14 @@ private struct BusReader {
 }
 
 extension Substring {
-    /// Takes one complete type from the start of a signature.
+    /// Removes one complete type from the start of a D-Bus signature, and returns it.
     fileprivate mutating func takeType() -> String {
         var type = ""
         var depth = 0
         while let letter = popFirst() {
             type.append(letter)
-            depth += "({".contains(letter) ? 1 : ")}".contains(letter) ? -1 : 0
+            if "({".contains(letter) { depth += 1 }
+            if ")}".contains(letter) { depth -= 1 }
             if depth == 0, letter != "a" { break }
         }
         return type

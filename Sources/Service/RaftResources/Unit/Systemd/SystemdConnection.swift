@@ -1,10 +1,11 @@
 internal import Raft
 internal import RaftPOSIX
 
-/// A connection to systemd, which never blocks.
+/// A non-blocking D-Bus connection to systemd.
 ///
-/// It uses the socket that `systemctl` uses as root. So it needs no bus, and works during a boot
-/// and a shutdown. systemd answers in order, and sends its signals without being asked to.
+/// The connection uses the private socket that `systemctl` uses as root. So it needs no bus daemon,
+/// and works during boot and shutdown. systemd replies to calls in order, and sends its signals
+/// without a subscription.
 final class SystemdConnection {
     private let socket: FileDescriptor
     private var unwritten: [UInt8] = []
@@ -14,20 +15,20 @@ final class SystemdConnection {
 
     static let path = "/run/systemd/private"
 
-    /// How long systemd may take to answer, as during a reload.
+    /// How long to wait for a reply from systemd, which can be slow during a reload.
     static let timeout = Duration.seconds(25)
 
-    /// The descriptor to wait on.
+    /// The file descriptor to wait on before calling ``exchange()``.
     var descriptor: CInt { socket.rawValue }
 
-    /// Connects as root.
+    /// Connects to systemd's private socket, and begins to authenticate as root.
     init() throws(SystemError) {
         SignalPipe.ignoreBrokenPipes()
         socket = try FileDescriptor(connectedTo: Self.path)
         _ = try socket.write(Array("\0AUTH EXTERNAL 30\r\nBEGIN\r\n".utf8)[...])
     }
 
-    /// Queues calls, which ``exchange()`` sends.
+    /// Queues method calls for ``exchange()`` to send.
     func queue(_ calls: [BusCall]) {
         for call in calls {
             serial = serial % .max + 1
@@ -37,7 +38,7 @@ final class SystemdConnection {
 
     /// Sends the queued calls, and returns the messages that have arrived.
     ///
-    /// - Throws: ``SystemError``, if the connection has ended.
+    /// - Throws: `SystemError` if the connection has been closed.
     func exchange() throws(SystemError) -> [BusMessage] {
         let ended = SystemError(call: "read", subject: Self.path, number: .brokenPipe)
         while case let result = try socket.read(maximumBytes: 1 << 16), result != .wouldBlock {
@@ -51,7 +52,7 @@ final class SystemdConnection {
             unread.removeSubrange(...end)
             isAccepted = true
         }
-        // systemd would overlook a call that arrives together with the greeting.
+        // systemd would overlook a call that arrives together with the authentication handshake.
         guard isAccepted else { return [] }
         if !unwritten.isEmpty, case .written(let count) = try socket.write(unwritten[...]) {
             unwritten.removeFirst(count)
@@ -63,7 +64,8 @@ final class SystemdConnection {
         return messages
     }
 
-    /// Makes calls, and waits for their replies.
+    /// Sends method calls, and blocks until all of their replies have arrived or `limit` is
+    /// reached.
     func ask(_ calls: [BusCall], until limit: Instant) throws(SystemError) -> [BusMessage] {
         queue(calls)
         var replies = try exchange().filter { $0.kind != .signal }
@@ -78,18 +80,20 @@ final class SystemdConnection {
     }
 }
 
-// The calls of `org.freedesktop.systemd1(5)`.
+// The method calls that are documented in `org.freedesktop.systemd1(5)`.
 extension BusCall {
     fileprivate static let root = "/org/freedesktop/systemd1"
     private static let prefix = "org.freedesktop.systemd1"
 
+    /// Returns a call of a method of systemd's `Manager` interface, with string arguments.
     static func manager(_ member: String, _ texts: String...) -> BusCall {
         BusCall(
             path: root, interface: "\(prefix).Manager", member: member,
             arguments: texts.map(BusValue.text))
     }
 
-    /// Asks for the states and jobs of the units, all at one instant.
+    /// Returns the call that reads the states and jobs of the given units as one consistent
+    /// snapshot.
     static func list(_ units: [UnitName]) -> BusCall {
         BusCall(
             path: root, interface: "\(prefix).Manager", member: "ListUnitsByNames",
@@ -98,10 +102,11 @@ extension BusCall {
 
     static var listJobs: BusCall { manager("ListJobs") }
 
-    /// Asks for the name of the unit in which this process runs.
+    /// The call that reads the name of the unit in which this process runs.
     static var ownUnitName: BusCall { unitProperty("Id", at: "self".unitObjectPath) }
 
-    /// Asks for the units that start after this one, and so stop before it.
+    /// Returns the call that lists the units which start after the given unit, and therefore stop
+    /// before it.
     static func laterUnits(than unit: UnitName) -> BusCall {
         unitProperty("Before", at: unit.objectPath)
     }
@@ -112,10 +117,11 @@ extension BusCall {
             arguments: [.text("\(prefix).Unit"), .text(name)])
     }
 
-    /// Asks for all properties of a unit.
+    /// Returns the call that reads all properties of a service.
     static func properties(of unit: UnitName) -> BusCall { properties(ofAnyUnit: "\(unit)") }
 
-    /// Asks for all properties of a unit that need not be a service.
+    /// Returns the call that reads all properties of a unit of any type, such as a mount or a
+    /// target.
     static func properties(ofAnyUnit unit: String) -> BusCall {
         BusCall(
             path: unit.unitObjectPath, interface: "org.freedesktop.DBus.Properties",
@@ -123,7 +129,8 @@ extension BusCall {
             arguments: [.text("")])
     }
 
-    /// Asks for a property of a service, or of systemd itself.
+    /// Returns the call that reads one property of a service, or of systemd itself if `unit` is
+    /// `nil`.
     static func property(_ name: String, of unit: UnitName? = nil) -> BusCall {
         BusCall(
             path: unit?.objectPath ?? root, interface: "org.freedesktop.DBus.Properties",
@@ -133,14 +140,15 @@ extension BusCall {
 }
 
 extension UnitName {
-    /// The name of the unit on the bus.
+    /// The D-Bus object path of the unit.
     var objectPath: String { description.unitObjectPath }
 }
 
 extension String {
     fileprivate var unitObjectPath: String {
         let label = utf8.enumerated().map { index, byte in
-            let isKept = byte.isLetterOrDigit && (index > 0 || byte > UInt8(ascii: "9"))
+            let isLeadingDigit = index == 0 && byte <= UInt8(ascii: "9")
+            let isKept = byte.isLetterOrDigit && !isLeadingDigit
             return isKept ? String(Unicode.Scalar(byte)) : "_\(byte.hexadecimal)"
         }
         return "\(BusCall.root)/unit/\(label.joined())"

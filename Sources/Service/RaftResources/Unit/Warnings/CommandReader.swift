@@ -1,37 +1,44 @@
-/// A program with its arguments, as a unit or its shell script runs it.
+/// One program with its arguments, as run by a unit or by the unit's shell script.
 struct SimpleCommand: Hashable {
     let words: [String]
 
-    /// The working directory.
+    /// The working directory in which the program runs.
     let directory: String
 
-    /// The variables that the unit and the script have set.
+    /// The environment variables that the unit and the script have set.
     let variables: [String: String]
 
-    /// Whether a shell or a program such as `sudo` stays in the control group, and waits for it.
+    /// Whether a shell or a program such as `sudo` stays in the control group and waits for this
+    /// command.
     let isWrapped: Bool
 
     /// The program's name without its directory.
     var program: String { words.first?.lastPathComponent ?? "" }
 
-    /// Whether the command at most prints something; with `>`, it may change a file.
+    /// Whether the command has no effect other than printing.
+    ///
+    /// A command that contains `>` does not qualify, because it may write a file.
     var doesNothing: Bool {
         ["true", ":", "exit", "echo", "printf", "logger"].contains(program)
             && !words.contains { $0.contains(">") }
     }
 }
 
-/// Finds the programs behind a line such as `ExecStart=/bin/sh -c 'cd /srv && exec docker run app'`.
+/// Finds the programs that are run by a line such as `ExecStart=/bin/sh -c 'cd /srv && exec docker
+/// run app'`.
 ///
-/// It understands the common forms only, and runs nothing. An unknown variable stays as it is.
+/// The parser understands only common shell syntax, and never executes anything. Unknown variables
+/// are left unexpanded.
 struct CommandReader {
     var directory = "/"
     var variables: [String: String] = [:]
 
-    /// Returns the text of a file, or `nil`; without the text, a script counts as one program.
+    /// Returns the text of a file, or `nil` if it cannot be read.
+    ///
+    /// A script that cannot be read is treated as a single program.
     var readFile: (String) -> String? = { _ in nil }
 
-    /// Whether a shell or another program waits for the commands that are read now.
+    /// Whether a shell or another program waits for the commands that are currently being parsed.
     var isWrapped = false
 
     private static let shells = ["sh", "bash", "dash", "ash"]
@@ -39,11 +46,12 @@ struct CommandReader {
         "exec", "export", "if", "then", "elif", "else", "while", "until", "do", "!", "{",
     ]
 
-    /// Programs that run another program, which follows their own options.
+    /// The programs that run another program, whose name follows their own options.
     private static let wrappers = ["env", "nice", "ionice", "nohup", "setsid"] + waitingWrappers
     private static let waitingWrappers = ["sudo", "runuser", "flock", "timeout"]
 
-    /// The commands that these words run, in order.
+    /// Returns the commands that a command line runs, in order, including those in `sh -c` or in a
+    /// shell script that it calls.
     mutating func commands(in line: [String]) -> [SimpleCommand] {
         var words = line.flatMap { expanded($0) }.drop { Self.keywords.contains($0) }
         while let word = words.first, assign(word) { words.removeFirst() }
@@ -75,7 +83,7 @@ struct CommandReader {
         guard let path, path.contains("/"), let script = readFile(path.resolved(in: directory)),
             isShell || Self.isShellScript(script)
         else { return [command] }
-        // This reader opens no further script, because a script may call itself.
+        // The nested parser reads no further scripts, because a script may call itself.
         let reader = CommandReader(directory: directory, variables: variables, isWrapped: isWrapped)
         return [command] + reader.commands(inScript: script)
     }
@@ -85,7 +93,8 @@ struct CommandReader {
         for words in Self.split(readFile(path) ?? "") { assign(words.joined(separator: " ")) }
     }
 
-    /// Records `NAME=VALUE`, and returns whether the word has that form.
+    /// Records a variable if the word has the form `NAME=VALUE`, and returns whether it has that
+    /// form.
     @discardableResult
     mutating func assign(_ word: String) -> Bool {
         let name = word.prefix(while: \.isPartOfVariableName)
@@ -98,14 +107,16 @@ struct CommandReader {
         var reader = self
         let lines = Self.split(script).filter { !$0.isEmpty }
         return lines.indices.flatMap { index in
-            let replacesShell =
-                lines[index].contains("exec") || execsLast && index == lines.count - 1
+            let isLast = index == lines.count - 1
+            let isImplicitExec = execsLast && isLast
+            let replacesShell = lines[index].contains("exec") || isImplicitExec
             reader.isWrapped = isWrapped || !replacesShell
             return reader.commands(in: lines[index])
         }
     }
 
-    /// Whether a shell's argument is `-c`, alone or as in `-ec`.
+    /// Returns whether a shell argument contains the option `-c`, either alone or combined as in
+    /// `-ec`.
     private static func isCommandFlag(_ word: String) -> Bool {
         word.hasPrefix("-") && !word.hasPrefix("--") && word.contains { $0 == "c" }
     }
@@ -116,7 +127,9 @@ struct CommandReader {
             .contains { shells.contains(String($0).lastPathComponent) }
     }
 
-    /// Replaces `$NAME` and `${NAME}`; a word that starts with a variable can become several words.
+    /// Expands `$NAME` and `${NAME}` in a word.
+    ///
+    /// A word that starts with a variable can expand to several words.
     private func expanded(_ word: String) -> [String] {
         let parts = word.split(separator: "$", omittingEmptySubsequences: false)
         var text = String(parts[0])
@@ -134,7 +147,8 @@ struct CommandReader {
         return text.split(separator: " ").map(String.init)
     }
 
-    /// Splits a shell script into the words of its commands, without quotes and comments.
+    /// Splits a shell script into commands and each command into words, removing quotes and
+    /// comments.
     private static func split(_ script: String) -> [[String]] {
         var commands: [[String]] = [[]]
         var word: String?

@@ -1,15 +1,19 @@
-/// The files that a call of Docker Compose reads.
+/// The Compose files that a `docker compose` command reads.
 struct ComposeProject {
+    /// Whether the Compose files give any container a restart policy.
     enum RestartPolicy: Equatable {
         case absent
         case set(path: String)
-        /// A file is missing, or takes settings from elsewhere.
+        /// The policy cannot be determined, because a file is missing or takes its settings from
+        /// elsewhere.
         case unknown
     }
 
     private let directory: String
 
-    /// The files that the call names; empty if Compose looks for the usual names.
+    /// The Compose files that are named by `--file` or `COMPOSE_FILE`.
+    ///
+    /// The array is empty if Compose looks for the default file names.
     private let namedFiles: [String]
 
     init(_ arguments: DockerArguments, of command: SimpleCommand) {
@@ -30,7 +34,8 @@ struct ComposeProject {
         return policies.isEmpty || policies.contains(.unknown) ? .unknown : .absent
     }
 
-    /// The files that Compose finds by itself; empty if `.env` chooses others.
+    /// Returns the Compose files that are used by default, or an empty array if there are none or
+    /// `.env` selects other files.
     private func usualFiles(readFile: (String) -> String?) -> [String] {
         func firstFile(endingIn suffix: String) -> String? {
             ["compose", "docker-compose"]
@@ -44,7 +49,8 @@ struct ComposeProject {
         return [main] + [firstFile(endingIn: ".override")].compactMap(\.self)
     }
 
-    /// Looks for `restart: always` and the like, in YAML or JSON.
+    /// Searches the YAML or JSON text of a Compose file for a restart policy such as `restart:
+    /// always`.
     private static func restartPolicy(in text: String, path: String) -> RestartPolicy {
         var result = RestartPolicy.absent
         let entries = text.split(whereSeparator: \.isNewline)
@@ -56,7 +62,7 @@ struct ComposeProject {
             switch key {
             case "restart" where ["always", "unless-stopped", "on-failure"].contains(value):
                 return .set(path: path)
-            // `restart: true` belongs to `depends_on`, and is no restart policy.
+            // `restart: true` belongs to `depends_on`, and is not a restart policy.
             case "restart" where ["no", "true", "false"].contains(value): break
             case "restart", "restart_policy", "extends", "include": result = .unknown
             default: break

@@ -1,18 +1,19 @@
-/// A call of Docker's client that creates, starts or changes containers.
+/// A Docker command line that creates, starts or updates containers.
 struct DockerCommand {
     enum Action: String { case run, create, start, update, up }
 
     let action: Action
 
-    /// The Compose project; `nil` for a command about single containers.
+    /// The Compose project that the command acts on, or `nil` if it is not a Compose command.
     let project: ComposeProject?
 
-    /// Whether a shell or another program waits for the client.
+    /// Whether a shell or another program waits for the Docker client.
     let isWrapped: Bool
 
     private let arguments: DockerArguments
 
-    /// Returns `nil` for another program, and for a call such as `docker pull`.
+    /// Parses a Docker command, or returns `nil` for another program or an irrelevant subcommand
+    /// such as `docker pull`.
     init?(_ command: SimpleCommand) {
         guard ["docker", "docker-compose"].contains(command.program) else { return nil }
         var global = DockerArguments(command.words.dropFirst())
@@ -33,31 +34,34 @@ struct DockerCommand {
         if !isCompose, arguments.operands.isEmpty, action == .start { return nil }
     }
 
-    /// The value of `--restart`, if it is given.
+    /// The value of `--restart`, or `nil` if the option is absent.
     var restartPolicy: String? { arguments.values(of: "--restart").last }
 
-    /// The names of the containers, as far as the command has them.
+    /// The names of the containers that appear on the command line.
     var containers: [String] {
         action == .run || action == .create ? arguments.values(of: "--name") : arguments.operands
     }
 
     var startsContainer: Bool { action != .create && action != .update }
 
-    /// Whether the container has ended when the command returns, like a migration before a start.
+    /// Whether the command returns only after its container has exited, as when a migration runs
+    /// before the service starts.
     var waitsForContainer: Bool {
         action == .run && arguments.values(of: "-d", "--detach").isEmpty
     }
 }
 
-/// The options of one of Docker's commands, up to its first operand.
+/// The arguments of a Docker command, split into the leading options and the remaining operands.
 ///
-/// What follows belongs to a subcommand or to the container: `docker run app --restart always`
-/// sets no restart policy.
+/// Everything from the first operand on belongs to a subcommand or to the container. For example,
+/// `docker run app --restart always` does not set a restart policy.
 struct DockerArguments {
     private var options: [(name: String, value: String)] = []
     private(set) var operands: [String] = []
 
-    /// The options that have no value; all others have one.
+    /// The Docker options that take no value.
+    ///
+    /// All other options are assumed to take one.
     private static let switches: Set = [
         "-d", "-i", "-t", "-P", "-q", "-D", "--detach", "--interactive", "--tty", "--rm", "--init",
         "--privileged", "--read-only", "--publish-all", "--quiet", "--no-healthcheck",

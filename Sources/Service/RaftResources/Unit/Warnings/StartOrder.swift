@@ -3,10 +3,11 @@ struct StartOrder {
     /// Returns the properties of a unit of any type.
     let properties: (String) -> BusValue
 
-    /// Whether `After=` and `Before=` connect all these units, directly or through other units.
+    /// Returns whether `After=` and `Before=` connect all of the given units, directly or through
+    /// other units.
     ///
-    /// Not every pair needs an order: two servers may both start after the unit that mounts their
-    /// data.
+    /// Not every pair has to be ordered. For example, two servers may both start after the unit
+    /// that mounts their data.
     func connects(_ units: [String]) -> Bool {
         // systemd knows only the settings of loaded units, so the search starts from both ends.
         let earlier = units.map { reachable(from: $0, by: "After") }
@@ -24,7 +25,8 @@ struct StartOrder {
         return connected.count == units.count
     }
 
-    /// The unit, and all units that a chain of this setting leads to.
+    /// Returns the unit together with all units that can be reached from it by following `setting`,
+    /// which is `After` or `Before`.
     private func reachable(from unit: String, by setting: String) -> Set<String> {
         var found: Set = [unit]
         var pending = [unit]
@@ -37,7 +39,8 @@ struct StartOrder {
         return found
     }
 
-    /// These targets stay active after a boot, so they make no unit wait at a failover.
+    /// The targets that stay active after boot, and therefore do not delay any unit during a
+    /// failover.
     private static let bootTargets = [
         "sysinit", "basic", "local-fs-pre", "local-fs", "remote-fs-pre", "remote-fs", "network-pre",
         "network", "network-online", "nss-lookup", "multi-user", "graphical", "shutdown",

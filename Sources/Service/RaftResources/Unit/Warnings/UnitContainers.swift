@@ -6,7 +6,7 @@ struct UnitContainers {
     private let readFile: (String) -> String?
     private var commands: [DockerCommand] = []
 
-    /// The last command that starts a container which keeps running.
+    /// The last Docker command that starts a long-running container, or `nil` if there is none.
     private(set) var start: DockerCommand?
 
     init(of unit: UnitRules, readFile: @escaping (String) -> String?) {
@@ -26,12 +26,17 @@ struct UnitContainers {
             // In `docker run migrate; exec server`, the container only prepares the service.
             let endsInServer = programs.last.map { !$0.isWrapped && DockerCommand($0) == nil }
             let isService = key == "ExecStart" && endsInServer == false
-            let lasting = found.last { $0.startsContainer && (isService || !$0.waitsForContainer) }
+            let lasting = found.last { command in
+                let keepsRunning = isService || !command.waitsForContainer
+                return command.startsContainer && keepsRunning
+            }
             start = lasting ?? start
         }
     }
 
-    /// Warns if Docker would start a container by itself when a former leader boots.
+    /// A warning that Docker could start a container by itself when a former leader boots.
+    ///
+    /// The value is `nil` if no restart policy is found or suspected.
     var restartPolicyWarning: String? {
         let risk = "Docker can start a second copy when a former leader boots"
         let repair = "docker update --restart no"
@@ -64,7 +69,10 @@ struct UnitContainers {
         return nil
     }
 
-    /// Warns if killing Docker's client would leave the container running.
+    /// A warning that the container would keep running if the Docker client were killed after a
+    /// crash of `raftd`.
+    ///
+    /// The value is `nil` if there is no such risk.
     ///
     /// `raftd` lets `ExecStop=` finish only if the client is alone in the control group, or if the
     /// group is empty.
@@ -89,10 +97,11 @@ struct UnitContainers {
             + "raftd. \(remedy)"
     }
 
-    /// Whether the unit itself creates this container, or sets its restart policy.
+    /// Returns whether the unit itself creates this container or sets its restart policy.
     private func choosesPolicy(of container: String) -> Bool {
-        commands.contains {
-            $0.containers.contains(container) && ($0.action == .create || $0.restartPolicy != nil)
+        commands.contains { command in
+            let setsPolicy = command.action == .create || command.restartPolicy != nil
+            return setsPolicy && command.containers.contains(container)
         }
     }
 

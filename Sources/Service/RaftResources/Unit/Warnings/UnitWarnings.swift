@@ -2,18 +2,25 @@ internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// What `raftd --check` says about the units of a service; `init`, `join` and `update` repeat it.
+/// Finds settings of the service's systemd units that could let work outlive the lease or hide a
+/// failure.
+///
+/// `raftd --check` prints these warnings, and `raftctl init`, `join` and `update` repeat them. They
+/// cover work that `raftd` cannot kill, such as containers and mounts, units that belong together
+/// but do not start together or in order, and failures that nothing would detect.
 package struct UnitWarnings {
     let units: [UnitRules]
     let options: ServiceOptions
 
-    /// Returns the properties of a unit of any type; an empty list if systemd does not answer.
+    /// Returns the properties of a unit of any type, or an empty list if systemd does not reply.
     let properties: (String) -> BusValue
 
     /// Returns the text of a file, or `nil` if it cannot be read.
     let readFile: (String) -> String?
 
-    /// The warnings, each with its remedy and without a final period.
+    /// All warnings about the units, each with its remedy and without a final period.
+    ///
+    /// If a unit cannot be used at all, the array contains only the reasons for that.
     package var all: [String] {
         let refusals = units.compactMap { $0.reasonToRefuse(among: units.map(\.name)) }
         guard refusals.isEmpty else { return refusals }
@@ -26,7 +33,7 @@ package struct UnitWarnings {
 
     private func warnings(about unit: UnitRules) -> [String?] {
         let containers = UnitContainers(of: unit, readFile: readFile)
-        // A clean-up such as `docker rm -f app` stops the container too.
+        // A cleanup such as `docker rm -f app` also stops the container.
         let words = Set(options.cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
         let stopsSomething = !words.isDisjoint(with: ["rm", "stop", "kill", "down"])
         let hasCleanup = words.contains("docker") && stopsSomething
@@ -44,16 +51,25 @@ package struct UnitWarnings {
             return nil
         }
         let isNFS = unit.programs("ExecStart").contains { $0.program == "rpc.nfsd" }
-        let work = isNFS ? "kernel threads" : hasContainer ? "a container" : nil
+        let work: String? =
+            if isNFS {
+                "kernel threads"
+            } else if hasContainer {
+                "a container"
+            } else {
+                nil
+            }
         let subject =
             work.map { "\(unit.name) starts \($0) outside its control group. That work" }
             ?? "if \(unit.name) starts work outside its control group, that work"
         return "\(subject) outlives a lease until ExecStop= has ended it, so keep the stop short"
     }
 
-    /// Names the services that a unit pulls in, if some of them are made for it.
+    /// Returns a warning about the services that a unit pulls in, if any of them is a helper that
+    /// also stops with the unit.
     ///
-    /// A plain dependency, such as `docker.service`, is meant to run on every machine.
+    /// An ordinary dependency, such as `docker.service`, is meant to run on every machine and
+    /// causes no warning.
     private func helperWarning(about unit: UnitRules) -> String? {
         let pulledIn = unit.dependencies().filter { !isInService($0) }
         guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
@@ -78,7 +94,10 @@ package struct UnitWarnings {
 
     // MARK: Units that belong together
 
-    /// Names the services that stop with a unit, and that nothing starts on the next leader.
+    /// A warning about services that stop together with a unit but that nothing starts on the next
+    /// leader.
+    ///
+    /// The value is `nil` if there are none.
     private var companionWarning: String? {
         let pulledIn = units.flatMap { $0.dependencies() }
         let companions = Set(units.flatMap(\.dependents)).sorted()
@@ -106,16 +125,17 @@ package struct UnitWarnings {
         units.contains { $0.name.description == unit }
     }
 
-    /// Whether `--unit` would accept this service, and it would then stay active.
+    /// Returns whether `--unit` would accept this service, and the service would then stay active.
     ///
     /// A unit whose condition fails would end the whole service, as `rpc-svcgssd` does without
     /// Kerberos.
     private func canBeAdded(_ unit: String) -> Bool {
         guard let name = UnitName(unit) else { return false }
-        let rules = UnitRules(name, properties(unit))
-        return rules["LoadState"].text == "loaded"
-            && rules.reasonToRefuse(among: units.map(\.name)) == nil
-            && (rules["Conditions"].list.isEmpty || rules["ActiveState"].text == "active")
+        let settings = UnitRules(name, properties(unit))
+        let meetsConditions =
+            settings["Conditions"].list.isEmpty || settings["ActiveState"].text == "active"
+        return settings["LoadState"].text == "loaded"
+            && settings.reasonToRefuse(among: units.map(\.name)) == nil && meetsConditions
     }
 
     // MARK: Failures that nobody would notice
@@ -124,7 +144,8 @@ package struct UnitWarnings {
         guard unit["TimeoutStartUSec"].number == .max else { return nil }
         let waitsForMain = !["simple", "exec", "idle"].contains(unit["Type"].text)
         let keys = ["ExecStartPre", "ExecStartPost"] + (waitsForMain ? ["ExecStart"] : [])
-        // PostgreSQL's unit has no limit because these programs have their own, of 60 s.
+        // PostgreSQL's unit has no start timeout, because these programs have their own timeout of
+        // 60 s.
         let canHang = keys.flatMap(unit.programs).contains {
             !$0.doesNothing && !["pg_ctl", "pg_ctlcluster"].contains($0.program)
         }
@@ -143,7 +164,7 @@ package struct UnitWarnings {
 }
 
 extension UnitWarnings {
-    /// Examines units with the help of this machine's systemd and files.
+    /// Creates the warnings for the given units, using this machine's systemd and file system.
     package init(units: [InstalledUnit], options: ServiceOptions) {
         self.init(
             units: units.map(\.rules), options: options, properties: Self.askSystemd,
