@@ -1,18 +1,18 @@
-/// Numbers in hexadecimal digits, as in a key file and in a signature.
+/// Converts numbers to and from the hexadecimal digits that key files and signatures use.
 enum Hexadecimal {
-    /// Two lower-case digits for each byte.
+    /// Returns a string with two lower-case hexadecimal digits for each byte.
     static func text(of bytes: [UInt8]) -> String {
         String(decoding: bytes.flatMap { digits(of: $0, count: 2) }, as: UTF8.self)
     }
 
-    /// This many lower-case digits of a number, the highest first.
+    /// Returns a number as `count` lower-case hexadecimal digits, most significant first.
     static func digits(of number: some UnsignedInteger & FixedWidthInteger, count: Int) -> [UInt8] {
         var digits: [UInt8] = []
         append(number, count: count, to: &digits)
         return digits
     }
 
-    /// Appends these digits to a text.
+    /// Appends a number to `text` as `count` lower-case hexadecimal digits, most significant first.
     static func append(
         _ number: some UnsignedInteger & FixedWidthInteger, count: Int, to text: inout [UInt8]
     ) {
@@ -20,15 +20,16 @@ enum Hexadecimal {
         text += repeatElement(0, count: count)
         var digits = text.mutableSpan
         var rest = number
-        for place in (start..<(start + count)).reversed() {
-            digits[place] = digit(UInt8(truncatingIfNeeded: rest) & 15)
+        for position in (start..<(start + count)).reversed() {
+            digits[position] = digit(UInt8(truncatingIfNeeded: rest) & 15)
             rest >>= 4
         }
     }
 
-    /// The number that these digits spell.
+    /// Parses hexadecimal digits as a number.
     ///
-    /// `nil` if one of them is not a lower-case digit, or if there are too many for the type.
+    /// Returns `nil` if any byte is not a lower-case hexadecimal digit, or if there are too many
+    /// digits for the type.
     static func number<Number: UnsignedInteger & FixedWidthInteger>(
         _ digits: ArraySlice<UInt8>
     ) -> Number? {
@@ -41,7 +42,7 @@ enum Hexadecimal {
         return number
     }
 
-    /// The value of a lower-case digit.
+    /// Returns the value of a lower-case hexadecimal digit, or `nil` for any other byte.
     static func value(of digit: UInt8) -> UInt8? {
         switch digit {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): digit - UInt8(ascii: "0")

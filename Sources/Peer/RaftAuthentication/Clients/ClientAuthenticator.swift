@@ -1,42 +1,63 @@
-/// The client behind a signed query; the reply and the challenge are bound to it.
+/// Identifies the client that sent a signed query, so that the reply or challenge can be signed for
+/// exactly that query.
 package struct Asker: Hashable, Sendable {
-    /// The client's name for the session.
+    /// The id that the client chose for its session.
     let session: SessionID
+    /// The query's counter, which the reply or challenge repeats.
     let counter: UInt64
-    /// The size of the query, in bytes.
+    /// The size of the query in bytes, which a challenge must not exceed.
     let bytes: Int
 }
 
-/// How far a query can be trusted.
+/// The result of checking the signature of a client's query.
 package enum QueryVerdict: Hashable, Sendable {
+    /// The query has no signature.
     case unsigned
-    /// The query is signed, but may be old: good enough for an answer, but not for a change.
+    /// The signature is valid, but the query may be a replay.
+    ///
+    /// The peer may reply to it, but must not change anything.
     case signed(Asker)
-    /// The query is signed, recent and not a replay: good enough for a change.
+    /// The signature is valid, and the query is recent and not a replay.
+    ///
+    /// The peer may carry out a change that the query requests.
     case fresh(Asker)
-    /// The query was changed, or its signature comes from a key that is not in use here.
+    /// The query was altered in transit, or was signed with a key that this peer does not have.
     case dropped(DropReason)
 }
 
-/// Decides which queries of clients are fresh.
+/// Verifies the signed queries of clients, and decides which of them are fresh rather than
+/// replayed.
 ///
-/// A peer cannot know the address or the id of a client beforehand. So it challenges a client's
-/// first request for a change. After that, it accepts each counter once while the client stays
-/// active. Challenges and sessions are limited in number, and expire quickly.
+/// A peer cannot know a client's address or session id in advance, so it challenges the client's
+/// first request for a change. The challenge offers a random session id, and the client signs its
+/// request again with that id. From then on, the peer accepts each counter once for as long as the
+/// client stays active. Challenges and sessions are limited in number, and expire quickly.
+///
+/// Suppose that an attacker records a signed `Drain` request to peer 2, and sends it again an hour
+/// later. The signature is still valid, so without this type peer 2 would be drained again. But the
+/// session in the recording expired after 10 seconds of silence. Peer 2 only sends a new challenge,
+/// which the attacker cannot answer without the key.
 struct ClientAuthenticator: Hashable, Sendable {
-    /// The limit on open challenges.
+    /// The maximum number of challenges that can be waiting for a response.
     ///
-    /// An attacker can replay recorded queries. Even at the rate limit for strangers (2,000 a
-    /// second), replays need more than an eighth of a second to evict another challenge.
+    /// An attacker can cause challenges by replaying recorded queries. Even at the rate limit for
+    /// unknown addresses (2,000 datagrams a second), replays need more than an eighth of a second
+    /// to evict a real client's challenge.
     static let openCount = 256
-    /// The limit on known clients; a client needs the key to become known.
+    /// The maximum number of client sessions.
+    ///
+    /// Only a client that has the key can establish one.
     static let sessionCount = 256
-    /// How long a client may take to answer a challenge, and to send the next query after that.
+    /// How long a client may take to respond to a challenge, or to send its next query, before the
+    /// peer forgets it.
     static let patience = Duration.seconds(10)
 
-    /// A challenge, and the session that began with it.
+    /// The state of a client's session, from the challenge that offers the session until it
+    /// expires.
     private struct Open: Hashable {
+        /// The session id that this peer offered in the challenge.
         let name: SessionID
+        /// The session id that the client chose.
         let client: SessionID
         var time: Duration
         var window = ReplayWindow()
@@ -46,12 +67,14 @@ struct ClientAuthenticator: Hashable, Sendable {
         }
     }
 
-    /// The name in a reply, in place of a session name; no client has to repeat it.
+    /// The session id that this peer puts in the sender field of every signed reply.
+    ///
+    /// It only fills the field, and no client has to send it back.
     private let name: SessionID
     private var keys: PairKeys
-    /// The challenges that wait for an answer, the oldest first.
+    /// The challenges that no client has responded to yet, oldest first.
     private var open: [Open] = []
-    /// The sessions of clients that answered a challenge, least recently used first.
+    /// The sessions of the clients that have responded to a challenge, least recently used first.
     private var sessions: [Open] = []
     private var limiter = ChallengeLimiter()
     private var handshakes = RecentHandshakes()
@@ -61,35 +84,39 @@ struct ClientAuthenticator: Hashable, Sendable {
         name = .drawn(using: &generator)
     }
 
-    /// Switches to other keys, and forgets all challenges and sessions.
+    /// Switches to new keys, and forgets all challenges and sessions.
     mutating func replaceKeys(_ keys: PairKeys) {
         self.keys = keys
         open = []
         sessions = []
     }
 
+    /// Verifies a query's signature, and checks whether the query is fresh.
     mutating func receive(_ query: [UInt8], at now: Duration) -> QueryVerdict {
         guard let signature = Signature(endOf: query) else { return .unsigned }
         let claims = signature.claims
         guard claims.kind != .challenge, keys.verify(signature) else {
             return .dropped(.unauthenticated)
         }
-        let asker = Asker(session: claims.sender, counter: claims.counter, bytes: query.count)
+        let sender = Asker(session: claims.sender, counter: claims.counter, bytes: query.count)
         open.removeAll { $0.time + Self.patience <= now }
         sessions.removeAll { $0.time + Self.patience <= now }
-        return takes(claims, at: now) ? .fresh(asker) : .signed(asker)
+        return takes(claims, at: now) ? .fresh(sender) : .signed(sender)
     }
 
-    /// Whether a query is fresh in its session, or begins one; it counts only once.
+    /// Returns whether a query has an unused counter in a known or offered session, and if so marks
+    /// the counter as used.
+    ///
+    /// The first such query in an offered session establishes that session.
     private mutating func takes(_ claims: Signature.Claims, at now: Duration) -> Bool {
         var session: Open
         if let known = sessions.firstIndex(where: { $0.isMeant(by: claims) }) {
             guard sessions[known].window.isFresh(claims.counter) else { return false }
             session = sessions.remove(at: known)
-        } else if let taken = open.firstIndex(where: { $0.isMeant(by: claims) }),
-            open[taken].window.isFresh(claims.counter)
+        } else if let answered = open.firstIndex(where: { $0.isMeant(by: claims) }),
+            open[answered].window.isFresh(claims.counter)
         {
-            session = open.remove(at: taken)
+            session = open.remove(at: answered)
             if sessions.count == Self.sessionCount { sessions.removeFirst() }
         } else {
             return false
@@ -100,26 +127,30 @@ struct ClientAuthenticator: Hashable, Sendable {
         return true
     }
 
+    /// Offers a new session to the sender of a query, and returns the challenge to send.
+    ///
+    /// Returns `nil` if the query is shorter than a challenge, or if the client was challenged too
+    /// recently.
     mutating func challenge(
-        _ asker: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
+        _ sender: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
-        guard asker.bytes >= keys.challengeBytes, limiter.allows(asker.session, at: now) else {
+        guard sender.bytes >= keys.challengeBytes, limiter.allows(sender.session, at: now) else {
             return nil
         }
-        handshakes.add(asker.session, at: now)
+        handshakes.add(sender.session, at: now)
         let offered = SessionID.drawn(using: &generator)
         if open.count == Self.openCount { open.removeFirst() }
-        open.append(Open(name: offered, client: asker.session, time: now))
-        return keys.challenge(asker.session, counter: asker.counter, offering: offered)
+        open.append(Open(name: offered, client: sender.session, time: now))
+        return keys.challenge(sender.session, counter: sender.counter, offering: offered)
     }
 
-    func isInHandshake(_ asker: Asker, at now: Duration) -> Bool {
-        handshakes.contains(asker.session, at: now)
+    func isInHandshake(_ sender: Asker, at now: Duration) -> Bool {
+        handshakes.contains(sender.session, at: now)
     }
 
-    func sign(_ reply: [UInt8], to asker: Asker) -> [UInt8] {
+    func sign(_ reply: [UInt8], to sender: Asker) -> [UInt8] {
         keys.sign(
             reply,
-            .init(kind: .message, sender: name, receiver: asker.session, counter: asker.counter))
+            .init(kind: .message, sender: name, receiver: sender.session, counter: sender.counter))
     }
 }

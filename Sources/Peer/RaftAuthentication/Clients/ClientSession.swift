@@ -1,25 +1,35 @@
-/// The signed conversation of a client with one peer.
+/// The client's end of a session with one peer, which signs the client's queries and verifies the
+/// peer's replies.
 ///
-/// A reply counts only if it names this session and the counter of a recent query. The session
-/// begins when this value is created.
+/// A reply is accepted only if its signature carries this session's id and the counter of a recent
+/// query. Each new value of this type starts a new session.
 package struct ClientSession: Hashable, Sendable {
-    /// How far a datagram from the peer can be trusted.
+    /// The result of checking the signature of a datagram from the peer.
     package enum Verdict: Hashable, Sendable {
-        /// It is the peer's reply to one of the last signed queries.
+        /// The datagram is the peer's reply to one of the client's recent queries.
         case reply
-        /// The peer wants proof that the query is new: sign it again, and send it.
+        /// The peer wants proof that the query is not a replay.
+        ///
+        /// The caller must sign the query again and resend it.
         case challenged
+        /// The datagram has no signature.
         case unsigned
-        /// It must be ignored.
+        /// The datagram cannot be trusted, and must be ignored.
         case dropped(DropReason)
     }
 
     private let keys: PairKeys
     private let mine: SessionID
+    /// The session id that the peer offered in its latest challenge.
+    ///
+    /// It is `nil` until the peer has sent a challenge.
     private var theirs: SessionID?
     private var counter: UInt64 = 0
 
-    /// The generator must be the system's source of randomness.
+    /// Starts a session with a peer.
+    ///
+    /// The generator must be the system's source of randomness, so that nobody can guess the
+    /// session id.
     package init(
         with peer: UInt64, cluster: String, ring: KeyRing,
         using generator: inout some RandomNumberGenerator
@@ -28,16 +38,19 @@ package struct ClientSession: Hashable, Sendable {
         mine = .drawn(using: &generator)
     }
 
-    /// Appends a signature to a query.
+    /// Returns the query with a signature that uses the next counter.
     ///
-    /// - Precondition: the query is a JSON object with at least one member; white space may follow.
+    /// - Precondition: The query is a JSON object with at least one member, optionally followed by
+    ///   white space.
     package mutating func sign(_ query: [UInt8]) -> [UInt8] {
         counter += 1
         return keys.sign(
             query, .init(kind: .message, sender: mine, receiver: theirs, counter: counter))
     }
 
-    /// Checks a datagram that came from the peer.
+    /// Verifies a datagram from the peer.
+    ///
+    /// If it is a challenge, later queries are signed with the session id that it offers.
     package mutating func receive(_ datagram: [UInt8]) -> Verdict {
         guard let signature = Signature(endOf: datagram) else { return .unsigned }
         let claims = signature.claims

@@ -1,8 +1,9 @@
 internal import CRaftBytes
 
-// The compression of a block (FIPS 180-4 §6.2.2).
+// The compression function of SHA-256 (FIPS 180-4 §6.2.2).
 extension SHA256 {
-    /// Mixes whole blocks into the state, with the processor's instructions if it has them.
+    /// Mixes whole 64-byte blocks into the hash state, using the processor's SHA instructions if it
+    /// has them.
     static func compress(_ blocks: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         let done = unsafe withUnsafeMutableBytes(of: &state) { state in
             unsafe blocks.withUnsafeBufferPointer { blocks in
@@ -16,11 +17,11 @@ extension SHA256 {
         }
     }
 
-    /// Mixes a block of 64 bytes into the state.
+    /// Mixes one 64-byte block into the hash state without special processor instructions.
     ///
-    /// Sixteen rounds are unrolled, which is a third faster than eight. The working variables
-    /// rotate roles instead of being moved. The message schedule keeps only its last sixteen words,
-    /// and needs no bounds checks.
+    /// Unrolling sixteen rounds is a third faster than unrolling eight. The working variables swap
+    /// roles from round to round instead of being moved. The message schedule keeps only its last
+    /// sixteen words, and needs no bounds checks.
     static func compressPortably(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         var schedule = InlineArray<16, UInt32>(repeating: 0)
         for index in 0..<16 { schedule[index] = word(block, index * 4) }
@@ -61,7 +62,10 @@ extension SHA256 {
             | UInt32(block[start + 2]) << 8 | UInt32(block[start + 3])
     }
 
-    /// One of the 64 rounds (step 3), without the renaming of the variables at its end.
+    /// Performs one of the 64 rounds (FIPS 180-4 §6.2.2, step 3).
+    ///
+    /// The standard shifts the working variables at the end of a round, but here the caller rotates
+    /// the arguments instead.
     @inline(__always)
     private static func round(
         _ a: UInt32, _ b: UInt32, _ c: UInt32, _ d: inout UInt32,
@@ -76,9 +80,10 @@ extension SHA256 {
         h = h &+ sum0 &+ majority
     }
 
-    /// The constant and the word of the message schedule for round `start + index` (step 1).
+    /// Returns the sum of the round constant and the message schedule's word for round `start +
+    /// index` (FIPS 180-4 §6.2.2, step 1).
     ///
-    /// Replaces the word by the one for the round sixteen later.
+    /// It also replaces that word in `schedule` with the word that is needed sixteen rounds later.
     @inline(__always)
     private static func next(
         _ start: Int, _ index: Int, _ schedule: inout InlineArray<16, UInt32>
@@ -97,10 +102,10 @@ extension SHA256 {
         word >> bits | word << (32 &- bits)
     }
 
-    /// The constants of §4.2.2.
+    /// The round constants of SHA-256 (FIPS 180-4 §4.2.2).
     ///
-    /// "These words represent the first thirty-two bits of the fractional parts of the cube roots of
-    /// the first sixty-four prime numbers."
+    /// "These words represent the first thirty-two bits of the fractional parts of the cube roots
+    /// of the first sixty-four prime numbers."
     private static let constants: [UInt32] = [
         0x428a_2f98, 0x7137_4491, 0xb5c0_fbcf, 0xe9b5_dba5,
         0x3956_c25b, 0x59f1_11f1, 0x923f_82a4, 0xab1c_5ed5,

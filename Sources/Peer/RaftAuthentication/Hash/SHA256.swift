@@ -1,11 +1,12 @@
-/// The Secure Hash Algorithm with 256 bits (FIPS 180-4).
+/// The SHA-256 hash function (FIPS 180-4).
 ///
-/// It takes a message in pieces of any length. A copy continues from the same place.
+/// The message can be added in pieces of any length. A copy of the value continues from the same
+/// point in the message.
 package struct SHA256: Sendable {
     static let blockBytes = 64
 
     private var state = initialState
-    /// The bytes of a block that is not full yet.
+    /// A buffer for the bytes that do not fill a whole block yet.
     private var block = InlineArray<64, UInt8>(repeating: 0)
     private var waiting = 0
     private var messageBytes: UInt64 = 0
@@ -18,10 +19,11 @@ package struct SHA256: Sendable {
         return hash.digest()
     }
 
-    /// Adds a piece to the message.
+    /// Appends bytes to the message that is being hashed.
     mutating func update(_ piece: [UInt8]) { update(piece.span) }
 
-    /// Adds a piece that is part of something longer.
+    /// Appends bytes to the message that is being hashed, without the need to copy them into an
+    /// array.
     mutating func update(_ piece: Span<UInt8>) {
         messageBytes &+= UInt64(piece.count)
         var next = 0
@@ -37,11 +39,13 @@ package struct SHA256: Sendable {
         }
     }
 
-    /// The digest of the message so far; more can still be added.
+    /// Returns the digest of the message so far.
     ///
-    /// "Append the bit "1" to the end of the message, followed by k zero bits […]. Then append the
-    /// 64-bit block that is equal to the number ℓ expressed using a binary representation."
-    /// (§5.1.1)
+    /// More bytes can still be appended afterwards.
+    ///
+    /// The padding follows FIPS 180-4 §5.1.1: "Append the bit "1" to the end of the message,
+    /// followed by k zero bits […]. Then append the 64-bit block that is equal to the number ℓ
+    /// expressed using a binary representation."
     func digest() -> Digest {
         var padded = self
         padded.add(0x80)
@@ -61,34 +65,35 @@ package struct SHA256: Sendable {
         }
     }
 
-    /// The initial hash value of §5.3.3.
+    /// The initial hash value of SHA-256 (FIPS 180-4 §5.3.3).
     ///
-    /// "These words were obtained by taking the first thirty-two bits of the fractional parts of the
-    /// square roots of the first eight prime numbers."
+    /// "These words were obtained by taking the first thirty-two bits of the fractional parts of
+    /// the square roots of the first eight prime numbers."
     private static let initialState = SIMD8<UInt32>(
         0x6a09_e667, 0xbb67_ae85, 0x3c6e_f372, 0xa54f_f53a,
         0x510e_527f, 0x9b05_688c, 0x1f83_d9ab, 0x5be0_cd19)
 }
 
 extension SHA256 {
-    /// The state after the first block of a message.
+    /// Returns the hash state after the first block of a message has been processed.
     fileprivate static func state(after block: [UInt8]) -> SIMD8<UInt32> {
         var state = initialState
         compress(block.span, &state)
         return state
     }
 
-    /// A hash that continues from the state after the first block.
+    /// Creates a hash that resumes after the first block of a message, from a state that
+    /// `state(after:)` returned.
     fileprivate init(_ state: SIMD8<UInt32>) {
         self.state = state
         messageBytes = UInt64(Self.blockBytes)
     }
 }
 
-/// The 256 bits that SHA-256 computes from a message.
+/// A 256-bit SHA-256 hash value.
 ///
-/// A comparison of two digests takes constant time. So an attacker cannot measure how many of the
-/// first bytes were right.
+/// Comparing two digests takes constant time, so an attacker cannot measure how many leading bytes
+/// of a guess were right.
 package struct Digest: Sendable {
     let words: SIMD8<UInt32>
 
@@ -96,14 +101,16 @@ package struct Digest: Sendable {
         (0..<32).map { UInt8(truncatingIfNeeded: words[$0 / 4] >> (24 - $0 % 4 * 8)) }
     }
 
-    /// The first 128 bits, beginning with the highest: HMAC-SHA-256-128 (RFC 2104 §5, RFC 4868).
+    /// The first 128 bits of the digest as a big-endian number.
+    ///
+    /// This is the truncation that HMAC-SHA-256-128 uses (RFC 2104 §5, RFC 4868).
     var leading128Bits: UInt128 {
         (0..<4).reduce(0) { $0 << 32 | UInt128(words[$1]) }
     }
 }
 
 extension Digest: Equatable {
-    /// Whether all bits are the same; takes the same time for any two digests.
+    /// Compares two digests in constant time.
     package static func == (one: Digest, other: Digest) -> Bool {
         let differences = one.words ^ other.words
         return differences.indices.reduce(0) { $0 | differences[$1] } == 0
@@ -115,15 +122,15 @@ extension Digest: CustomStringConvertible {
     package var description: String { Hexadecimal.text(of: bytes) }
 }
 
-/// A keyed hash with SHA-256 (RFC 2104, FIPS 198-1).
+/// Computes HMAC-SHA-256 authentication codes with one key (RFC 2104, FIPS 198-1).
 ///
-/// It stores the states after the padded key, so that it hashes the key only once, and not for
-/// every message.
+/// It stores the two hash states that result from the padded key, so the key is hashed only once
+/// instead of for every message.
 struct HMAC: Hashable, Sendable {
     private let inner: SIMD8<UInt32>
     private let outer: SIMD8<UInt32>
 
-    /// The keyed hash with a key of any length.
+    /// Creates an HMAC from a key of any length.
     init(key: [UInt8]) {
         let short = key.count > SHA256.blockBytes ? SHA256.digest(of: key).bytes : key
         let padded = short + repeatElement(0, count: SHA256.blockBytes - short.count)
@@ -131,10 +138,11 @@ struct HMAC: Hashable, Sendable {
         outer = SHA256.state(after: padded.map { $0 ^ 0x5c })
     }
 
-    /// The authentication code of a message: H(K ⊕ opad, H(K ⊕ ipad, message)).
+    /// Returns the authentication code of a message, which is H(K ⊕ opad, H(K ⊕ ipad, message)).
     func code(of message: [UInt8]) -> Digest { code(of: message.span) }
 
-    /// The authentication code of a part of a message.
+    /// Returns the authentication code of a message, without the need to copy the message into an
+    /// array.
     func code(of message: Span<UInt8>) -> Digest {
         var inner = SHA256(inner)
         inner.update(message)

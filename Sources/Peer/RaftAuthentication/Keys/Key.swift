@@ -1,15 +1,17 @@
-/// A secret of 32 bytes that all peers of a cluster share.
+/// A 32-byte secret that all peers of a cluster share, and use to sign their datagrams.
 ///
-/// It is never printed: a log or the message of a trap shows its ``id`` instead.
+/// The secret is never printed. Logs and crash messages show the key's ``id`` instead.
 package struct Key: Sendable {
     package static let byteCount = 32
 
-    /// Its name, which is no secret: the first 32 bits of the keyed hash of a fixed text.
+    /// The key's public identifier, which is the first 32 bits of the HMAC of a fixed string.
     package let id: KeyID
 
     private let bytes: [UInt8]
 
-    /// - Precondition: there are ``byteCount`` bytes.
+    /// Creates a key from its secret bytes.
+    ///
+    /// - Precondition: There are exactly ``byteCount`` bytes.
     package init(bytes: [UInt8]) {
         precondition(bytes.count == Self.byteCount, "a key has 32 bytes")
         self.bytes = bytes
@@ -17,34 +19,36 @@ package struct Key: Sendable {
         id = KeyID(number: UInt32(truncatingIfNeeded: code.leading128Bits >> 96))
     }
 
-    /// The key for datagrams in one direction between two parties.
+    /// Derives the key for the datagrams that one party sends to another.
     ///
-    /// So a signature is bound to the cluster, the sender and the receiver, even before a byte of
-    /// the datagram is parsed.
+    /// Using a separate key for each direction binds a signature to the cluster, the sender and the
+    /// receiver, before any byte of the datagram is parsed.
     func derived(for direction: Direction) -> HMAC {
         HMAC(key: HMAC(key: bytes).code(of: direction.label).bytes)
     }
 }
 
 extension Key: Hashable {
-    /// Whether both are the same secret; takes the same time for any two keys.
+    /// Compares the secrets of two keys in constant time.
     package static func == (one: Key, other: Key) -> Bool {
         zip(one.bytes, other.bytes).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0
     }
 
-    /// Hashes the name, which reveals nothing about the secret.
+    /// Hashes only the key's id, which reveals nothing about the secret.
     package func hash(into hasher: inout Hasher) { hasher.combine(id) }
 }
 
 extension Key: CustomStringConvertible, CustomReflectable {
-    /// The name, not the secret.
+    /// A description that shows the key's id and never the secret.
     package var description: String { "key \(id)" }
 
-    /// The name, not the secret.
+    /// A mirror that exposes only the key's id, so that `dump` cannot reveal the secret.
     package var customMirror: Mirror { Mirror(self, children: ["id": id]) }
 }
 
-/// The name of a key: 32 bits that reveal nothing about the key, in eight hexadecimal digits.
+/// A 32-bit identifier of a key, which reveals nothing about the secret.
+///
+/// It is printed as eight hexadecimal digits.
 package struct KeyID: Hashable, Sendable, CustomStringConvertible {
     let number: UInt32
 
@@ -53,7 +57,9 @@ package struct KeyID: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The keys between this process and another one: for each ``Key``, one in each direction.
+/// The keys that sign and verify datagrams between this process and one other party.
+///
+/// Each ``Key`` of the cluster yields one derived key for each direction.
 struct PairKeys: Hashable, Sendable {
     private struct Pair: Hashable {
         let id: KeyID
@@ -64,7 +70,7 @@ struct PairKeys: Hashable, Sendable {
     private let pairs: [Pair]
     private let challengeText: [UInt8]
 
-    /// Derives the keys of a ring for the datagrams between `me` and `other`.
+    /// Derives the keys for the datagrams between `me` and `other` from each key in the ring.
     init(_ ring: KeyRing, cluster: String, me: Direction.Party, other: Direction.Party) {
         let out = Direction(cluster: cluster, sender: me, receiver: other)
         let back = Direction(cluster: cluster, sender: other, receiver: me)
@@ -74,22 +80,26 @@ struct PairKeys: Hashable, Sendable {
         challengeText = out.challengeText
     }
 
-    /// Appends a signature of the first key to a datagram.
+    /// Returns the datagram with a signature that is made with the ring's first key.
     func sign(_ datagram: [UInt8], _ claims: Signature.Claims) -> [UInt8] {
         Signature.append(claims, to: datagram, keyID: pairs[0].id, using: pairs[0].outgoing)
     }
 
-    /// The size of a challenge; a shorter datagram gets none, so that no reply amplifies traffic.
+    /// The size of a signed challenge in bytes.
+    ///
+    /// A shorter datagram is never challenged, so that nobody can use a peer to amplify traffic.
     var challengeBytes: Int { challengeText.count - 1 + Signature.byteCount }
 
-    /// A datagram that tells a sender that its session is not known, and offers a name for a new one.
-    func challenge(_ session: SessionID, counter: UInt64, offering name: SessionID) -> [UInt8] {
+    /// Returns a signed challenge, which tells a sender that its session is unknown and offers an
+    /// id for a new session.
+    func challenge(_ session: SessionID, counter: UInt64, offering offeredID: SessionID) -> [UInt8]
+    {
         sign(
             challengeText,
-            .init(kind: .challenge, sender: name, receiver: session, counter: counter))
+            .init(kind: .challenge, sender: offeredID, receiver: session, counter: counter))
     }
 
-    /// Whether one of the keys made this signature.
+    /// Returns whether the other party made the signature with any of these keys.
     func verify(_ signature: Signature) -> Bool {
         pairs.contains { $0.id == signature.keyID && signature.isMade(with: $0.incoming) }
     }
@@ -113,12 +123,14 @@ struct Direction: Hashable, Sendable {
     let sender: Party
     let receiver: Party
 
-    /// The text from which the key of this direction is derived.
+    /// The bytes from which the key for this direction is derived.
     ///
-    /// The name of a cluster contains no line feed, so no two directions have the same text.
+    /// A cluster's name cannot contain a line feed, so no two directions have the same label.
     var label: [UInt8] { Array("raft auth 1\n\(cluster)\n\(sender)\n\(receiver)".utf8) }
 
-    /// A peer's challenge without its signature, which holds its whole content.
+    /// The JSON of a challenge in this direction, before it is signed.
+    ///
+    /// It never varies, because everything that a challenge has to say is in its signature.
     var challengeText: [UInt8] {
         let to = receiver == .client ? "" : #","to":\#(receiver)"#
         return Array(
@@ -127,10 +139,11 @@ struct Direction: Hashable, Sendable {
     }
 }
 
-/// The keys that are in use: the first one signs, and all of them verify.
+/// The keys that a process uses: it signs with the first key, and accepts signatures from any of
+/// them.
 ///
-/// So you can replace a key without a gap. Add the new key on every machine, then put it first on
-/// every machine, then remove the old key from every machine.
+/// This lets an operator replace a key without downtime. First add the new key on every machine,
+/// then move it to the front on every machine, and finally remove the old key from every machine.
 @usableFromInline
 package struct KeyRing: Hashable, Sendable {
     static let counts = 1...4
@@ -138,7 +151,9 @@ package struct KeyRing: Hashable, Sendable {
     /// All keys, starting with the signing key.
     package let keys: [Key]
 
-    /// - Precondition: the number of keys is in `counts`.
+    /// Creates a ring that signs with the first of the given keys.
+    ///
+    /// - Precondition: There are one to four keys.
     package init(_ keys: [Key]) {
         precondition(Self.counts.contains(keys.count), "one to four keys")
         self.keys = keys
@@ -146,10 +161,10 @@ package struct KeyRing: Hashable, Sendable {
 
     package var signing: Key { keys[0] }
 
-    /// The names of all keys, separated by commas, starting with the signing key.
+    /// The ids of all keys, separated by commas, starting with the signing key.
     package var names: String { keys.map { "\($0.id)" }.joined(separator: ", ") }
 
-    /// Whether every key of another ring is in this one.
+    /// Returns whether this ring contains every key of `other`.
     func isSuperset(of other: KeyRing) -> Bool { other.keys.allSatisfy(keys.contains) }
 }
 

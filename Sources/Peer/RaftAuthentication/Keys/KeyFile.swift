@@ -1,14 +1,19 @@
-/// The format of a key file: one key per line, in 64 hexadecimal digits.
+/// Parses and formats key files, which hold one key per line as 64 hexadecimal digits.
 ///
 /// Blank lines and lines that begin with `#` are ignored.
 package enum KeyFile {
-    /// The size limit of a key file, in bytes: many times what four keys and their comments need.
+    /// The maximum size of a key file in bytes.
+    ///
+    /// It is many times what four keys and their comments need.
     package static let greatestBytes = 1 << 16
 
-    /// The advice in an error if there is no valid key.
+    /// The advice that an error message gives when a key is missing or invalid.
     private static let remedy = "raftctl keygen prints one"
 
-    /// Reads one to four keys from a file with this text and these permission bits.
+    /// Parses the one to four keys in the contents of a key file.
+    ///
+    /// `mode` holds the file's permission bits, and a world-readable or world-writable file is
+    /// rejected.
     package static func keys(in text: [UInt8], mode: UInt32) throws(KeyFileError) -> KeyRing {
         guard mode & 0o006 == 0 else {
             throw KeyFileError(
@@ -38,7 +43,7 @@ package enum KeyFile {
         return keys
     }
 
-    /// The lines of a text, which may end with LF, CR LF, or CR alone.
+    /// Splits text into lines, which may end with LF, CR LF, or CR alone.
     private static func lines(of text: [UInt8]) -> [ArraySlice<UInt8>] {
         text.split(separator: 0x0a, omittingEmptySubsequences: false).flatMap { line in
             trimmed(line).split(separator: 0x0d, omittingEmptySubsequences: false)
@@ -59,7 +64,8 @@ package enum KeyFile {
         )
     }
 
-    /// Describes a byte that is not a digit, without revealing it.
+    /// Describes an invalid character for an error message, without revealing any content of the
+    /// key file.
     private static func kind(of byte: UInt8) -> String {
         switch byte {
         case UInt8(ascii: "\""), UInt8(ascii: "'"): "a quotation mark"
@@ -69,22 +75,23 @@ package enum KeyFile {
         }
     }
 
-    /// The value of a digit, in upper or lower case.
+    /// Returns the value of a hexadecimal digit in either case, or `nil` for any other byte.
     private static func value(of digit: UInt8) -> UInt8? {
         let isUpperCase = UInt8(ascii: "A")...UInt8(ascii: "F") ~= digit
         return Hexadecimal.value(of: isUpperCase ? digit | 0x20 : digit)
     }
 
-    /// The line without white space at its ends, such as the carriage return of another system.
+    /// Returns the line without leading and trailing white space, including the carriage return of
+    /// a Windows line ending.
     private static func trimmed(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         let isSpace = { (byte: UInt8) in [0x20, 0x09, 0x0d].contains(byte) }
         let tail = line.drop(while: isSpace)
         return tail.dropLast(tail.reversed().prefix(while: isSpace).count)
     }
 
-    /// A line for a key file, without its line feed.
+    /// Formats a new key as a line of a key file, without the line feed.
     ///
-    /// The bytes must come from the system's source of randomness, as many as a key has.
+    /// The caller must pass 32 bytes from the system's source of randomness.
     package static func line(of bytes: [UInt8]) -> String {
         precondition(bytes.count == Key.byteCount, "a key has 32 bytes")
         return Hexadecimal.text(of: bytes)
@@ -93,13 +100,15 @@ package enum KeyFile {
 
 /// A one-line error about a key file that never quotes the file's content.
 package struct KeyFileError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The line number, starting at 1; `nil` if the error concerns the whole file.
+    /// The number of the offending line, starting at 1.
+    ///
+    /// It is `nil` if the error concerns the whole file.
     package let line: Int?
 
-    /// The correct content, and how to get it.
+    /// A description of what the file should contain, and of how to fix it.
     package let expected: String
 
-    /// The content that is there instead.
+    /// A description of what the file contains instead.
     package let found: String
 
     package var description: String {

@@ -1,11 +1,12 @@
-/// Whether a peer accepts datagrams without a signature.
+/// Whether a peer that has keys accepts datagrams without a signature.
 package enum UnsignedPolicy: String, CaseIterable, Sendable {
     case refused
-    /// The peer accepts them like signed ones, while an operator adds keys to a running cluster or
-    /// removes them.
+    /// The peer treats unsigned datagrams like signed ones.
+    ///
+    /// Operators use this while they turn signing on or off in a running cluster.
     case accepted
 
-    /// The kind of messages that a peer with this policy sends.
+    /// The kind of signature that a peer with this policy puts on its messages.
     var kind: Signature.Kind {
         switch self {
         case .refused: .message
@@ -14,13 +15,25 @@ package enum UnsignedPolicy: String, CaseIterable, Sendable {
     }
 }
 
-/// Signs a peer's datagrams, and decides which incoming ones to accept.
+/// Signs a peer's outgoing datagrams, and rejects incoming datagrams that are forged or replayed.
 ///
-/// It does no I/O: it takes bytes, and returns a verdict and bytes to send. Time only limits
-/// challenges and retransmissions. Freshness depends on neither a clock nor the disk.
+/// A peer that has keys passes its datagrams through one authenticator. The authenticator does no
+/// I/O: it takes bytes, and returns a result together with any bytes to send back.
 ///
-/// The generator must be the system's source of randomness: a session name must be impossible to
-/// guess, and must never occur twice.
+/// Three parts of a signature protect a datagram:
+///
+/// - The *tag* is an HMAC, which proves that the sender has one of the cluster's keys.
+/// - Two random *session ids*, one from each end, prove that the datagram was made for the current
+///   run of the receiving process. A sender learns the receiver's id from a *challenge*, which is
+///   the response to a datagram of an unknown session.
+/// - The *counter* ensures that each datagram of a session is accepted only once.
+///
+/// The authenticator keeps one `PeerSessions` for each other peer, and one `ClientAuthenticator`
+/// for all clients. It uses the time only to limit challenges and retransmissions. Protection
+/// against replays depends on neither a clock nor the disk.
+///
+/// Every `generator` argument must be the system's source of randomness, because a session id must
+/// be impossible to guess and must never occur twice.
 package struct Authenticator: Hashable, Sendable {
     private let cluster: String
     private let id: UInt64
@@ -29,7 +42,8 @@ package struct Authenticator: Hashable, Sendable {
     private var peers: [PeerSessions]
     private var clients: ClientAuthenticator
 
-    /// An authenticator for one incarnation of the peer `id`, which talks to the `others`.
+    /// Creates the authenticator for one run of peer `id`, which exchanges datagrams with the peers
+    /// in `others`.
     package init(
         id: UInt64, cluster: String, others: [UInt64], ring: KeyRing,
         unsigned policy: UnsignedPolicy,
@@ -45,15 +59,17 @@ package struct Authenticator: Hashable, Sendable {
         replacePeers(others, using: &generator)
     }
 
-    /// How many bytes a signature adds to a datagram.
+    /// The number of bytes that a signature adds to a datagram.
     package static var signatureBytes: Int { Signature.byteCount - 1 }
 
-    /// Whether a key with this name is in use.
+    /// Returns whether the key ring contains a key with the given id.
     package func knows(_ key: KeyID) -> Bool { ring.keys.contains { $0.id == key } }
 
     package var signingKey: KeyID { ring.signing.id }
 
-    /// Talks to these peers from now on; the sessions with those that stay go on.
+    /// Replaces the set of peers that this peer exchanges datagrams with.
+    ///
+    /// Sessions with the peers that remain are kept.
     package mutating func replacePeers(
         _ others: [UInt64], using generator: inout some RandomNumberGenerator
     ) {
@@ -63,7 +79,8 @@ package struct Authenticator: Hashable, Sendable {
         }
     }
 
-    /// A new session with a machine that has this id at an unknown address.
+    /// Creates a separate session for a machine that uses the peer id `other` from an unknown
+    /// address.
     package func session(
         withStranger other: UInt64, using generator: inout some RandomNumberGenerator
     ) -> StrangerSession {
@@ -77,10 +94,11 @@ package struct Authenticator: Hashable, Sendable {
         return PeerSessions(with: other, keys, sending: policy.kind, using: &generator)
     }
 
-    /// Switches to the keys of another ring.
+    /// Switches to a new key ring.
     ///
-    /// If a key was removed, all sessions begin anew: an attacker with that key could have used up
-    /// their counters. Datagrams that were signed ahead must be signed again in any case.
+    /// If a key was removed, all sessions start over, because an attacker with that key could have
+    /// used up their counters. Whether or not a key was removed, the caller must sign again any
+    /// datagrams that it signed in advance.
     package mutating func replaceKeys(
         _ ring: KeyRing, using generator: inout some RandomNumberGenerator
     ) {
@@ -95,34 +113,36 @@ package struct Authenticator: Hashable, Sendable {
     }
 }
 
-// Between peers.
+// Datagrams between peers.
 extension Authenticator {
-    /// Appends a signature to a datagram; `nil` if there is no such peer.
+    /// Returns the datagram with a signature for the given peer, or `nil` if there is no such peer.
     ///
-    /// The datagram is kept for a second, and sent again if the peer does not know this process
-    /// yet.
+    /// The authenticator remembers the datagram, and resends it if the peer responds with a
+    /// challenge within a second because it does not know this process yet.
     ///
-    /// - Precondition: the datagram is a JSON object with at least one member; white space may
-    ///   follow.
+    /// - Precondition: The datagram is a JSON object with at least one member, optionally followed
+    ///   by white space.
     package mutating func sign(
         _ datagram: [UInt8], to peer: UInt64, at now: Duration
     ) -> [UInt8]? {
         index(of: peer).map { peers[$0].sign(datagram, at: now) }
     }
 
-    /// Signs a datagram that the guard may send at some later time: a will.
+    /// Signs a datagram in advance, so that the guard process can send it after this process has
+    /// died (the last will).
     ///
-    /// The peer accepts it once in this session, however many datagrams are sent in the meantime.
-    /// If two datagrams were signed ahead, the peer does not accept the first one after the second.
-    /// Sign again when ``sessionCount(with:)`` changes, and when the keys do.
+    /// The peer accepts the datagram once in the current session, however many other datagrams are
+    /// sent in the meantime. If two datagrams were signed in advance, the peer rejects the first
+    /// after it has accepted the second. Sign the datagram again whenever ``sessionCount(with:)``
+    /// or the keys change.
     ///
-    /// - Returns: `nil` until the peer has answered this process, because it would not accept the
-    ///   datagram.
+    /// - Returns: The signed datagram, or `nil` if this process has not learned the peer's session
+    ///   id yet. Until then, the peer would not accept the datagram.
     package mutating func signAhead(_ datagram: [UInt8], to peer: UInt64) -> [UInt8]? {
         index(of: peer).flatMap { peers[$0].signAhead(datagram) }
     }
 
-    /// Checks a datagram that came from the address of a peer.
+    /// Verifies a datagram that came from a peer's address, and decides whether to accept it.
     package mutating func receive(
         _ datagram: [UInt8], from peer: UInt64, at now: Duration,
         using generator: inout some RandomNumberGenerator
@@ -134,9 +154,11 @@ extension Authenticator {
         return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
     }
 
-    /// Whether a datagram is an authentic message of the current session with a used counter.
+    /// Returns whether a datagram is an authentic message of the current session whose counter was
+    /// already used.
     ///
-    /// A machine that was reverted to a snapshot sends those. A start or a death of a peer does not.
+    /// Such datagrams are the sign of a machine that was reverted to a VM snapshot. A peer that
+    /// merely starts or dies does not cause them.
     package func repeatsCounter(_ datagram: [UInt8], from peer: UInt64) -> Bool {
         guard let index = index(of: peer), let signature = Signature(endOf: datagram) else {
             return false
@@ -144,7 +166,7 @@ extension Authenticator {
         return peers[index].repeatsCounter(signature)
     }
 
-    /// How many sessions with a peer have begun.
+    /// Returns the number of sessions with a peer that have begun so far.
     package func sessionCount(with peer: UInt64) -> UInt64 {
         index(of: peer).map { peers[$0].count } ?? 0
     }
@@ -152,75 +174,86 @@ extension Authenticator {
     private func index(of peer: UInt64) -> Int? { peers.firstIndex { $0.peer == peer } }
 }
 
-// Between clients and this peer.
+// Queries from clients, and this peer's replies.
 extension Authenticator {
-    /// Checks a query, whatever address it came from.
+    /// Verifies a client's query, which may come from any address.
     package mutating func receive(query: [UInt8], at now: Duration) -> QueryVerdict {
         clients.receive(query, at: now)
     }
 
     /// Signs the reply to a signed query.
-    package func sign(reply: [UInt8], to asker: Asker) -> [UInt8] {
-        clients.sign(reply, to: asker)
+    package func sign(reply: [UInt8], to sender: Asker) -> [UInt8] {
+        clients.sign(reply, to: sender)
     }
 
-    /// A challenge for a query that is signed but not fresh; `nil` if there were too many recently.
+    /// Returns a challenge for a query that is signed but may be a replay.
+    ///
+    /// Returns `nil` if the client was challenged too recently, or if the query is shorter than a
+    /// challenge.
     package mutating func challenge(
-        _ asker: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
+        _ sender: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
-        clients.challenge(asker, at: now, using: &generator)
+        clients.challenge(sender, at: now, using: &generator)
     }
 
-    /// Whether a client got its first challenge a moment ago, so that its repeats are expected.
-    package func isInHandshake(_ asker: Asker, at now: Duration) -> Bool {
-        clients.isInHandshake(asker, at: now)
+    /// Returns whether a client was first challenged within the last two seconds.
+    ///
+    /// During that time, repeated queries from the client are normal and need no warning.
+    package func isInHandshake(_ sender: Asker, at now: Duration) -> Bool {
+        clients.isInHandshake(sender, at: now)
     }
 }
 
-/// The result of checking a datagram: a verdict, and the datagrams to send in answer.
+/// The outcome of verifying a peer's datagram: whether to accept it, and which datagrams to send
+/// back.
 package struct Reception: Hashable, Sendable {
     package let verdict: Verdict
 
-    /// Signed datagrams to send back to the address that it came from, in this order.
+    /// The signed datagrams to send back to the sender's address, in this order.
     package let replies: [[UInt8]]
 
-    /// Whether it is dropped as a replay that healthy peers cause too, so that it needs no warning.
+    /// Whether the datagram was dropped as a kind of replay that healthy peers also cause, so that
+    /// no warning is needed.
     package let isExpectedReplay: Bool
 
-    init(_ verdict: Verdict, replies: [[UInt8]] = [], isExpectedReplay: Bool = false) {
-        self.verdict = verdict
+    init(_ result: Verdict, replies: [[UInt8]] = [], isExpectedReplay: Bool = false) {
+        self.verdict = result
         self.replies = replies
         self.isExpectedReplay = isExpectedReplay
     }
 }
 
-/// Whether to accept a datagram that seems to come from a peer.
+/// The decision whether to accept a datagram that claims to come from a peer.
 package enum Verdict: Hashable, Sendable {
-    /// The peer sent it to this incarnation of this process, and it was never accepted before.
+    /// The peer signed the datagram for the current run of this process, and it has not been
+    /// accepted before.
     case accepted
 
-    /// It has no signature, and unsigned datagrams are accepted.
+    /// The datagram has no signature, and this peer is configured to accept unsigned datagrams.
     case acceptedUnsigned
 
-    /// It is signed but may be old, so it must not be accepted.
+    /// The datagram has a valid signature but an unknown session, so it may be a replay and must
+    /// not be accepted.
     ///
-    /// The reply is a challenge, no longer than the datagram. If the peer is alive, it sends its
-    /// message again.
+    /// The response is a challenge that is no longer than the datagram. If the peer is alive, it
+    /// sends its message again in a new session.
     case challenged
 
-    /// It was a challenge, because the peer did not accept earlier datagrams.
+    /// The datagram was a challenge, which means that the peer did not accept this process's recent
+    /// datagrams.
     ///
-    /// The replies are the same datagrams in a new session.
+    /// The response consists of those datagrams, signed again for a new session.
     case answeredChallenge
 
-    /// It must be ignored.
+    /// The datagram cannot be trusted, and must be ignored.
     case dropped(DropReason)
 }
 
-/// Why a datagram is ignored.
+/// The reason why a datagram failed authentication.
 package enum DropReason: Hashable, Sendable {
-    /// It is unsigned, was changed, was meant for others, or was signed with a key not in use here.
+    /// The datagram is unsigned, was altered, was meant for another receiver, or was signed with a
+    /// key that this process does not have.
     case unauthenticated
-    /// It was accepted before, or belongs to a session that is over.
+    /// The datagram was accepted before, or belongs to a session that has ended.
     case replayed
 }

@@ -1,20 +1,37 @@
-/// Signs the datagrams to one peer, and decides which of its datagrams to accept.
+/// Manages the sessions with one other peer: signs the datagrams to that peer, and decides which of
+/// its datagrams to accept.
 ///
-/// A session begins with a challenge. If a peer gets a datagram of a session that it does not know,
-/// it offers a name of its own. The sender also draws a name, and signs with both names from then
-/// on. So each datagram is bound to one incarnation of its sender and to one incarnation of its
-/// receiver. The article "Wire protocol" has the rules, and why they hold.
+/// A session begins with a challenge. When a peer receives a datagram of a session that it does not
+/// know, it offers a random session id. The sender picks an id too, and signs with both ids from
+/// then on. This binds each datagram to one run of the sending process and one run of the receiving
+/// process. The article "Wire protocol" lists the rules and explains why they are safe.
+///
+/// Suppose that peers 1 and 2 share a session with the ids A and B, and that peer 2 restarts:
+///
+/// 1. Peer 1 sends a heartbeat with the ids A and B, and counter 900. Peer 2 has forgotten which
+///    counters were used, so it cannot tell this heartbeat from a recording of an old one.
+/// 2. Peer 2 does not accept the heartbeat, and sends a challenge that offers a new id D.
+/// 3. Peer 1 picks a new id C, and resends the heartbeat with the ids C and D, and counter 1.
+/// 4. Peer 2 accepts this datagram, because nobody could have signed for D before step 2.
+///
+/// Without the challenge, an attacker could replay recorded heartbeats after every restart, and
+/// make a dead leader appear to be alive.
 struct PeerSessions: Hashable, Sendable {
-    /// How many datagrams are kept: as many as a peer may send before the first answer can arrive.
+    /// The number of sent datagrams that are kept for resending.
+    ///
+    /// A peer may send this many before the first response can arrive.
     private static let keptCount = 4
-    /// The maximum age for resending a datagram, because its receiver treats it as current.
+    /// The maximum age of a datagram that is resent after a challenge.
+    ///
+    /// The receiver would treat an older datagram as if it were current.
     private static let patience = Duration.seconds(1)
 
-    /// A datagram without its signature.
+    /// A sent datagram, kept without its signature so that it can be signed again for a new
+    /// session.
     private struct Sent: Hashable {
         let bytes: [UInt8]
         let counter: UInt64
-        /// When it was first sent.
+        /// The time at which the datagram was first sent, which resending does not change.
         let time: Duration
     }
 
@@ -22,16 +39,26 @@ struct PeerSessions: Hashable, Sendable {
     var keys: PairKeys
     private let kind: Signature.Kind
     private var current: Session
-    /// The name that challenges offer for the next session.
+    /// The session id that this process has offered in its challenges for the next session.
+    ///
+    /// It is `nil` if no offer is outstanding.
     private var offered: SessionID?
-    /// The last datagrams: if the peer does not accept them, they are sent again in the next session.
+    /// The most recently sent datagrams.
+    ///
+    /// If the peer challenges them, they are resent in the next session.
     private var sent: [Sent] = []
     private var limiter = ChallengeLimiter()
-    /// The peer's names that this process has challenged, and its own names that it has given up.
+    /// The session ids for which replays are expected for a short time.
+    ///
+    /// These are the peer's ids that this process has challenged, and this process's own ids that
+    /// it has stopped using.
     private var handshakes = RecentHandshakes()
-    /// When the peer's last will was accepted in the current session.
+    /// The time at which this process accepted the peer's last will, a datagram that was signed in
+    /// advance to announce the peer's death.
+    ///
+    /// It is `nil` if none has arrived in the current session.
     private var willAcceptedAt: Duration?
-    /// How many sessions have begun.
+    /// The number of sessions with the peer that have begun so far.
     private(set) var count: UInt64 = 0
 
     init(
@@ -44,7 +71,9 @@ struct PeerSessions: Hashable, Sendable {
         current = Session(mine: .drawn(using: &generator), theirs: nil)
     }
 
-    /// Signs a datagram; `time` is when it was first sent, which may be a moment ago.
+    /// Signs a datagram, and keeps it in case the peer challenges it.
+    ///
+    /// `time` is when the datagram was first sent, which is in the past if it is being resent.
     mutating func sign(_ datagram: [UInt8], at time: Duration) -> [UInt8] {
         let counter = current.nextCounter()
         if sent.count == Self.keptCount { sent.removeFirst() }
@@ -52,13 +81,17 @@ struct PeerSessions: Hashable, Sendable {
         return keys.sign(datagram, claims(counter))
     }
 
-    /// Signs a datagram for some later time; `nil` until the peer has sent its name for the session.
+    /// Signs a datagram that will be sent at some later time.
+    ///
+    /// Returns `nil` if the peer's session id is not known yet.
     mutating func signAhead(_ datagram: [UInt8]) -> [UInt8]? {
         guard current.theirs != nil else { return nil }
         return keys.sign(datagram, claims(current.nextCounterAhead()))
     }
 
-    /// Forgets all sessions, but keeps their count and the times of the last challenges.
+    /// Abandons the current session and any offered one.
+    ///
+    /// The session count and the times of recent challenges are kept.
     mutating func forget(using generator: inout some RandomNumberGenerator) {
         replaceCurrent(by: Session(mine: .drawn(using: &generator), theirs: nil))
     }
@@ -68,7 +101,7 @@ struct PeerSessions: Hashable, Sendable {
     }
 
     private mutating func replaceCurrent(by session: Session) {
-        // The peer may still challenge the datagrams that were sent under the old name.
+        // The peer may still challenge the datagrams that were sent under the old session id.
         if let last = sent.last { handshakes.add(current.mine, at: last.time) }
         willAcceptedAt = nil
         current = session
@@ -80,21 +113,23 @@ struct PeerSessions: Hashable, Sendable {
 
 // Incoming datagrams.
 extension PeerSessions {
-    /// How a datagram relates to the sessions, as its claims say.
+    /// How an incoming datagram relates to the known sessions, judging by its unverified signature.
     private enum Relation {
-        /// It is a new datagram of the current session.
+        /// The datagram belongs to the current session, and has an unused counter.
         case fresh
-        /// It begins this session, which was offered to the peer.
+        /// The datagram is the first of the session that this process offered in a challenge.
         case begins(Session)
-        /// The peer does not know this incarnation of this process, or the other way round.
+        /// The datagram belongs to an unknown session, because one of the two processes does not
+        /// know the current run of the other.
         case unknown
-        /// It challenges the current session.
+        /// The datagram is the peer's challenge to the current session.
         case challenges
     }
 
-    /// Checks a datagram whose signature has the right shape.
+    /// Decides what to do with a datagram of `bytes` bytes whose signature is well formed but not
+    /// verified yet.
     ///
-    /// The cheap checks come first. Nothing changes before the tag is verified.
+    /// The cheap checks come first. No state changes until the signature's tag has been verified.
     mutating func receive(
         _ signature: Signature, of bytes: Int, at now: Duration,
         using generator: inout some RandomNumberGenerator
@@ -113,8 +148,8 @@ extension PeerSessions {
             let lost = current.theirs == nil ? sent : []
             return Reception(.accepted, replies: begin(session, resending: lost, at: now))
         case .challenges:
-            // If both peers challenge each other, both begin the session of the two names they
-            // offered.
+            // If the two peers challenge each other at the same time, each uses the id that it
+            // offered, so they end up in the same session.
             let session = Session(mine: offered ?? .drawn(using: &generator), theirs: claims.sender)
             let lost = sent.filter { $0.counter >= claims.counter }
             return Reception(.answeredChallenge, replies: begin(session, resending: lost, at: now))
@@ -124,19 +159,23 @@ extension PeerSessions {
                 return Reception(.dropped(.replayed), isExpectedReplay: isExpected)
             }
             handshakes.add(claims.sender, at: now)
-            let name = offered ?? .drawn(using: &generator)
-            offered = name
-            let challenge = keys.challenge(claims.sender, counter: claims.counter, offering: name)
+            let offeredID = offered ?? .drawn(using: &generator)
+            offered = offeredID
+            let challenge = keys.challenge(
+                claims.sender, counter: claims.counter, offering: offeredID)
             return Reception(.challenged, replies: [challenge])
         }
     }
 
-    /// Classifies a datagram; `nil` if it was accepted before, or challenges a session that is over.
+    /// Classifies a datagram by the session ids and the counter in its signature.
+    ///
+    /// Returns `nil` if the counter was already used, or if the datagram challenges a session that
+    /// has ended.
     private func relation(of claims: Signature.Claims) -> Relation? {
         switch claims.kind {
         case .challenge:
-            // A challenge counts only once: in the session that it begins, this process has another
-            // name.
+            // A challenge cannot be replayed, because this process uses a different id in the
+            // session that the challenge begins.
             return claims.receiver == current.mine ? .challenges : nil
         case .message, .messageOfLenientSender:
             if claims.receiver == current.mine, claims.sender == current.theirs {
@@ -148,11 +187,20 @@ extension PeerSessions {
         }
     }
 
-    /// Drops a datagram that was accepted before, or a challenge of a session that is over.
+    /// Drops a datagram that was accepted before, or a challenge to a session that has ended.
     ///
-    /// Healthy peers cause two kinds: a second challenge while a session opens, and the copies of
-    /// a will, which the guard sends several times. An old counter of any other message is never
-    /// expected, because its sender may be a machine that was reverted to a snapshot.
+    /// Healthy peers cause two kinds of replay, which need no warning. One is a second challenge
+    /// while a session is being established. The other is a copy of the last will, which the guard
+    /// process sends several times after its peer has died. A used counter on any other message is
+    /// never expected, because the sender may be a machine that was reverted to a VM snapshot.
+    ///
+    /// Such a message gets no challenge either. Suppose that peer 1 leads term 5, and that its VM
+    /// is saved, including its memory, at counter 900 with 40 entries in its log. Peer 1 replicates
+    /// entry 41 and reaches counter 5,000. Then the VM is reverted, and peer 1, which still
+    /// believes that it leads, creates a different entry 41 and sends it with counter 901. A
+    /// challenge would give peer 1 a new session, and the followers would accept its messages
+    /// although they hold another entry with the same index and term. That would break the Log
+    /// Matching Property.
     private func dropReplay(_ signature: Signature, at now: Duration) -> Reception {
         let claims = signature.claims
         var isExpected = false
@@ -165,15 +213,20 @@ extension PeerSessions {
             .dropped(.replayed), isExpectedReplay: isExpected && keys.verify(signature))
     }
 
-    /// Whether the peer has signed an ordinary message of the current session with a used counter.
+    /// Returns whether a signature is authentic and belongs to an ordinary message of the current
+    /// session whose counter was already used.
     func repeatsCounter(_ signature: Signature) -> Bool {
         let claims = signature.claims
-        return claims.kind != .challenge && claims.counter < Session.firstCounterAhead
-            && claims.receiver == current.mine && claims.sender == current.theirs
-            && !current.isFresh(claims.counter) && keys.verify(signature)
+        let isOrdinaryMessage =
+            claims.kind != .challenge && claims.counter < Session.firstCounterAhead
+        let isInCurrentSession = claims.receiver == current.mine && claims.sender == current.theirs
+        guard isOrdinaryMessage, isInCurrentSession else { return false }
+        return !current.isFresh(claims.counter) && keys.verify(signature)
     }
 
-    /// Begins a session, and signs the lost datagrams again unless they are too old.
+    /// Switches to a new session, and returns the `lost` datagrams signed for it.
+    ///
+    /// Datagrams that are too old to resend are left out.
     private mutating func begin(
         _ session: Session, resending lost: [Sent], at now: Duration
     ) -> [[UInt8]] {

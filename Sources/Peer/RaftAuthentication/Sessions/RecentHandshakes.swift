@@ -1,14 +1,20 @@
-/// Remembers which session names were part of a handshake a moment ago.
+/// Remembers which session ids were recently part of a handshake, in order to suppress warnings
+/// about harmless replays.
 ///
-/// Healthy peers cause replays while they open a session. Suppose that peer 2 restarts and sends
-/// three probes at once. Peer 1 challenges the first one, and drops the other two. Such drops end
-/// with the handshake, so only those that go on for longer are worth a warning.
+/// Healthy peers cause replays while they establish a session. Suppose that peer 2 restarts and
+/// sends three probes at once. Peer 1 challenges the first probe, and drops the other two as
+/// replays. Such drops stop when the handshake completes, so only drops that continue for longer
+/// deserve a warning.
 ///
-/// This never decides whether a datagram is accepted or challenged.
+/// This type never affects whether a datagram is accepted or challenged.
 struct RecentHandshakes: Hashable, Sendable {
-    /// How long repeats are expected: several round trips, even on a slow or busy path.
+    /// How long replays are expected after a handshake begins.
+    ///
+    /// It allows for several round trips, even on a slow or busy network.
     static let gracePeriod = Duration.seconds(2)
-    /// How many names are remembered; the oldest is forgotten first.
+    /// The maximum number of session ids that are remembered.
+    ///
+    /// The oldest is forgotten first.
     static let capacity = 16
 
     private struct Handshake: Hashable {
@@ -18,18 +24,18 @@ struct RecentHandshakes: Hashable, Sendable {
 
     private var handshakes: [Handshake] = []
 
-    /// Starts the grace period of a name.
+    /// Starts the grace period of a session id, unless the id is already known.
     ///
-    /// A known name keeps its first start. Otherwise, a handshake that never succeeds would extend
-    /// its grace period with every challenge.
-    mutating func add(_ name: SessionID, at start: Duration) {
-        guard !handshakes.contains(where: { $0.name == name }) else { return }
+    /// Otherwise, a handshake that never succeeds would extend its grace period with every
+    /// challenge.
+    mutating func add(_ id: SessionID, at start: Duration) {
+        guard !handshakes.contains(where: { $0.name == id }) else { return }
         if handshakes.count == Self.capacity { handshakes.removeFirst() }
-        handshakes.append(Handshake(name: name, start: start))
+        handshakes.append(Handshake(name: id, start: start))
     }
 
-    /// Whether the name is still in its grace period.
-    func contains(_ name: SessionID?, at now: Duration) -> Bool {
-        handshakes.contains { $0.name == name && now - $0.start < Self.gracePeriod }
+    /// Returns whether the session id is still in its grace period.
+    func contains(_ id: SessionID?, at now: Duration) -> Bool {
+        handshakes.contains { $0.name == id && now - $0.start < Self.gracePeriod }
     }
 }

@@ -1,14 +1,19 @@
-/// A conversation between one incarnation of this process and one incarnation of another.
+/// The ids and counters of a session between one run of this process and one run of another peer.
+///
+/// The session ends when either process restarts.
 struct Session: Hashable, Sendable {
-    /// The first counter for datagrams that are signed ahead.
+    /// The first counter for datagrams that are signed in advance, to be sent after this process
+    /// has died.
     ///
-    /// These have their own counters, apart from the window of the others. So they stay fresh,
-    /// however many datagrams are sent after they were signed.
+    /// These datagrams use a separate range of counters, outside the replay window. That keeps them
+    /// acceptable however many ordinary datagrams are sent after they were signed.
     static let firstCounterAhead: UInt64 = 1 << 47
 
-    /// This process's name for the session.
+    /// The id that this process chose for the session.
     let mine: SessionID
-    /// The other process's name for the session; `nil` until this process has heard it.
+    /// The id that the other process chose for the session.
+    ///
+    /// It is `nil` until this process has learned it.
     let theirs: SessionID?
 
     private var lastCounter: UInt64 = 0
@@ -32,17 +37,17 @@ struct Session: Hashable, Sendable {
         return lastCounterAhead
     }
 
-    /// Whether no datagram with this counter was accepted yet.
+    /// Returns whether a datagram with this counter can still be accepted.
     ///
-    /// Datagrams that were signed ahead have no window: after one of them, earlier ones are no
-    /// longer fresh.
+    /// Datagrams that were signed in advance have no replay window. Once one of them is accepted,
+    /// all earlier ones are rejected.
     func isFresh(_ counter: UInt64) -> Bool {
         counter >= Self.firstCounterAhead ? counter > lastTakenAhead : window.isFresh(counter)
     }
 
-    /// Marks a fresh counter as used.
+    /// Marks an unused counter as used.
     ///
-    /// Call this only after the tag was verified.
+    /// Call this only after the datagram's signature has been verified.
     mutating func take(_ counter: UInt64) {
         precondition(isFresh(counter), "a counter is taken once")
         if counter >= Self.firstCounterAhead {
@@ -53,10 +58,11 @@ struct Session: Hashable, Sendable {
     }
 }
 
-/// One end's name for a session: 64 random bits, never zero.
+/// A random, nonzero 64-bit number with which one end of a session identifies that session.
 ///
-/// Each end has its own name. A process draws it for a single session with a single other process.
-/// So a peer that repeats the name has heard it from that process, in its current incarnation.
+/// Each end has its own id, and uses it for only one session with one other process. So a peer
+/// whose signature contains the id must have learned it from the current run of the process that
+/// chose it. The article "Wire protocol" also calls this id the *name* of the session.
 struct SessionID: Hashable, Sendable {
     let number: UInt64
 
@@ -65,36 +71,53 @@ struct SessionID: Hashable, Sendable {
     }
 }
 
-/// The used counters of a session (the idea of RFC 6479, and of RFC 4303 §3.4.3).
+/// A sliding window that tracks which counters of a session have been used, as in RFC 6479 and RFC
+/// 4303 §3.4.3.
 ///
-/// It remembers the highest counter and the ``width`` − 1 before it, so that datagrams may overtake
-/// each other. Older counters are considered used.
+/// The window covers the highest accepted counter and the 255 before it, so that datagrams may
+/// arrive out of order. Anything older counts as used.
+///
+/// Suppose that peer 1 sends the counters 298, 299 and 300, and that 300 reaches peer 2 first. The
+/// window now covers 45 to 300. Peer 2 accepts 298 and 299 when they arrive, but drops a second
+/// copy of either. It also drops 44, because it no longer knows whether it has seen that counter.
+/// If peer 2 remembered only the highest counter, every overtaken datagram would be lost.
 struct ReplayWindow: Hashable, Sendable {
-    /// How many counters it covers: more than a leader has in flight.
+    /// The number of counters that the window covers.
+    ///
+    /// It exceeds the number of datagrams that a leader has in flight.
     static let width: UInt64 = 256
 
-    /// The highest used counter; zero before the first one, because no datagram has that counter.
+    /// The highest counter that has been used.
+    ///
+    /// It starts at zero, which no datagram uses.
     private var highest: UInt64 = 0
-    /// The used counters: bit n stands for the counter that is n below the highest.
+    /// The newer half of the window, in which bit n is set if the counter `highest - n` has been
+    /// used.
     private var taken: UInt128 = 0
-    /// The next 128 bits.
+    /// The older half of the window, in which bit n is set if the counter `highest - 128 - n` has
+    /// been used.
     private var takenEarlier: UInt128 = 0
 
-    /// Whether this counter was not used yet.
+    /// Returns whether the counter is known to be unused.
+    ///
+    /// A counter that is older than the window counts as used.
     func isFresh(_ counter: UInt64) -> Bool {
         guard counter > 0 else { return false }
         guard counter <= highest else { return true }
         let age = highest - counter
-        return age < Self.width && (taken >> age | takenEarlier >> (Int(age) - 128)) & 1 == 0
+        guard age < Self.width else { return false }
+        let shiftedBits = taken >> age | takenEarlier >> (Int(age) - 128)
+        return shiftedBits & 1 == 0
     }
 
-    /// Marks a fresh counter as used.
+    /// Marks an unused counter as used, and slides the window forward if it is the highest so far.
     ///
-    /// Call this only after the tag was verified.
+    /// Call this only after the datagram's signature has been verified.
     mutating func take(_ counter: UInt64) {
         precondition(isFresh(counter), "a counter is taken once")
         if counter > highest {
-            // A shift by 128 or more leaves no bit, and a negative one goes the other way.
+            // In Swift, a shift by 128 or more yields zero, and a negative shift goes the other
+            // way.
             let step = Int(min(counter - highest, Self.width))
             takenEarlier = takenEarlier << step | taken << (step - 128)
             taken = taken << step | 1
@@ -107,14 +130,17 @@ struct ReplayWindow: Hashable, Sendable {
     }
 }
 
-/// Limits how often the same session is challenged.
+/// Limits how often a peer sends challenges for the same session.
 ///
-/// There is no common limit for all sessions. An attacker with a few recorded sessions could use it
-/// up, and lock out a peer that has just started.
+/// The limit applies to each session separately. If all sessions shared one limit, an attacker
+/// could use it up by replaying a few recorded sessions, and so lock out a peer that has just
+/// started.
 struct ChallengeLimiter: Hashable, Sendable {
-    /// The shortest pause between two challenges of the same session.
+    /// The minimum time between two challenges for the same session.
     static let pause = Duration.milliseconds(50)
-    /// How many sessions are remembered; the oldest is forgotten first.
+    /// The maximum number of sessions that are remembered.
+    ///
+    /// The oldest is forgotten first.
     static let count = 8
 
     private struct Challenge: Hashable {
@@ -122,11 +148,10 @@ struct ChallengeLimiter: Hashable, Sendable {
         let time: Duration
     }
 
-    /// The last challenges, the oldest first.
+    /// The most recent challenges, oldest first.
     private var recent: [Challenge] = []
 
-    /// Whether a datagram of this session may be answered with a challenge now; if so, notes the
-    /// challenge.
+    /// Returns whether the session may be challenged now, and if so records the challenge.
     mutating func allows(_ session: SessionID, at now: Duration) -> Bool {
         recent.removeAll { $0.time + Self.pause <= now }
         guard !recent.contains(where: { $0.session == session }) else { return false }

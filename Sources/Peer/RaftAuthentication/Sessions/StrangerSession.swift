@@ -1,12 +1,15 @@
-/// The signed conversation with a machine at an unknown address.
+/// A signed session with a machine at an address that belongs to no known peer.
 ///
-/// Such a machine may have the id of a peer. A session of its own leaves that peer's session alone.
+/// Such a machine may use the same id as a known peer. Giving it a separate session keeps it from
+/// disturbing the session with that peer.
 package struct StrangerSession: Hashable, Sendable {
     private var sessions: PeerSessions
 
     init(_ sessions: PeerSessions) { self.sessions = sessions }
 
-    /// Whether the machine has signed this datagram, perhaps long ago.
+    /// Returns whether the datagram has a valid signature from this machine.
+    ///
+    /// The datagram may still be a replay.
     package func hasSigned(_ datagram: [UInt8]) -> Bool {
         Signature(endOf: datagram).map(sessions.keys.verify) ?? false
     }
@@ -21,7 +24,7 @@ package struct StrangerSession: Hashable, Sendable {
         return sessions.receive(signature, of: datagram.count, at: now, using: &generator)
     }
 
-    /// Appends a signature to a datagram.
+    /// Returns the datagram with a signature for this session.
     package mutating func sign(_ datagram: [UInt8], at now: Duration) -> [UInt8] {
         sessions.sign(datagram, at: now)
     }

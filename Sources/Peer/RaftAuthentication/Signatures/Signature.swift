@@ -1,32 +1,40 @@
-/// The `"auth"` member at the end of a datagram.
+/// The signature of a datagram, which is the `"auth"` member at the end of its JSON object.
 ///
-/// Its shape is fixed, with ``byteCount`` bytes including the brace that closes the datagram. So it
-/// can be checked before anything is parsed. The article "Wire protocol" has the layout.
+/// The member has a fixed layout of ``byteCount`` bytes, including the brace that closes the
+/// datagram. So a receiver can verify it before parsing any JSON. The article "Wire protocol"
+/// describes the layout.
 struct Signature: Sendable {
-    /// The contents of a signature, apart from the key's name and the tag.
+    /// The fields of a signature that place the datagram in a session: everything except the key's
+    /// id and the authentication tag.
     struct Claims: Hashable, Sendable {
         var kind: Kind
-        /// The sender's name for the session.
+        /// The id that the sender chose for the session.
         var sender: SessionID
-        /// The receiver's name for the session, if the sender knows it.
+        /// The id that the receiver chose for the session.
+        ///
+        /// It is `nil` if the sender has not learned it yet.
         var receiver: SessionID?
-        /// The counter of the datagram in the session.
+        /// The datagram's number within the session, which lets the receiver detect replays.
         var counter: UInt64
     }
 
-    /// The purpose of a signed datagram, and its letter in the signature.
+    /// The purpose of a signed datagram.
+    ///
+    /// The raw value is the letter that represents it in the signature.
     enum Kind: Unicode.Scalar, Sendable {
         /// A message from a sender that accepts only signed datagrams.
         case message = "s"
         /// A message from a sender that also accepts unsigned datagrams.
         case messageOfLenientSender = "a"
-        /// The sender did not accept a datagram of the receiver, which must use another session.
+        /// A challenge, which says that a datagram was not accepted and must be sent again in a new
+        /// session.
         case challenge = "c"
     }
 
-    /// The size of the member in bytes, with the comma before it and the brace after it.
+    /// The size of the `"auth"` member in bytes, including the comma before it and the brace after
+    /// it.
     static let byteCount = 101
-    /// The number of digits of a counter, which has 48 bits.
+    /// The number of hexadecimal digits in the 48-bit counter.
     private static let counterDigits = 12
     private static let name = Array(#","auth":""#.utf8)
     private static let end = Array(#""}"#.utf8)
@@ -37,13 +45,16 @@ struct Signature: Sendable {
     let keyID: KeyID
     private let tag: UInt128
     private let datagram: [UInt8]
+    /// The number of bytes at the start of the datagram that the tag covers.
     private let signedCount: Int
 }
 
 extension Signature {
-    /// Finds the signature at the end of a datagram, before the white space that pads it.
+    /// Parses the signature at the end of a datagram, ignoring any white space that pads the
+    /// datagram.
     ///
-    /// `nil` if there is no such member of exactly this shape. The signature is not verified yet.
+    /// Returns `nil` if the datagram does not end with an `"auth"` member of exactly the right
+    /// layout. This does not verify the signature.
     init?(endOf datagram: [UInt8]) {
         let count = Self.unpaddedCount(datagram)
         guard count > Self.byteCount else { return nil }
@@ -65,36 +76,38 @@ extension Signature {
         signedCount = count - Self.end.count - Self.tagDigits
     }
 
-    /// Whether this key made the tag for all bytes before it; takes the same time for any two tags.
+    /// Returns whether the tag is the key's HMAC of all the bytes before it.
+    ///
+    /// The comparison takes constant time.
     func isMade(with key: HMAC) -> Bool {
         let code = key.code(of: datagram.span.extracting(first: signedCount))
         let differences = code.leading128Bits ^ tag
         return UInt64(truncatingIfNeeded: differences | differences >> 64) == 0
     }
 
-    /// Appends a signature to a datagram.
+    /// Returns the datagram with a signature as its last JSON member.
     ///
-    /// If white space follows the datagram, the signature takes its place, as far as possible. So a
-    /// padded query keeps its length.
+    /// If the datagram is padded with white space, the signature replaces as much of the padding as
+    /// it needs. So a padded query keeps its length.
     static func append(
         _ claims: Claims, to datagram: [UInt8], keyID: KeyID, using key: HMAC
     ) -> [UInt8] {
         let count = unpaddedCount(datagram)
-        precondition(
-            count > 2 && datagram[count - 1] == UInt8(ascii: "}"), "an object with members")
+        precondition(count > 2, "an object with members")
+        precondition(datagram[count - 1] == UInt8(ascii: "}"), "an object with members")
         var bytes: [UInt8] = []
         bytes.reserveCapacity(max(datagram.count, count + byteCount))
         bytes += datagram[..<(count - 1)]
         bytes += name
         bytes.append(UInt8(ascii: claims.kind.rawValue))
-        func add(_ number: UInt64, digits: Int) {
+        func appendField(_ number: UInt64, digits: Int) {
             bytes.append(dot)
             Hexadecimal.append(number, count: digits, to: &bytes)
         }
-        add(UInt64(keyID.number), digits: 8)
-        add(claims.sender.number, digits: 16)
-        add(claims.receiver?.number ?? 0, digits: 16)
-        add(claims.counter, digits: counterDigits)
+        appendField(UInt64(keyID.number), digits: 8)
+        appendField(claims.sender.number, digits: 16)
+        appendField(claims.receiver?.number ?? 0, digits: 16)
+        appendField(claims.counter, digits: counterDigits)
         bytes.append(dot)
         let tag = key.code(of: bytes.span).leading128Bits
         Hexadecimal.append(tag, count: tagDigits, to: &bytes)
@@ -103,7 +116,7 @@ extension Signature {
         return bytes
     }
 
-    /// The size of a datagram without the white space at its end (RFC 8259 §2).
+    /// Returns the size of a datagram without its trailing JSON white space (RFC 8259 §2).
     private static func unpaddedCount(_ datagram: [UInt8]) -> Int {
         let isContent = { (byte: UInt8) in
             byte != 0x20 && byte != 0x09 && byte != 0x0a && byte != 0x0d
@@ -112,18 +125,20 @@ extension Signature {
     }
 }
 
-/// Reads the parts of a signature, one after the other.
+/// Reads the fields of a signature from left to right.
 private struct FieldReader {
     var rest: ArraySlice<UInt8>
 
-    /// Reads exactly these bytes; false if there are others.
+    /// Skips the given bytes if they come next, and returns whether they did.
     mutating func take(_ bytes: [UInt8]) -> Bool {
         guard rest.starts(with: bytes) else { return false }
         rest.removeFirst(bytes.count)
         return true
     }
 
-    /// Reads a dot and this many digits; `nil` if there is anything else.
+    /// Reads a dot followed by a hexadecimal number with the given number of digits.
+    ///
+    /// Returns `nil` if anything else comes next.
     mutating func takeNumber<Number: UnsignedInteger & FixedWidthInteger>(digits: Int) -> Number? {
         guard rest.first == UInt8(ascii: "."), rest.count > digits else { return nil }
         rest.removeFirst()
@@ -132,16 +147,19 @@ private struct FieldReader {
     }
 }
 
-/// The unverified signature of a datagram.
+/// What a datagram's signature says about its sender, without any verification.
 package struct ClaimedSignature: Hashable, Sendable {
     package let key: KeyID
 
     /// Whether the sender accepts only signed datagrams.
     ///
-    /// In that case, a peer without keys ignores the sender as well, so that both sides notice.
+    /// Such a sender ignores a peer that has no keys. That peer then ignores the sender too, so
+    /// that both sides notice the mismatch.
     package let refusesUnsigned: Bool
 
-    /// Finds the signature at the end of a datagram; `nil` if there is nothing of its shape.
+    /// Parses the signature at the end of a datagram.
+    ///
+    /// Returns `nil` if the datagram has no well-formed signature.
     package init?(endOf datagram: [UInt8]) {
         guard let signature = Signature(endOf: datagram) else { return nil }
         key = signature.keyID
