@@ -1,22 +1,30 @@
 internal import RaftJSON
 package import Raft
 
-/// The bytes that the AppendEntries of one burst share: all but the previous position and the entries.
+/// A template for quickly encoding and decoding a burst of AppendEntries requests that differ only
+/// in their entries and previous log position.
 ///
-/// A large value takes 150 datagrams. The codec handles the first one, and its frame all the others,
-/// at a fifth of the cost. The bytes are those that the codec would write.
+/// A large value takes 150 datagrams to replicate. ``DatagramCodec`` handles the first datagram of
+/// the burst, and a frame made from that datagram handles the rest at a fifth of the cost. The
+/// frame produces exactly the bytes that the codec would.
 package struct BurstFrame {
     private let first: [UInt8]
 
-    /// Where the value of `prevLogTerm` begins, and the bytes from the end of the entries on.
+    /// The number of bytes before the value of `prevLogTerm`, which all datagrams of the burst
+    /// share.
     private let headCount: Int
+    /// The bytes that come after the entries, as a range of the first datagram.
+    ///
+    /// All datagrams of the burst share these bytes, which exclude the signature.
     private let tail: Range<Int>
 
     private let signatureBytes: Int
 
-    /// The frame of an AppendEntries; `nil` if the codec would not have written it like this.
+    /// Creates a frame from the first AppendEntries datagram of a burst.
     ///
-    /// The last `signatureBytes` of each datagram are its own.
+    /// Returns `nil` if the datagram is not laid out the way the codec writes it. The last
+    /// `signatureBytes` bytes are left out of the frame, because each datagram has its own
+    /// signature.
     package init?(of datagram: [UInt8], signatureBytes: Int = 0) {
         let text = datagram.span
         guard let head = text.indices.first(where: { text.has(Word.previousTerm, at: $0) }),
@@ -29,7 +37,10 @@ package struct BurstFrame {
         self.signatureBytes = signatureBytes
     }
 
-    /// Encodes the request of this burst with these entries; `nil` if it is too long.
+    /// Encodes another request of this burst with the given entries.
+    ///
+    /// Returns `nil` if the datagram would exceed `limit` bytes, or if a term or index is too large
+    /// for the protocol.
     package func datagram(with entries: [LogEntry], after previous: LogPosition, limit: Int)
         -> [UInt8]?
     {
@@ -41,14 +52,14 @@ package struct BurstFrame {
         text.add(Word.previousIndex)
         text.add(previous.index.number)
         text.add(Word.entries)
-        for place in entries.indices {
-            if place > 0 { text.add(Word.comma) }
+        for position in entries.indices {
+            if position > 0 { text.add(Word.comma) }
             text.add(Word.term)
-            text.add(entries[place].term.number)
+            text.add(entries[position].term.number)
             text.add(Word.index)
-            text.add(entries[place].index.number)
+            text.add(entries[position].index.number)
             text.add(Word.command)
-            text.add(base64: entries[place].command)
+            text.add(base64: entries[position].command)
             text.add(Word.endOfEntry)
         }
         text.add(first.span.extracting(tail))
@@ -56,10 +67,12 @@ package struct BurstFrame {
         return bytes.count <= limit ? bytes : nil
     }
 
-    /// Adds the entries of a datagram if it belongs to this burst, and continues `entries` in `term`.
+    /// Appends a datagram's entries to `entries` if the datagram belongs to this burst, and returns
+    /// whether it did.
     ///
-    /// Otherwise it changes nothing, and the codec has to judge the datagram. Never traps, whatever
-    /// the input.
+    /// The new entries must directly follow the last one in `entries`, and none may have a term
+    /// above `term`. Otherwise nothing changes, and the caller must decode the datagram with the
+    /// codec. This method never traps, whatever the input.
     package func read(_ datagram: [UInt8], into entries: inout [LogEntry], in term: Term) -> Bool {
         let text = datagram.span
         let frame = first.span
@@ -69,31 +82,31 @@ package struct BurstFrame {
             text.has(frame.extracting(tail), at: end)
         else { return false }
         let count = entries.count
-        var place = headCount
-        func take(_ word: StaticString) -> Bool {
-            guard text.has(word, at: place) else { return false }
-            place += word.utf8CodeUnitCount
+        var offset = headCount
+        func skip(_ word: StaticString) -> Bool {
+            guard text.has(word, at: offset) else { return false }
+            offset += word.utf8CodeUnitCount
             return true
         }
-        guard text.number(at: &place) == last.term.number, take(Word.previousIndex),
-            text.number(at: &place) == last.index.number, take(Word.entries)
+        guard text.number(at: &offset) == last.term.number, skip(Word.previousIndex),
+            text.number(at: &offset) == last.index.number, skip(Word.entries)
         else { return false }
         repeat {
-            guard take(Word.term), let own = text.number(at: &place).map({ Term($0) }),
-                own >= last.term, own <= term, take(Word.index),
-                text.number(at: &place) == last.index.next.number, take(Word.command),
-                let command = Base64.bytes(in: text, at: &place), take(Word.endOfEntry)
+            guard skip(Word.term), let entryTerm = text.number(at: &offset).map({ Term($0) }),
+                entryTerm >= last.term, entryTerm <= term, skip(Word.index),
+                text.number(at: &offset) == last.index.next.number, skip(Word.command),
+                let command = Base64.bytes(in: text, at: &offset), skip(Word.endOfEntry)
             else { break }
-            last = LogPosition(term: own, index: last.index.next)
-            entries.append(LogEntry(term: own, index: last.index, command: command))
-            if place == end { return true }
-        } while take(Word.comma)
+            last = LogPosition(term: entryTerm, index: last.index.next)
+            entries.append(LogEntry(term: entryTerm, index: last.index, command: command))
+            if offset == end { return true }
+        } while skip(Word.comma)
         entries.removeSubrange(count...)
         return false
     }
 }
 
-/// The fixed text between the numbers and the commands.
+/// The constant pieces of JSON between the numbers and the commands of an AppendEntries datagram.
 private enum Word {
     static let previousTerm: StaticString = #""prevLogTerm":"#
     static let previousIndex: StaticString = #","prevLogIndex":"#
@@ -107,16 +120,21 @@ private enum Word {
 }
 
 extension Span<UInt8> {
-    /// Reads a number as the codec writes it, and moves `place` past it.
-    fileprivate func number(at place: inout Int) -> UInt64? {
-        let start = place
+    /// Reads a decimal number as the codec writes it, and advances `offset` past it.
+    ///
+    /// Returns `nil` if there is no digit, if the number has a leading zero, or if it is too large.
+    fileprivate func number(at offset: inout Int) -> UInt64? {
+        let start = offset
         var number: UInt64 = 0
-        while place < count, number <= Limits.number, case let digit = self[place] &- 48, digit < 10
+        while offset < count, number <= Limits.number, case let digit = self[offset] &- 48,
+            digit < 10
         {
             number = number * 10 + UInt64(digit)
-            place = place + 1
+            offset = offset + 1
         }
-        let isPlain = place == start + 1 || place > start && self[start] != UInt8(ascii: "0")
-        return isPlain && number <= Limits.number ? number : nil
+        let digitCount = offset - start
+        let hasLeadingZero = digitCount > 1 && self[start] == UInt8(ascii: "0")
+        guard digitCount > 0, !hasLeadingZero, number <= Limits.number else { return nil }
+        return number
     }
 }

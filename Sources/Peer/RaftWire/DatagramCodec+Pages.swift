@@ -2,13 +2,14 @@ internal import RaftJSON
 package import Raft
 
 extension DatagramCodec {
-    /// The reply to ``Query/leaderChanges(after:)``: the oldest of these changes, as many as fit.
+    /// Encodes one page of the reply to ``Query/leaderChanges(after:)``, with as many of the oldest
+    /// changes as fit.
     ///
     /// - Parameters:
     ///   - changes: All changes that the client asked for, oldest first.
-    ///   - from: The peer that answers.
+    ///   - from: The id of the replying peer.
     ///   - sequence: The sequence number of the query.
-    ///   - maximumBytes: The length of the query.
+    ///   - maximumBytes: The length of the query, which the reply must not exceed.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if not even the first change fits.
     package func encode(
@@ -24,24 +25,26 @@ extension DatagramCodec {
             try change.write(to: &fields)
             return fields.finish().count + ",".utf8.count
         }
-        // Ages are comparable only within a page, so a loss stays with the leader that follows it.
+        // Ages are comparable only within one page. So a change that records the loss of a leader
+        // goes on the same page as the next leader.
         if count > 1, count < changes.count, changes[count - 1].leader == nil { count -= 1 }
-        var taken = Array(changes.prefix(count))
-        var page: LeaderChangePage { .init(changes: taken, hasMore: count < changes.count) }
-        while count == 1, !taken[0].gaps.isEmpty, try bytes(of: reply(page)).count > maximumBytes {
-            taken[0].gaps.removeFirst()
+        var included = Array(changes.prefix(count))
+        var page: LeaderChangePage { .init(changes: included, hasMore: count < changes.count) }
+        while count == 1, !included[0].gaps.isEmpty, try bytes(of: reply(page)).count > maximumBytes
+        {
+            included[0].gaps.removeFirst()
         }
         return try encode(reply(page), maximumBytes: maximumBytes)
     }
 
-    /// The reply to ``Query/metrics(after:)``: as many lines as fit.
+    /// Encodes one page of the reply to ``Query/metrics(after:)``, with as many lines as fit.
     ///
     /// - Parameters:
-    ///   - lines: All lines that the peer has, without line feeds.
-    ///   - after: How many of them the client already has.
-    ///   - from: The peer that answers.
+    ///   - lines: All lines of the peer's metrics, without line feeds.
+    ///   - after: The number of lines that the client already has.
+    ///   - from: The id of the replying peer.
     ///   - sequence: The sequence number of the query.
-    ///   - maximumBytes: The length of the query.
+    ///   - maximumBytes: The length of the query, which the reply must not exceed.
     /// - Returns: The bytes to send.
     /// - Throws: ``WireError/tooLong(bytes:)`` if not even one line fits.
     package func encode(
@@ -52,7 +55,8 @@ extension DatagramCodec {
         }
         let rest = lines.dropFirst(Int(min(after, UInt64(lines.count))))
         let frame = try bytes(of: reply("", UInt64(lines.count)))
-        // In JSON, a line feed takes two bytes, like the two quotation marks that are counted here.
+        // An escaped line feed takes two bytes in JSON. The two quotation marks that `quoted` adds
+        // account for them.
         let count = fitting(rest, in: maximumBytes - frame.count) { $0.quoted.utf8.count }
         let end = rest.startIndex + count
         let text = rest.prefix(count).map { $0 + "\n" }.joined()
@@ -60,10 +64,11 @@ extension DatagramCodec {
             reply(text, end < lines.count ? UInt64(end) : nil), maximumBytes: maximumBytes)
     }
 
-    /// How many elements fit into a page.
+    /// Returns how many of the leading elements fit into `room` bytes.
     ///
-    /// Each element is measured only once, because anybody may ask for pages. The result is at
-    /// least one if there are any elements, so that the client makes progress.
+    /// Each element is measured only once, because anybody may request pages and the work must stay
+    /// cheap. The result is at least 1 unless there are no elements, so that the client makes
+    /// progress.
     private func fitting<Element, Failure: Error>(
         _ elements: ArraySlice<Element>, in room: Int, bytes: (Element) throws(Failure) -> Int
     ) throws(Failure) -> Int {

@@ -1,18 +1,30 @@
 package import Raft
 
-/// Encodes and decodes the datagrams between the peers and the clients of one cluster.
+/// Encodes and decodes the datagrams that the peers and clients of one cluster exchange.
 ///
-/// The article "Wire protocol" describes the format.
+/// Every datagram is a single JSON object that carries the protocol version, the cluster's name,
+/// the name of an RPC, and that RPC's arguments or reply. In Swift it is a ``Datagram``, which
+/// holds a Raft message, a piece of the membership record, a client's ``Query`` or a peer's
+/// ``Reply``. The article "Wire protocol" describes every field.
+///
+/// Peers and clients use the same codec. It does no I/O and knows nothing about signatures, which
+/// RaftAuthentication adds after encoding and verifies before decoding. The input may come from
+/// anybody, so decoding never traps. It ignores unknown fields, which lets a later release add
+/// some.
+///
+/// Inside this module, each `RPC` value ties the name of a call to its decoders. Each type that
+/// travels in a datagram conforms to `WireObject`, and uses `FieldReader` and `FieldWriter` to read
+/// and write its own fields. ``Limits`` holds the size limits.
 package struct DatagramCodec: Hashable, Sendable {
     /// The name of the cluster, which every datagram carries.
     package let cluster: String
 
-    /// The size limit of a datagram, in bytes.
+    /// The maximum size of a datagram in bytes.
     package let datagramBytes: Int
 
-    /// A codec for the cluster with this name.
+    /// Creates a codec for the cluster with the given name.
     ///
-    /// - Precondition: the length of the name is one that ``Limits/clusterNameBytes`` allows.
+    /// - Precondition: The length of the name is within ``Limits/clusterNameBytes``.
     package init(cluster: String, datagramBytes: Int = Limits.datagramBytes) {
         precondition(
             Limits.clusterNameBytes.contains(cluster.utf8.count), "a cluster's name is short")
@@ -20,20 +32,23 @@ package struct DatagramCodec: Hashable, Sendable {
         self.datagramBytes = datagramBytes
     }
 
-    /// How much of a log fits into one AppendEntries.
+    /// The limits on how much of the log fits into one AppendEntries datagram.
     package var replication: ReplicationLimits { Limits.replication(datagramBytes: datagramBytes) }
 
     /// Decodes a datagram.
     ///
-    /// - Throws: why the bytes are not a datagram of this cluster. Never traps, whatever the input.
+    /// This method never traps, whatever the input.
+    ///
+    /// - Throws: A ``WireError`` that says why the bytes are not a valid datagram of this cluster.
     package func decode(_ bytes: [UInt8]) throws(WireError) -> Datagram {
         guard bytes.count <= datagramBytes else { throw .tooLong(bytes: bytes.count) }
         return try datagram(in: bytes)
     }
 
-    /// The name of another cluster, if the bytes begin with one as every peer writes it.
+    /// Returns the cluster name at the start of a datagram if it differs from this cluster's name.
     ///
-    /// This is only a hint, because no signature has been verified yet.
+    /// Returns `nil` if the name is the same, or if the datagram does not begin the way peers write
+    /// it. The result is only a hint, because no signature has been verified yet.
     package func otherCluster(claimedBy bytes: [UInt8]) -> String? {
         let start = #"{"v":1,"cluster":""#.utf8
         guard bytes.starts(with: start) else { return nil }
@@ -44,15 +59,16 @@ package struct DatagramCodec: Hashable, Sendable {
         return String(validating: rest[..<end], as: UTF8.self)
     }
 
-    /// Encodes a datagram, and pads a query with spaces.
+    /// Encodes a datagram, and pads it with spaces if it is a query.
     ///
     /// - Parameters:
-    ///   - datagram: The datagram.
-    ///   - maximumBytes: The size limit. For a reply, this is the length of the query. A query is
-    ///     padded to this length, and without it to its usual one.
+    ///   - datagram: The datagram to encode.
+    ///   - maximumBytes: The maximum size. For a reply, pass the length of the query. A query is
+    ///     padded to this length, or by default to the usual length for its RPC.
     /// - Returns: The bytes to send.
-    /// - Throws: ``WireError/tooLong(bytes:)`` if the datagram does not fit, and
-    ///   ``WireError/malformed(field:)`` for a number above ``Limits/number``. Neither may be sent.
+    /// - Throws: ``WireError/tooLong(bytes:)`` if the datagram does not fit, or
+    ///   ``WireError/malformed(field:)`` if it contains a number above ``Limits/maximumNumber``.
+    ///   Such a datagram must not be sent.
     package func encode(
         _ datagram: Datagram, maximumBytes: Int = .max
     ) throws(WireError) -> [UInt8] {
@@ -69,10 +85,12 @@ package struct DatagramCodec: Hashable, Sendable {
 }
 
 extension DatagramCodec {
-    /// Encodes a message with its sender's configuration.
+    /// Encodes a Raft message together with the digest of its sender's configuration.
     ///
-    /// Entries of every size were stored before datagrams had a standing. So an AppendEntries leaves
-    /// out the version, and with the longest names and numbers also the fields that are only hints.
+    /// A log may hold entries of the maximum size from a release whose datagrams had no membership
+    /// header (the sender's disk id, cluster id and membership version). Those entries must still
+    /// fit, so an AppendEntries request always omits the membership version. If long names and
+    /// numbers still make it too large, it also omits the fields that are only hints.
     package func encode(
         _ envelope: Envelope, from: NodeID, _ configuration: ConfigurationDigest, maximumBytes: Int
     ) throws(WireError) -> [UInt8] {
@@ -95,45 +113,50 @@ extension DatagramCodec {
     }
 }
 
-/// The contents of a datagram.
+/// The decoded contents of a datagram.
 package enum Datagram: Hashable, Sendable {
-    /// From one peer to another.
+    /// A Raft message from one peer to another.
     ///
-    /// The configuration is the sender's; `nil` from an earlier version.
+    /// `configuration` is the digest of the sender's cluster file. It is `nil` if the sender runs
+    /// an earlier release that does not send one.
     case peer(
         from: NodeID, to: NodeID, sequence: UInt64, Message,
         configuration: ConfigurationDigest? = nil)
 
-    /// A piece of a peer's membership record, for another peer.
+    /// A piece of the sender's membership record, which it passes on to another peer.
     case record(Piece, from: NodeID, to: NodeID, configuration: ConfigurationDigest)
 
-    /// From a client to a peer.
+    /// A client's query to a peer.
     case query(Query, sequence: UInt64)
 
-    /// From a peer to a client, in reply to a query.
+    /// A peer's reply to a client's query.
     case reply(Reply, from: NodeID, sequence: UInt64)
 }
 
-/// Why a datagram cannot be read or sent.
+/// The reason why a datagram cannot be decoded or encoded.
 package enum WireError: Error, Hashable, Sendable {
-    /// The datagram has more bytes than allowed. An incoming one is not even parsed.
+    /// The datagram exceeds the size limit.
+    ///
+    /// An incoming datagram of this size is not parsed at all.
     case tooLong(bytes: Int)
     /// The datagram is not a JSON object in UTF-8.
     case notJSON
-    /// A field is missing, or has a value that is not allowed.
+    /// A field is missing or has an invalid value.
     ///
-    /// The path leads to the field from the outermost object, for example `args.term`.
+    /// `field` is the path from the outermost object to the field, for example `args.term`.
     case malformed(field: String)
-    /// The datagram has another version of the protocol.
+    /// The datagram uses a different version of the protocol.
     case otherVersion(UInt64)
     /// The datagram belongs to another cluster.
     case otherCluster
-    /// The datagram has an RPC that this version does not know.
+    /// The datagram names an RPC that this release does not know.
     case unknownRPC
 }
 
 extension WireError: CustomStringConvertible {
-    /// The reason in words; it contains nothing that a stranger wrote, except numbers.
+    /// A description of the error.
+    ///
+    /// Apart from numbers, it never includes anything that the untrusted sender wrote.
     package var description: String {
         switch self {
         case .tooLong(let bytes): "\(bytes) bytes are too many for the datagram"

@@ -1,65 +1,78 @@
 package import Raft
 
-/// Every limit on input and output, with its reason.
+/// The size limits of the wire protocol, each with the reason for its value.
 package enum Limits {
-    /// The size limit of a datagram, in bytes.
+    /// The maximum size of a datagram in bytes.
     ///
-    /// With its headers, a datagram fits the smallest packet that every IPv6 link must carry (1,280
-    /// bytes). So it is never cut into fragments: if one of them were lost, all would be lost.
+    /// Including its IP and UDP headers, such a datagram fits into the 1,280 bytes that every IPv6
+    /// link must carry. So it is never fragmented, which matters because losing one fragment would
+    /// lose the whole datagram.
     package static let datagramBytes = 1_200
 
-    /// The size to which a short query is padded with spaces, in bytes.
+    /// The size in bytes to which a client pads a short query with spaces.
     ///
-    /// No reply may be longer than its query. Otherwise, a peer would amplify the traffic of a
-    /// forged sender. The reply to GetState fits, with the state of a full store.
+    /// No reply may be longer than its query, or else an attacker could forge a sender address and
+    /// use a peer to amplify traffic. This size leaves room for the reply to GetState, including
+    /// the statistics of a full store.
     package static let queryBytes = 768
 
-    /// The greatest number in a datagram: 2⁵³ − 1, the last that every JSON reader keeps exactly.
+    /// The largest number that a datagram may contain.
+    ///
+    /// It is 2⁵³ − 1, up to which every JSON parser represents integers exactly.
     package static let number: UInt64 = 1 << 53 - 1
 
-    /// The longest round trip in a datagram; a longer one is cut to this, so that it costs no
-    /// heartbeat.
+    /// The longest round-trip time that a datagram can report.
     ///
-    /// A leader does not count replies that take longer than the longest election timeout.
+    /// A longer value is clamped to this limit, because rejecting the datagram would lose a
+    /// heartbeat. A leader ignores replies that take longer than the longest election timeout
+    /// anyway.
     package static let roundTrip = Timing.longestTimeout
 
-    /// The allowed length of a cluster's name, in bytes.
+    /// The allowed lengths of a cluster's name in bytes.
     ///
-    /// That is enough for a name, and leaves room in every datagram, because each one repeats it.
+    /// Every datagram repeats the name, so a longer one would take too much room.
     package static let clusterNameBytes = 1...64
 
-    /// How much of a question about the store, or of its answer, one datagram carries, in bytes.
+    /// The number of bytes of a store request or response that one datagram carries.
     ///
-    /// In Base64, this is 832 characters. That leaves room for a name of 64 bytes, the longest
-    /// numbers and a signature.
+    /// In Base64 they take 832 characters. That leaves room for a cluster name of 64 bytes, the
+    /// longest numbers and a signature.
     package static let pieceBytes = 624
 
-    /// The part of a datagram that an AppendEntries needs besides its entries, in bytes.
+    /// The number of bytes that an AppendEntries datagram needs for everything except its entries.
     ///
-    /// This is the longest case: the name of the cluster, every number with 16 digits, and a
+    /// This is the worst case, with the longest cluster name, 16 digits in every number, and a
     /// signature.
     static let otherBytes = 560
 
-    /// The size limit of an answer about the store, in bytes: twice that of the whole store.
+    /// The maximum size in bytes of a response from the key-value store.
+    ///
+    /// It is twice the capacity of the whole store.
     package static let answerBytes = 8 << 20
 
-    /// The most pages of one reply: many times the metrics or the leader changes of any cluster.
+    /// The maximum number of pages that a client accepts for one reply.
+    ///
+    /// It is many times what the metrics or the leader changes of any cluster need.
     package static let pages = 4_096
 
-    /// The size limit of a snapshot, in bytes, so that a wrong number costs no memory.
+    /// The maximum size of a snapshot in bytes, so that a wrong size in a datagram cannot make a
+    /// follower allocate too much memory.
     package static let snapshotBytes: UInt64 = 1 << 26
 
-    /// The size limit of an entry without its command, in bytes: names, punctuation, two numbers of
-    /// 16 digits, and the comma before the next entry.
+    /// The maximum number of bytes that an encoded log entry needs in addition to its command.
+    ///
+    /// This covers the field names, the punctuation, two 16-digit numbers, and the comma before the
+    /// next entry.
     static let entryFrameBytes = 64
 
-    /// How much of a log fits into one AppendEntries.
+    /// The limits on how much of the log fits into an AppendEntries datagram of the standard size.
     package static let replication = replication(datagramBytes: datagramBytes)
 
-    /// How much of a log fits into one AppendEntries if a datagram has this size.
+    /// Returns the limits on how much of the log fits into an AppendEntries datagram of the given
+    /// size.
     ///
-    /// The limits count the bytes of commands before they are encoded. Base64 turns three bytes
-    /// into four, and its padding may cost two more for each command.
+    /// The limits count the bytes of commands before encoding. Base64 turns three bytes into four,
+    /// and its padding may cost two more bytes for each command.
     static func replication(datagramBytes: Int) -> ReplicationLimits {
         ReplicationLimits(
             requestBytes: (datagramBytes - otherBytes) / 4 * 3,

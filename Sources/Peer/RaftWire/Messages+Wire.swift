@@ -64,10 +64,10 @@ extension AppendEntries: WireObject {
         guard hasSoundEntries else { throw fields.malformed("entries") }
     }
 
-    /// Whether a log may contain the entries.
+    /// Whether the request's entries could be part of a valid Raft log.
     ///
-    /// Their indexes must continue from ``previous`` without a gap. No term may be lower than the
-    /// one before it, or higher than the leader's.
+    /// Their indexes must continue from ``previous`` without a gap. No entry's term may be lower
+    /// than the term before it, or higher than the leader's term.
     private var hasSoundEntries: Bool {
         var last = previous
         for entry in entries {
@@ -122,7 +122,7 @@ extension Fitness: WireObject {
         hasFailedLately = try fields.flagIfPresent("failedLately")
         if fields.contains("ready") { readiness = try fields.flag("ready") ? .ready : .warming }
         guard let name = try fields.textIfPresent("failing") else { return }
-        // A later version may know more reasons.
+        // A later release may send a reason that this one does not know.
         failure = Failure(Reason(rawValue: name) ?? .run, in: try fields.number("failedTerm"))
     }
 
@@ -167,9 +167,10 @@ extension LogEntry: WireObject {
 }
 
 extension FieldReader {
-    /// Why the leader was elected.
+    /// The reason why the leader was elected, or `nil` if the field is missing or not understood.
     ///
-    /// An unknown word, from a later version, counts as no answer. It must not cost a heartbeat.
+    /// An unknown value from a later release is not an error, because rejecting the datagram would
+    /// lose a heartbeat.
     fileprivate var electionCause: ElectionCause? {
         (try? text("cause")).flatMap(ElectionCause.init)
     }

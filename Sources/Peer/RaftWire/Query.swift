@@ -1,65 +1,87 @@
 package import Raft
 
-/// A question or a request of a client to a peer.
+/// A request that a client sends to a peer, either to read its state or to change something.
+///
+/// Each case names its RPC in parentheses, and the peer responds with the matching case of
+/// ``Reply``. A client pads each query to ``datagramBytes``, because a peer never sends a reply
+/// that is longer than the query. Longer results come in pages, and ``Reply/nextPage`` returns the
+/// query for the next page.
 package enum Query: Hashable, Sendable {
-    /// Asks how the peer sees the cluster (`GetState` with `lease` false).
+    /// Asks for the peer's view of the cluster (`GetState` with `lease` set to false).
     case state
 
-    /// Asks the same, and how long the client may rely on the peer's lease (`GetState`).
+    /// Asks for the peer's view of the cluster, and for how long the client may rely on the peer's
+    /// leader lease (`GetState`).
     ///
-    /// A leader that was asked does not hand over before that time has passed.
+    /// A leader that has replied to this query does not hand over leadership until that time has
+    /// passed.
     case lease
 
-    /// Asks as ``state`` does, and makes the peer try its paths to the others (`GetState` with `paths`).
+    /// Asks for the peer's view of the cluster, and makes the peer test its network paths to the
+    /// other members (`GetState` with `paths`).
     case paths
 
-    /// Asks the leader to hand over, to this peer or to the best one (`Transfer`).
+    /// Asks the leader to hand over leadership to the given peer (`Transfer`).
+    ///
+    /// If the id is `nil`, the leader picks the best successor.
     case transfer(to: NodeID?)
 
-    /// Tells the peer not to lead until further notice, and to hand over if it leads (`Drain`).
+    /// Tells the peer not to lead until it is undrained, and to hand over leadership if it leads
+    /// now (`Drain`).
     case drain
 
-    /// Allows the peer to lead again (`Undrain`).
+    /// Allows a drained peer to lead again (`Undrain`).
     case undrain
 
-    /// Tells the leader to leave its service to the operator, or ends that (`Pause`).
+    /// Tells the leader to leave control of its service to the operator, or to resume control if
+    /// the value is false (`Pause`).
     case pause(Bool)
 
-    /// Vouches that no process has ever run under the peer's id, so that it may vote (`Vouch`).
+    /// Assures the peer that no process has ever run under its id, so that it may vote (`Vouch`).
     case vouch
 
-    /// Vouches that the peer's `cluster.json` is the current one, although the peer remembers other
-    /// members, so that it may vote (`Vouch` with `file`).
+    /// Assures the peer that its `cluster.json` is current, so that it may vote even though it
+    /// remembers different members (`Vouch` with `file`).
     case vouchForFile
 
-    /// Asks for the peer's membership record from this byte on; `nil` is the start (`GetMembers`).
+    /// Asks for the peer's membership record, starting at the given byte offset (`GetMembers`).
+    ///
+    /// An offset of `nil` asks for the summary page that comes before the record.
     case members(from: Int?)
 
-    /// Makes the peers of the receiver's file the cluster, because these are gone (`Recover`).
+    /// Tells the peer that the given members are gone for good, so that the peers in its cluster
+    /// file become the whole cluster (`Recover`).
     case recover(gone: [NodeID])
 
-    /// Asks for the changes of leader after the one with this number; zero asks for all
-    /// (`History`).
+    /// Asks for the leader changes that follow the change with the given number (`History`).
+    ///
+    /// Zero asks for all changes.
     case leaderChanges(after: UInt64)
 
-    /// Asks for the counters after this many lines; zero is the start (`Metrics`).
+    /// Asks for the peer's metrics, skipping the given number of lines (`Metrics`).
     case metrics(after: UInt64)
 
-    /// Sends a part of a question to the leader's store, or asks for a part of the answer
-    /// (`Store`).
+    /// Sends a piece of a request to the leader's key-value store, or asks for a piece of the
+    /// response (`Store`).
     case store(StoreDatagram)
 
-    /// The size of the query, in bytes; its reply may have the same size.
+    /// The size in bytes to which the query is padded, which is also the maximum size of its reply.
     package var datagramBytes: Int { rpc.queryBytes }
 
-    /// Whether it asks for a page, which takes longer to write than any other reply.
+    /// Whether the query's reply may fill a datagram of the maximum size, as a page of metrics
+    /// does.
+    ///
+    /// Such replies take a peer longer to produce than any others.
     package var asksForPage: Bool { datagramBytes > Limits.queryBytes }
 
-    /// Whether the client needs the key, because the query changes something or reads protected
-    /// data.
+    /// Whether the client must have the cluster's key, because the query changes something or reads
+    /// protected data.
     package var changesSomething: Bool { rpc.changesSomething }
 
-    /// Whether it changes the very peer that gets it; the store is the same at whichever peer leads.
+    /// Whether the query changes the particular peer that receives it, so that it must not reach
+    /// the wrong peer.
+    ///
+    /// Store requests do not count, because the store is the same on whichever peer leads.
     package var changesReceiver: Bool {
         if case .store = self { false } else { changesSomething }
     }
@@ -73,7 +95,8 @@ package enum Query: Hashable, Sendable {
     private var wire: (rpc: RPC, arguments: Arguments?) {
         switch self {
         case .state: (.getState, { $0.write(false, "lease") })
-        // This is also the meaning without the argument, but not for peers of every version.
+        // The argument is written explicitly, because not every release treats a missing `lease` as
+        // true.
         case .lease: (.getState, { $0.write(true, "lease") })
         case .paths:
             (
@@ -102,8 +125,8 @@ package enum Query: Hashable, Sendable {
             (.leaderChanges, { fields throws(WireError) in try fields.write(after, "after") })
         case .metrics(let after):
             (.metrics, { fields throws(WireError) in try fields.write(after, "after") })
-        case .store(let inquiry):
-            (.store, { fields throws(WireError) in try inquiry.write(to: &fields) })
+        case .store(let datagram):
+            (.store, { fields throws(WireError) in try datagram.write(to: &fields) })
         }
     }
 }

@@ -1,8 +1,8 @@
 package import Raft
 
-/// A peer's answer to a client.
+/// A peer's reply to a client's ``Query``.
 package enum Reply: Hashable, Sendable {
-    /// The reply to ``Query/state`` and ``Query/lease``.
+    /// The reply to ``Query/state``, ``Query/lease`` and ``Query/paths``.
     case state(StateReport)
 
     /// The reply to ``Query/transfer(to:)``.
@@ -35,19 +35,25 @@ package enum Reply: Hashable, Sendable {
     /// The reply to ``Query/store(_:)``.
     case store(StoreReply)
 
-    /// Whether the reply is of the kind that the query asks for.
+    /// Returns whether this reply belongs to the same RPC as the query.
     package func answers(_ query: Query) -> Bool { wire.rpc.name == query.rpc.name }
 
-    /// The query for the next page; `nil` after the last one.
+    /// The query that fetches the next page of this reply.
+    ///
+    /// It is `nil` if there are no more pages.
     package var nextPage: Query? { wire.report.nextPage }
 
-    /// The peer that the reply names as its sender; `nil` if it names none.
+    /// The peer id that the body of the reply gives as its sender.
+    ///
+    /// It is `nil` for replies that contain no such id.
     package var claimedSender: NodeID? { wire.report.claimedSender }
 
-    /// The outcome of a request for a change; `nil` in the reply to any other query.
+    /// The outcome of a control request such as Transfer, Drain or Pause.
+    ///
+    /// It is `nil` in the reply to any other query.
     package var transferReport: TransferReport? { wire.report as? TransferReport }
 
-    /// The RPC of the reply, and its fields.
+    /// The RPC that carries this reply, and the object that encodes the reply's fields.
     var wire: (rpc: RPC, report: any Report) {
         switch self {
         case .state(let report): (.getState, report)
@@ -65,12 +71,16 @@ package enum Reply: Hashable, Sendable {
     }
 }
 
-/// The fields of a reply to a client.
+/// A type that is encoded as the `reply` object of a datagram to a client.
 protocol Report: WireObject {
-    /// The query for the next page; `nil` after the last one.
+    /// The query that fetches the next page of this reply.
+    ///
+    /// It is `nil` if there are no more pages.
     var nextPage: Query? { get }
 
-    /// The peer that the reply names as its sender; `nil` if it names none.
+    /// The peer id that the body of the reply gives as its sender.
+    ///
+    /// It is `nil` for replies that contain no such id.
     var claimedSender: NodeID? { get }
 }
 

@@ -1,9 +1,9 @@
 internal import RaftJSON
 internal import Raft
 
-/// The fields of an incoming JSON object.
+/// Reads typed values from the fields of a JSON object in an incoming datagram.
 ///
-/// If two fields have the same name, the first one counts.
+/// If two fields have the same name, the first one is used.
 struct FieldReader {
     private let document: JSONDocument
     private let object: JSONDocument.Place
@@ -18,39 +18,41 @@ struct FieldReader {
 
     private subscript(field: String) -> JSONDocument.Place? { document.field(field, of: object) }
 
-    /// Whether the field is there, and is not null.
+    /// Returns whether the field is present and not null.
     private func hasValue(_ field: String) -> Bool {
         self[field].map { !document.isNull($0) } ?? false
     }
 
     func contains(_ field: String) -> Bool { self[field] != nil }
 
-    /// The error that names this field.
+    /// Returns the error that reports this field as missing or invalid.
     func malformed(_ field: String) -> WireError {
         .malformed(field: object == .root ? field : "\(document.path(to: object)).\(field)")
     }
 
     func object(_ field: String) throws(WireError) -> FieldReader {
-        guard let place = self[field] else { throw malformed(field) }
-        return try FieldReader(document, at: place)
+        guard let location = self[field] else { throw malformed(field) }
+        return try FieldReader(document, at: location)
     }
 
     func list<Element: WireObject>(_ field: String) throws(WireError) -> [Element] {
-        guard let places = self[field].flatMap(document.elements) else { throw malformed(field) }
-        return try places.map { place throws(WireError) in
-            try Element(FieldReader(document, at: place))
+        guard let locations = self[field].flatMap(document.elements) else { throw malformed(field) }
+        return try locations.map { location throws(WireError) in
+            try Element(FieldReader(document, at: location))
         }
     }
 }
 
 extension FieldReader {
-    /// A whole number from 0 to ``Limits/number``, written in digits: not `1.0`, not `1e3`.
+    /// Reads an integer from 0 to ``Limits/maximumNumber``.
+    ///
+    /// It must be written in plain digits, so `1.0` and `1e3` are rejected.
     func number<Number: WireNumber>(_ field: String) throws(WireError) -> Number {
         guard let number = try wholeNumber(field) else { throw malformed(field) }
         return Number(number)
     }
 
-    /// A number; `nil` if the field is absent or null.
+    /// Reads an integer, or returns `nil` if the field is absent or null.
     @inline(__always)
     func numberIfPresent<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
         guard let number = try wholeNumber(field) else { return nil }
@@ -58,19 +60,24 @@ extension FieldReader {
     }
 
     private func wholeNumber(_ field: String) throws(WireError) -> UInt64? {
-        guard let place = self[field], !document.isNull(place) else { return nil }
-        guard let number = document.number(at: place), number <= Limits.number else {
+        guard let location = self[field], !document.isNull(location) else { return nil }
+        guard let number = document.number(at: location), number <= Limits.number else {
             throw malformed(field)
         }
         return number
     }
 
-    /// A number; `nil` if the field is null, but not if it is absent.
+    /// Reads an integer, or returns `nil` if the field is null.
+    ///
+    /// An absent field is an error.
     func numberOrNull<Number: WireNumber>(_ field: String) throws(WireError) -> Number? {
-        self[field].map(document.isNull) == true ? nil : try number(field)
+        if let location = self[field], document.isNull(location) { return nil }
+        return try number(field) as Number
     }
 
-    /// Numbers in a text, separated by commas; empty if the field is absent or null.
+    /// Reads a string of comma-separated integers.
+    ///
+    /// The result is empty if the field is absent or null.
     func numbers<Number: WireNumber>(_ field: String) throws(WireError) -> [Number] {
         guard let text = try textIfPresent(field) else { return [] }
         var numbers: [Number] = []
@@ -81,7 +88,7 @@ extension FieldReader {
         return numbers
     }
 
-    /// A position in a log, from the fields for its term and its index.
+    /// Reads a log position from the two fields that hold its term and its index.
     func position(_ term: String, _ index: String) throws(WireError) -> LogPosition {
         LogPosition(term: try number(term), index: try number(index))
     }
@@ -91,7 +98,7 @@ extension FieldReader {
         return isTrue
     }
 
-    /// A flag; `fallback` if the field is absent or null.
+    /// Reads a Boolean, or returns `fallback` if the field is absent or null.
     func flagIfPresent(_ field: String, else fallback: Bool = false) throws(WireError) -> Bool {
         hasValue(field) ? try flag(field) : fallback
     }
@@ -101,36 +108,36 @@ extension FieldReader {
         return text
     }
 
-    /// A text; `nil` if the field is absent or null.
+    /// Reads a string, or returns `nil` if the field is absent or null.
     func textIfPresent(_ field: String) throws(WireError) -> String? {
         hasValue(field) ? try text(field) : nil
     }
 
-    /// Bytes in Base64.
+    /// Reads a Base64 string, and returns the decoded bytes.
     func bytes(_ field: String) throws(WireError) -> [UInt8] {
         guard let bytes = self[field].flatMap(document.bytes(at:)) else { throw malformed(field) }
         return bytes
     }
 
-    /// A span of whole milliseconds.
+    /// Reads a duration that is written in whole milliseconds.
     func milliseconds(_ field: String) throws(WireError) -> Duration {
         let milliseconds: UInt64 = try number(field)
         return .milliseconds(milliseconds)
     }
 
-    /// A span of whole milliseconds; `nil` if the field is absent or null.
+    /// Reads a duration in whole milliseconds, or returns `nil` if the field is absent or null.
     func millisecondsIfPresent(_ field: String) throws(WireError) -> Duration? {
         let milliseconds: UInt64? = try numberIfPresent(field)
         return milliseconds.map { .milliseconds($0) }
     }
 
-    /// A span of whole microseconds; `nil` if the field is absent or null.
+    /// Reads a duration in whole microseconds, or returns `nil` if the field is absent or null.
     func microsecondsIfPresent(_ field: String) throws(WireError) -> Duration? {
         let microseconds: UInt64? = try numberIfPresent(field)
         return microseconds.map { .microseconds($0) }
     }
 
-    /// A word from a fixed list.
+    /// Reads a string, and returns the enum case that has it as its raw value.
     func name<Name: RawRepresentable<String>>(_ field: String) throws(WireError) -> Name {
         guard let name = Name(rawValue: try text(field)) else { throw malformed(field) }
         return name

@@ -1,15 +1,16 @@
 internal import RaftJSON
 internal import Raft
 
-/// The fields of an outgoing JSON object.
+/// Writes typed values as the fields of a JSON object in an outgoing datagram.
 struct FieldWriter {
     private var json = JSONWriter()
 
     /// Returns the bytes of the finished object.
     consuming func finish() -> [UInt8] { json.finish() }
 
-    /// Writes a whole number; throws if it is above ``Limits/number``, because no peer would accept
-    /// it.
+    /// Writes an integer.
+    ///
+    /// Throws if it is above ``Limits/maximumNumber``, because no peer would accept it.
     mutating func write(_ value: some WireNumber, _ field: String) throws(WireError) {
         guard value.number <= Limits.number else { throw .malformed(field: field) }
         json.write(value.number, field)
@@ -20,18 +21,18 @@ struct FieldWriter {
         try write(value, field)
     }
 
-    /// Writes a number, or leaves the field out.
+    /// Writes an integer, or omits the field if the value is `nil`.
     mutating func writeIfPresent(_ value: (some WireNumber)?, _ field: String) throws(WireError) {
         if let value { try write(value, field) }
     }
 
-    /// Writes numbers as a text, separated by commas; leaves the field out if there are none.
+    /// Writes integers as one comma-separated string, or omits the field if there are none.
     mutating func write(numbers: [some WireNumber], _ field: String) {
         guard !numbers.isEmpty else { return }
         write(numbers.map { "\($0.number)" }.joined(separator: ","), field)
     }
 
-    /// Writes a position in a log into the fields for its term and its index.
+    /// Writes a log position as two fields, one for its term and one for its index.
     mutating func write(
         _ position: LogPosition, _ term: String, _ index: String
     ) throws(WireError) {
@@ -41,7 +42,7 @@ struct FieldWriter {
 
     mutating func write(_ flag: Bool, _ field: String) { json.write(flag, field) }
 
-    /// Writes a flag if it is true, or leaves the field out.
+    /// Writes `true` if the flag is set, and omits the field otherwise.
     mutating func writeIfSet(_ flag: Bool, _ field: String) {
         if flag { write(true, field) }
     }
@@ -50,22 +51,26 @@ struct FieldWriter {
 
     mutating func write(base64 bytes: [UInt8], _ field: String) { json.write(base64: bytes, field) }
 
-    /// Writes a text, or leaves the field out.
+    /// Writes a string, or omits the field if the string is `nil`.
     mutating func writeIfPresent(_ text: String?, _ field: String) {
         if let text { write(text, field) }
     }
 
-    /// Writes a span in whole milliseconds; a negative one becomes zero.
+    /// Writes a duration in whole milliseconds.
+    ///
+    /// A negative duration is written as zero.
     mutating func write(_ span: Duration, _ field: String) throws(WireError) {
         try write(UInt64(max(0, span.milliseconds)), field)
     }
 
-    /// Writes a span in whole microseconds, or leaves the field out; a negative one becomes zero.
+    /// Writes a duration in whole microseconds, or omits the field if the duration is `nil`.
+    ///
+    /// A negative duration is written as zero.
     mutating func writeMicrosecondsIfPresent(_ span: Duration?, _ field: String) throws(WireError) {
         try writeIfPresent(span.map { UInt64(max(0, $0.microseconds)) }, field)
     }
 
-    /// Writes a span in whole milliseconds, or leaves the field out.
+    /// Writes a duration in whole milliseconds, or omits the field if the duration is `nil`.
     mutating func writeIfPresent(_ span: Duration?, _ field: String) throws(WireError) {
         if let span { try write(span, field) }
     }
@@ -94,7 +99,8 @@ struct FieldWriter {
 }
 
 extension WireError {
-    /// The error as the enclosing object sees it.
+    /// Returns the error with the name of the enclosing object added to the front of its field
+    /// path.
     fileprivate func inside(_ object: String) -> WireError {
         if case .malformed(let field) = self {
             .malformed(field: "\(object).\(field)")

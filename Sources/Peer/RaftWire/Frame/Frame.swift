@@ -1,11 +1,15 @@
 internal import RaftJSON
 internal import Raft
 
-// The outermost JSON object of a datagram.
+// Encoding and decoding of the outermost JSON object of a datagram.
 extension DatagramCodec {
-    /// Whether a datagram that this codec has written names no receiver; it is not parsed for that.
+    /// Returns whether a datagram is a reply to a client, which is the case if it has no `to`
+    /// field.
+    ///
+    /// The check avoids parsing by relying on the order in which this codec writes the fields.
     package static func isForClient(_ bytes: [UInt8]) -> Bool {
-        // The fourth field follows "v", "cluster" and "from", whose values have no commas.
+        // The fields "v", "cluster" and "from" come first, and their values contain no commas. So
+        // the third comma begins the fourth field.
         var commas = 0
         let third = bytes.firstIndex { byte in
             if byte == UInt8(ascii: ",") { commas += 1 }
@@ -14,19 +18,23 @@ extension DatagramCodec {
         return third.map { bytes.dropFirst($0).starts(with: #","seq""#.utf8) } ?? false
     }
 
-    /// Whether a datagram begins as this codec writes a query; it is not parsed for that.
+    /// Returns whether a datagram begins the way this codec writes a client's query, without
+    /// parsing it.
     package func isQuery(_ bytes: [UInt8]) -> Bool {
         let start = #"{"v":1,"cluster":"","#.utf8.count + cluster.utf8.count
         return bytes.dropFirst(start).starts(with: #""seq""#.utf8)
     }
 
-    /// The only version of the protocol so far.
+    /// The version of the wire protocol.
+    ///
+    /// So far there is only one.
     private static let version: UInt64 = 1
 
-    /// Reads the version first, then the cluster, then the name of the RPC, then the rest.
+    /// Parses a datagram, checking its protocol version, its cluster and the name of its RPC before
+    /// anything else.
     ///
-    /// So it recognizes a datagram of another version or cluster, whatever else the datagram
-    /// contains.
+    /// This order ensures that a datagram of another version or cluster is reported as such,
+    /// whatever else it contains.
     func datagram(in bytes: [UInt8]) throws(WireError) -> Datagram {
         guard let document = try? JSONParser.document(of: bytes) else { throw .notJSON }
         let fields = try FieldReader(document)
@@ -38,7 +46,9 @@ extension DatagramCodec {
         return try Datagram(rpc, in: fields)
     }
 
-    /// Encodes a datagram, with its fields in the order of the documentation.
+    /// Encodes a datagram without padding or a size check.
+    ///
+    /// The fields are in the order that the article "Wire protocol" documents.
     func bytes(of datagram: Datagram) throws(WireError) -> [UInt8] {
         var fields = FieldWriter()
         try fields.write(Self.version, "v")
@@ -105,17 +115,18 @@ extension Datagram {
 }
 
 extension FieldReader {
-    /// The sender of a message.
+    /// Reads the id of the peer that sent a Raft message.
     ///
-    /// The message must not name another peer. Otherwise, a vote for one peer could count for
-    /// another.
+    /// If the message itself names a candidate or leader, that must be the same peer. Otherwise, a
+    /// vote for one peer could count for another.
     fileprivate func sender(of message: Message) throws(WireError) -> NodeID {
         let sender: NodeID = try number("from")
-        guard message.claimedSender ?? sender == sender else { throw malformed("from") }
+        if let claimed = message.claimedSender, claimed != sender { throw malformed("from") }
         return sender
     }
 
-    /// The digest of the sender's configuration; `nil` if the sender does not say.
+    /// Reads the digest of the sender's configuration, or returns `nil` if the sender did not
+    /// include one.
     func configuration() throws(WireError) -> ConfigurationDigest? {
         guard let safety = try textIfPresent("configuration") else { return nil }
         let layout = try text("layout")
@@ -128,7 +139,7 @@ extension FieldReader {
 }
 
 extension FieldWriter {
-    /// Writes the digest of the sender's configuration, or leaves its fields out.
+    /// Writes the digest of the sender's configuration, or omits its fields if the digest is `nil`.
     mutating func writeIfPresent(_ digest: ConfigurationDigest?) throws(WireError) {
         writeIfPresent(digest?.safety, "configuration")
         writeIfPresent(digest?.layout, "layout")

@@ -1,10 +1,10 @@
 internal import Raft
 
-/// An RPC: its name, and how to read its arguments and its reply.
+/// Describes one RPC of the wire protocol: its name, and how to decode its arguments and its reply.
 ///
-/// Each RPC is declared beside its fields.
+/// Each RPC is declared in the file that encodes its fields.
 struct RPC: Sendable {
-    /// The contents of a datagram's `args` or `reply`.
+    /// The decoded contents of a datagram's `args` or `reply` object.
     enum Body {
         case message(Message)
         case query(Query)
@@ -12,25 +12,30 @@ struct RPC: Sendable {
         case record(Piece)
     }
 
-    /// All RPCs that this version knows.
+    /// All RPCs that this release knows.
     static let all: [RPC] = [
         .requestVote, .appendEntries, .probe, .timeoutNow, .getState, .transfer, .drain, .undrain,
         .vouch, .leaderChanges, .metrics, .store, .getMembers, .setMembers, .recover, .pause,
     ]
 
-    /// The name in a datagram's `rpc`; the RPCs of Figure 2 have the paper's names.
+    /// The value of a datagram's `rpc` field.
+    ///
+    /// The RPCs from Figure 2 of the Raft paper have the paper's names.
     let name: String
 
-    /// Reads the arguments.
+    /// Decodes the `args` object of a request.
     let request: @Sendable (FieldReader) throws(WireError) -> Body
 
-    /// Reads the reply.
+    /// Decodes the `reply` object of a response.
     let reply: @Sendable (FieldReader) throws(WireError) -> Body
 
-    /// Whether a client needs the key, because the RPC changes something or reads protected data.
+    /// Whether a client must have the cluster's key to make this call, because the call changes
+    /// something or reads protected data.
     let changesSomething: Bool
 
-    /// The size of a client's query, in bytes.
+    /// The size in bytes to which a client pads a query for this RPC.
+    ///
+    /// It is zero for RPCs between peers.
     let queryBytes: Int
 
     init(
@@ -69,7 +74,7 @@ struct RPC: Sendable {
 }
 
 extension Message {
-    /// The RPC of the message, and its fields.
+    /// The RPC that carries this message, and the object that encodes the message's fields.
     var wire: (rpc: RPC, body: any WireObject) {
         switch self {
         case .requestVote(let request): (.requestVote, request)
@@ -84,13 +89,13 @@ extension Message {
     }
 }
 
-/// A JSON object in a datagram, with named fields.
+/// A type that is encoded as a JSON object in a datagram.
 protocol WireObject: Sendable {
     init(_ fields: FieldReader) throws(WireError)
     func write(to fields: inout FieldWriter) throws(WireError)
 }
 
-/// A type that is a number in datagrams.
+/// A type that is encoded as an unsigned integer in a datagram.
 protocol WireNumber {
     var number: UInt64 { get }
     init(_ number: UInt64)

@@ -1,11 +1,15 @@
 internal import Raft
 
-/// The reply to GetMembers.
+/// One page of a peer's reply to GetMembers.
 package enum MembersPage: Hashable, Sendable {
-    /// The peer's file and standing, what a change waits for if this peer leads, and a stranger.
+    /// The first page, which summarizes the peer's view of the membership.
+    ///
+    /// It has the digest of the peer's cluster file, including the membership header. If the peer
+    /// leads and a membership change is blocked, `waitingFor` says why. The last value is a machine
+    /// that the peer hears from but does not work with, if there is one.
     case first(ConfigurationDigest, waitingFor: String?, Stranger?)
 
-    /// A piece of the peer's membership record.
+    /// A later page, which holds a piece of the peer's membership record.
     case piece(Piece)
 }
 
@@ -20,7 +24,9 @@ extension RPC {
         "Recover", Reply.recover, changesSomething: true
     ) { fields throws(WireError) in .recover(gone: try fields.numbers("gone")) }
 
-    /// A peer passes its record on; there is no reply, because every later datagram shows the outcome.
+    /// The RPC with which a peer sends its membership record to another peer.
+    ///
+    /// It has no reply, because every later datagram of the receiver shows which record it has.
     static let setMembers = RPC(
         name: "SetMembers",
         request: { fields throws(WireError) in .record(try MembershipRecord.piece(fields)) },
@@ -58,10 +64,14 @@ extension MembersPage: Report {
 }
 
 extension MembershipRecord {
-    /// How much of a record one datagram carries, in bytes: it fits beside a standing and a signature.
+    /// The number of bytes of a membership record that one datagram carries.
+    ///
+    /// This leaves room for the membership header and a signature.
     package static let pieceBytes = 384
 
-    /// The size limit of a record, in bytes: room for three full files with the longest addresses.
+    /// The maximum size of an encoded membership record in bytes.
+    ///
+    /// It has room for the peers of three full cluster files with the longest addresses.
     private static let greatestBytes = 1 << 18
 
     fileprivate static func piece(_ fields: FieldReader) throws(WireError) -> Piece {

@@ -1,7 +1,7 @@
 internal import RaftJSON
 package import Raft
 
-// A record is the same JSON on the disk and on the wire.
+// A membership record uses the same JSON on the disk and on the wire.
 extension MembershipRecord: WireObject {
     package var bytes: [UInt8] {
         var fields = FieldWriter()
@@ -9,7 +9,9 @@ extension MembershipRecord: WireObject {
         return fields.finish()
     }
 
-    /// Reads a record; `nil` if the bytes are none, whatever they are.
+    /// Decodes a membership record from JSON, or returns `nil` if the bytes are not a valid record.
+    ///
+    /// This initializer never traps, whatever the input.
     package init?(bytes: [UInt8]) {
         guard let document = try? JSONParser.document(of: bytes),
             let record = try? MembershipRecord(FieldReader(document))

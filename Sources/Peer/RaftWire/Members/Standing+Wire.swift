@@ -2,31 +2,37 @@ internal import Raft
 @_exported public import RaftMembers
 
 extension FieldReader {
-    /// The sender's standing; `nil` from an earlier version.
+    /// Reads the sender's membership header, which identifies its disk, its cluster and the version
+    /// of its membership record.
+    ///
+    /// Returns `nil` if the sender runs an earlier release that sends no such header.
     func standing() throws(WireError) -> Standing? {
         guard let disk: UInt64 = try numberIfPresent("disk") else { return nil }
-        var standing = Standing(disk: disk, history: try numberIfPresent("history"))
-        guard let term: Term = try numberIfPresent("membersTerm") else { return standing }
-        standing.version = MembershipRecord.Version(term, try number("membersNumber"))
-        standing.isUnsaved = try flagIfPresent("membersUnsaved")
-        return standing
+        var header = Standing(disk: disk, history: try numberIfPresent("history"))
+        guard let term: Term = try numberIfPresent("membersTerm") else { return header }
+        header.version = MembershipRecord.Version(term, try number("membersNumber"))
+        header.isUnsaved = try flagIfPresent("membersUnsaved")
+        return header
     }
 }
 
 extension FieldWriter {
-    mutating func writeIfPresent(_ standing: Standing?) throws(WireError) {
-        guard let standing else { return }
-        try write(standing.disk, "disk")
-        try writeIfPresent(standing.history, "history")
-        guard let version = standing.version else { return }
+    mutating func writeIfPresent(_ header: Standing?) throws(WireError) {
+        guard let header else { return }
+        try write(header.disk, "disk")
+        try writeIfPresent(header.history, "history")
+        guard let version = header.version else { return }
         try write(version.term, "membersTerm")
         try write(version.number, "membersNumber")
-        writeIfSet(standing.isUnsaved, "membersUnsaved")
+        writeIfSet(header.isUnsaved, "membersUnsaved")
     }
 }
 
 extension FieldReader {
-    /// The stranger in a report; `nil` if there is none, or if only a later version knows its kind.
+    /// Reads the foreign peer in a report, which is a machine that the reporting peer hears from
+    /// but does not work with.
+    ///
+    /// Returns `nil` if the report has none, or if its kind is known only to a later release.
     func stranger() throws(WireError) -> Stranger? {
         guard contains("stranger") else { return nil }
         let fields = try object("stranger")
@@ -36,12 +42,12 @@ extension FieldReader {
 }
 
 extension FieldWriter {
-    mutating func writeIfPresent(_ stranger: Stranger?) throws(WireError) {
-        guard let stranger else { return }
+    mutating func writeIfPresent(_ foreignPeer: Stranger?) throws(WireError) {
+        guard let foreignPeer else { return }
         try write("stranger") { fields throws(WireError) in
-            fields.write(stranger.kind.rawValue, "kind")
-            try fields.write(stranger.id, "id")
-            fields.write(stranger.address, "address")
+            fields.write(foreignPeer.kind.rawValue, "kind")
+            try fields.write(foreignPeer.id, "id")
+            fields.write(foreignPeer.address, "address")
         }
     }
 }

@@ -1,116 +1,166 @@
 package import Raft
 
-/// The state of a peer's guarded command, which is part of the peer's state report.
+/// The state of the user's service on one peer, as part of that peer's ``StateReport``.
+///
+/// The service is the command or systemd unit that runs only on the peer that holds the leader
+/// lease.
 package struct CommandReport: Hashable, Sendable {
     package enum State: String, Hashable, Sendable, CaseIterable {
-        /// The command should not run, because this peer holds no lease.
+        /// The service is not supposed to run, because this peer does not hold the leader lease.
         case idle
-        /// The command was ordered, but does not run yet.
+        /// The peer has ordered the service to start, but it is not running yet.
         case starting
-        /// The command runs.
+        /// The service is running.
         case running
-        /// The command was asked to end, and has not ended yet.
+        /// The service has been asked to stop, and has not exited yet.
         case stopping
-        /// The command ended by itself, and will start again after a pause.
+        /// The service exited on its own, and will be restarted after a delay.
         case backingOff = "backing-off"
-        /// The command cannot be started; the peer tries again after a pause.
+        /// The service could not be started, and the peer will try again after a delay.
         case cannotStart = "cannot-start"
-        /// The command runs, but its health check fails.
+        /// The service is running, but its health check fails.
         case failingCheck = "failing-check"
     }
 
-    /// The state of a peer that runs with `--standby`.
+    /// The state of a standby, which is a service that `--standby` starts ahead of time so that it
+    /// can take over quickly.
     package enum Standby: String, Hashable, Sendable, CaseIterable {
-        /// The command cannot take over: it has not asked to lead, or its peer would not lead.
+        /// The standby cannot take over yet, because it has not asked to lead or because its peer
+        /// is unwilling to lead.
         case warming
-        /// The command has asked to lead, and waits for the answer.
+        /// The standby has asked to lead, and is waiting for its peer to become the leader.
         case ready
-        /// The command has got its term, so ``CommandReport/state`` has the rest.
+        /// The peer has become the leader and has told the standby its term.
+        ///
+        /// From then on, ``CommandReport/state`` describes the service.
         case answered
     }
 
     package var state: State
 
-    /// The name of the service, such as `nginx`, if it consists of one systemd unit.
+    /// The name of the service's systemd unit, such as `nginx`.
+    ///
+    /// It is `nil` unless the service consists of exactly one unit.
     package var unit: String?
 
-    /// `nil` without `--standby`, on a witness, and from an earlier version.
+    /// The state of the service as a standby that waits to take over.
+    ///
+    /// It is `nil` if the peer runs without `--standby`, is a witness that never leads, or runs an
+    /// earlier release.
     package var standby: Standby?
 
-    /// The process id of the command, while it runs.
+    /// The process id of the service's command.
+    ///
+    /// It is `nil` while the command is not running.
     package var process: UInt64?
 
-    /// How long the command has been in that state, in whole milliseconds on the wire.
+    /// How long the service has been in its current state, sent in whole milliseconds.
     ///
-    /// This is a span, because the clocks of two hosts may disagree.
+    /// This is a duration rather than a timestamp, because the clocks of two hosts may disagree.
     package var since: Duration
 
-    /// How often the command has ended by itself since the peer started.
+    /// The number of times that the service has exited on its own since the peer started.
     package var exits: UInt64
 
-    /// The last exit status, as a shell reports it.
+    /// The service's most recent exit status, as a shell would report it.
     package var lastStatus: UInt64?
 
-    /// The time until the next start, in whole milliseconds on the wire; `nil` if none is planned.
+    /// The time until the next attempt to start the service, sent in whole milliseconds.
+    ///
+    /// It is `nil` if no attempt is planned.
     package var nextTry: Duration?
 
-    /// Why the command cannot be started or ended, in a few dozen bytes.
+    /// The reason why the service cannot be started or stopped, limited to a few dozen bytes.
     package var reason: String?
 
-    /// How many runs before this one have failed in a row, if the command keeps failing.
+    /// The number of consecutive failed runs before the current run.
+    ///
+    /// It is `nil` unless the service keeps failing.
     package var failures: UInt64?
 
-    /// Whether its health check has ended the last run, so that ``lastStatus`` says nothing.
+    /// Whether the service's last run was stopped because its health check failed.
+    ///
+    /// In that case ``lastStatus`` is meaningless.
     package var failedCheck = false
 
-    /// How often a lapsed lease has ended the command within the last hour; `nil` if never.
+    /// The number of times within the last hour that the service was stopped because the leader
+    /// lease expired.
+    ///
+    /// It is `nil` if that has not happened.
     package var interruptions: UInt64?
 
-    /// The shortest election timeout that would have spared the command; `nil` if there is none.
+    /// The shortest election timeout that would have prevented the lease expiries counted in
+    /// ``interruptions``.
+    ///
+    /// It is `nil` if no allowed timeout would have.
     package var sparingTimeout: Duration?
 
-    /// How the clean-up has failed, such as `took too long`, as long as the peer repeats it.
+    /// How the service's `--cleanup` command failed, such as `took too long`.
+    ///
+    /// It is `nil` unless the peer is still retrying the cleanup.
     package var cleanup: String?
 
-    /// Whether the command may start processes as another user, which the peer may not kill.
+    /// Whether the service can start processes as another user, which the peer would not be
+    /// permitted to kill.
     package var mayEscape = false
 
-    /// Whether this run has a health check, and has not passed it yet.
+    /// Whether the service has a health check that the current run has not passed yet.
     package var isUnchecked = false
 
-    /// Whether a unit has no gate that holds, so that it could start without the lease.
+    /// Whether one of the service's systemd units lacks a working gate, the drop-in that keeps a
+    /// unit from starting without the leader lease.
     package var lacksGate = false
 
-    /// A unit without a gate that does the work of one with a gate.
+    /// The name of a systemd unit that does the service's real work, but can start without the
+    /// leader lease.
+    ///
+    /// The configured unit has a gate (a drop-in that checks the lease), but merely pulls in this
+    /// unit, which has none. The value is `nil` if there is no such unit.
     package var ungatedUnit: String?
 
-    /// Whether a unit's gate runs as root without need, or may not open in its unit's sandbox.
+    /// Whether a unit's gate, the systemd drop-in that checks the leader lease, should be
+    /// rewritten.
+    ///
+    /// An outdated gate either runs as root unnecessarily, or may fail inside the unit's sandbox.
     package var hasOutdatedGate = false
 
-    /// If a gate has to run as root: a path through which another user can steer it.
+    /// A file system path through which another user could gain root on the peer's machine, or
+    /// `nil` if there is none.
+    ///
+    /// This applies if a unit's gate, the systemd drop-in that checks the leader lease, has to run
+    /// as root. Whoever controls the path can then influence what the gate does.
     package var pathThatExposesRoot: String?
 
-    /// The floating addresses, as ``summary(ofAddresses:)`` writes them; `nil` if there are none.
+    /// The service's floating IP addresses, in the form that ``summary(ofAddresses:)`` returns.
+    ///
+    /// It is `nil` if there are none.
     package var addresses: String?
 
-    /// Whether the peer's machine has the floating addresses.
+    /// Whether the floating IP addresses are currently assigned to the peer's machine.
     package var holdsAddresses = false
 
-    /// Whether the machine has a floating address that its guard does not hold.
+    /// Whether the machine has one of the floating IP addresses although the peer's guard process,
+    /// which manages them, did not assign it.
     package var hasStrayAddress = false
 
-    /// Whether the peer does not lead, because its machine could not serve at the floating addresses.
+    /// Whether the peer declines to lead because its machine could not serve at the floating IP
+    /// addresses.
     package var isUnfit = false
 
-    /// Why the peer comes late in the order of leaders; `nil` if it is not failing, or does not say.
+    /// The reason why other peers are preferred over this one as the leader.
+    ///
+    /// It is `nil` if the peer is not failing, or does not report a reason.
     package var failing: Fitness.Reason?
 
-    /// A short text that is equal for two peers if they have the same addresses, in any order.
+    /// Returns a short description of a list of addresses.
+    ///
+    /// Two peers with the same addresses get the same description, whatever the order.
     package static func summary(ofAddresses addresses: [String]) -> String {
         let sorted = addresses.sorted()
         let all = sorted.joined(separator: " ")
         guard all.utf8.count > 64 else { return all }
-        // A reply has no room for a long list, so the rest becomes its hash (FNV-1a).
+        // A reply has no room for a long list, so it gets the first address and an FNV-1a hash of
+        // the whole list.
         let hash = all.utf8.reduce(0x811C_9DC5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
         return "\(sorted[0]) and \(sorted.count - 1) more (\(String(hash, radix: 16)))"
     }

@@ -1,11 +1,13 @@
-/// A trouble with a peer's files that a person has to look at.
+/// A problem with a peer's data files that needs an operator's attention.
 package enum DiskFault: String, Hashable, Sendable, CaseIterable {
-    /// The file system has turned read-only.
+    /// The file system has become read-only.
     case readOnly
-    /// The peer cannot write its files for another reason, or they are no longer at their path.
+    /// The peer cannot write its files although the file system is not read-only, or the files are
+    /// no longer at their path.
     case unwritable
-    /// The files were removed recently, and the peer has written them anew from its memory.
+    /// The files were recently deleted, and the peer has recreated them from memory.
     case rewritten
-    /// The log was damaged at the start, and the peer waits for the others before it replaces it.
+    /// The log was found damaged at startup, and the peer is waiting for the other peers before it
+    /// replaces the log.
     case damaged
 }

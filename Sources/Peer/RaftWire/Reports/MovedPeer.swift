@@ -1,13 +1,16 @@
 package import Raft
 
-/// A member that a peer hears at another address than its file has.
+/// A member whose datagrams come from a different address than the one in the reporting peer's
+/// cluster file.
 package struct MovedPeer: Hashable, Sendable {
     package let id: NodeID
 
-    /// Where its datagrams come from: an IP address and a port.
+    /// The IP address and port that the member's datagrams come from.
     package let address: String
 
-    /// The most that one report names: the others of seven peers.
+    /// The maximum number of moved members in one report.
+    ///
+    /// It covers all other members of a cluster of seven.
     package static let greatestCount = 6
 
     package init(_ id: NodeID, at address: String) {
@@ -32,7 +35,9 @@ extension FieldReader {
 }
 
 extension FieldWriter {
-    /// Writes the peers as a text such as `2@10.0.0.2:7001`, with commas; nothing if there are none.
+    /// Writes the moved members as a comma-separated string of items such as `2@10.0.0.2:7001`.
+    ///
+    /// The field is omitted if there are none.
     mutating func write(moved peers: [MovedPeer]) {
         guard !peers.isEmpty else { return }
         write(peers.map { "\($0.id)@\($0.address)" }.joined(separator: ","), "moved")

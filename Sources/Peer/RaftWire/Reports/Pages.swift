@@ -1,33 +1,43 @@
 package import Raft
 
-/// A change of leader that a peer remembers.
+/// A change of leader as one peer remembers it, which `raftctl history` shows.
 package struct LeaderChange: Hashable, Sendable {
-    /// The number of the change; the first one since the peer's start is 1.
+    /// The sequence number of the change, counting from 1 since the peer started.
     package var number: UInt64
 
-    /// The term of the change.
+    /// The term in which the change happened.
     package var term: Term
 
-    /// The new leader; `nil` if there is none.
+    /// The new leader.
+    ///
+    /// It is `nil` if the change left the cluster without a leader.
     package var leader: NodeID?
 
-    /// The cause in one word; `nil` if the peer does not know it.
+    /// A single word that names the cause of the change.
+    ///
+    /// It is `nil` if the peer does not know the cause.
     package var cause: String?
 
-    /// The change in words.
+    /// A human-readable description of the change.
     package var text: String
 
-    /// How long ago the change was, in whole milliseconds: the clocks of two hosts may disagree.
+    /// How long ago the change happened, in whole milliseconds.
+    ///
+    /// This is a duration rather than a timestamp, because the clocks of two hosts may disagree.
     package var age: Duration
 
-    /// How long ago the leader first started its command in this leadership; only the leader knows.
+    /// How long ago the new leader first started the service after this change.
+    ///
+    /// Only that leader knows the time, so other peers report `nil`.
     package var commandAge: Duration?
 
-    /// The last gaps in the service under this leadership, oldest first; only the leader knows.
+    /// The most recent periods in which the service did not run under this leader, oldest first.
+    ///
+    /// Only that leader knows them, so other peers report none.
     package var gaps: [ServiceGap] = []
 
-    /// Whether the leader already led when this peer started, so that the peer does not know when
-    /// the leadership began.
+    /// Whether the leader was already leading when the reporting peer started, so that the time of
+    /// its election is unknown.
     package var beganEarlier: Bool
 
     package init(
@@ -45,12 +55,14 @@ package struct LeaderChange: Hashable, Sendable {
     }
 }
 
-/// A page of changes of leader, as many as fit into a datagram: the reply to History.
+/// One page of the reply to History, with as many leader changes as fit into a datagram.
 package struct LeaderChangePage: Hashable, Sendable {
     /// The changes, oldest first.
     package var changes: [LeaderChange]
 
-    /// Whether there are later changes; to get them, ask with the number of the last change here.
+    /// Whether more changes follow this page.
+    ///
+    /// To fetch them, send another query with the number of the last change on this page.
     package var hasMore: Bool
 
     package init(changes: [LeaderChange], hasMore: Bool) {
@@ -104,13 +116,15 @@ extension LeaderChangePage: Report {
     }
 }
 
-/// A page of a peer's counters in the Prometheus text format, as many lines as fit into a datagram:
-/// the reply to Metrics.
+/// One page of the reply to Metrics, with as many lines of the Prometheus text format as fit into a
+/// datagram.
 package struct MetricsPage: Hashable, Sendable {
-    /// Whole lines, each with its line feed.
+    /// The metrics on this page, as complete lines that each end with a line feed.
     package var text: String
 
-    /// Where the next page begins; `nil` on the last one.
+    /// The number of lines to skip when requesting the next page.
+    ///
+    /// It is `nil` on the last page.
     package var next: UInt64?
 
     package init(text: String, next: UInt64?) {

@@ -1,30 +1,31 @@
-/// A piece of a question or an answer that may be too long for one datagram.
+/// One piece of a payload that may be too long for a single datagram, such as a store request or a
+/// membership record.
 ///
-/// All pieces of a whole have the same size, except the last one.
+/// All pieces of a payload have the same size, except for the last one.
 package struct Piece: Hashable, Sendable {
-    /// Its position in the whole, in bytes.
+    /// The position of this piece within the payload, in bytes.
     package var offset: Int
 
-    /// The size of the whole, in bytes.
+    /// The size of the complete payload in bytes.
     package var wholeBytes: Int
 
     package var data: [UInt8]
 
-    package init(offset: Int, wholeBytes: Int, data: [UInt8]) {
+    package init(offset: Int, wholeBytes totalBytes: Int, data: [UInt8]) {
         self.offset = offset
-        self.wholeBytes = wholeBytes
+        self.wholeBytes = totalBytes
         self.data = data
     }
 
-    package init(of whole: [UInt8], at offset: Int, in pieceBytes: Int = Limits.pieceBytes) {
-        let data = whole.dropFirst(offset).prefix(pieceBytes)
-        self.init(offset: offset, wholeBytes: whole.count, data: Array(data))
+    package init(of payload: [UInt8], at offset: Int, in pieceBytes: Int = Limits.pieceBytes) {
+        let data = payload.dropFirst(offset).prefix(pieceBytes)
+        self.init(offset: offset, wholeBytes: payload.count, data: Array(data))
     }
 
-    /// The positions of all pieces of a whole of this size.
-    package static func offsets(of wholeBytes: Int, in pieceBytes: Int = Limits.pieceBytes) -> [Int]
+    /// Returns the offsets of all pieces of a payload with the given size.
+    package static func offsets(of totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) -> [Int]
     {
-        Array(stride(from: 0, to: wholeBytes, by: pieceBytes))
+        Array(stride(from: 0, to: totalBytes, by: pieceBytes))
     }
 }
 
@@ -33,12 +34,12 @@ extension Piece: WireObject {
 
     init(_ fields: FieldReader, in pieceBytes: Int) throws(WireError) {
         let offset: UInt64 = try fields.number("offset")
-        let wholeBytes: UInt64 = try fields.number("bytes")
+        let totalBytes: UInt64 = try fields.number("bytes")
         let data = try fields.bytes("data")
-        guard offset.isMultiple(of: UInt64(pieceBytes)), offset < wholeBytes,
-            data.count == min(UInt64(pieceBytes), wholeBytes - offset)
+        guard offset.isMultiple(of: UInt64(pieceBytes)), offset < totalBytes,
+            data.count == min(UInt64(pieceBytes), totalBytes - offset)
         else { throw fields.malformed("data") }
-        self.init(offset: Int(offset), wholeBytes: Int(wholeBytes), data: data)
+        self.init(offset: Int(offset), wholeBytes: Int(totalBytes), data: data)
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -48,21 +49,23 @@ extension Piece: WireObject {
     }
 }
 
-/// Collects pieces that arrive in any order, and some of them twice.
+/// Reassembles a payload from pieces that may arrive in any order and more than once.
 package struct JoinedPieces: Hashable, Sendable {
     private var bytes: [UInt8]
     private var missing: Set<Int>
 
-    /// Waits for the pieces of a whole of this size.
-    package init(wholeBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
-        bytes = [UInt8](repeating: 0, count: wholeBytes)
-        missing = Set(Piece.offsets(of: wholeBytes, in: pieceBytes))
+    /// Creates an assembler that expects a payload of the given size.
+    package init(wholeBytes totalBytes: Int, in pieceBytes: Int = Limits.pieceBytes) {
+        bytes = [UInt8](repeating: 0, count: totalBytes)
+        missing = Set(Piece.offsets(of: totalBytes, in: pieceBytes))
     }
 
-    /// The size of the whole, in bytes.
+    /// The size of the complete payload in bytes.
     package var wholeBytes: Int { bytes.count }
 
-    /// Adds a piece; ignores one of something else, and one that is already there.
+    /// Adds a piece to the payload.
+    ///
+    /// A duplicate is ignored, and so is a piece that does not fit this payload.
     package mutating func add(_ piece: Piece) {
         let end = piece.offset + piece.data.count
         guard piece.wholeBytes == bytes.count, end <= bytes.count,
@@ -71,6 +74,8 @@ package struct JoinedPieces: Hashable, Sendable {
         bytes.replaceSubrange(piece.offset..<end, with: piece.data)
     }
 
-    /// All bytes; `nil` while a piece is missing.
+    /// The complete payload.
+    ///
+    /// It is `nil` while any piece is missing.
     package var whole: [UInt8]? { missing.isEmpty ? bytes : nil }
 }

@@ -1,16 +1,20 @@
-/// A time in which a leader's service did not run, as that leader remembers it.
+/// A period in which the service did not run on a leader, as that leader remembers it.
 package struct ServiceGap: Hashable, Sendable {
     package enum Cause: String, Sendable { case failed, lease, stopped }
 
-    /// A service that fails sooner after its start was not back, so a crash loop is one gap.
+    /// How long a restarted service must stay up to count as restored.
+    ///
+    /// If it fails sooner, the previous gap continues, so a crash loop is reported as a single gap.
     package static let leastRun = Duration.seconds(1)
 
     package var cause: Cause
 
-    /// How long after the election the service ended.
+    /// The time from the leader's election until the service stopped.
     package let from: Duration
 
-    /// How long after the election this leader started the service again; `nil` if it has not.
+    /// The time from the leader's election until it restarted the service.
+    ///
+    /// It is `nil` if that leader has not restarted the service.
     package var until: Duration?
 
     package init(_ cause: Cause, from: Duration, until: Duration? = nil) {

@@ -1,14 +1,25 @@
 package import Raft
 
-/// A peer's view of the cluster: the reply to GetState.
+/// A peer's view of itself and of the cluster, which it sends in reply to GetState.
+///
+/// The report starts with the peer's Raft state: its role, term, vote and log position. The other
+/// fields describe its leader lease, its connectivity, the membership, its disk, the user's service
+/// (``command``) and the key-value store (``store``). Clients collect the reports of all peers to
+/// find the leader and to judge the cluster's health.
+///
+/// Most fields are optional on the wire, so that peers and clients of different releases can work
+/// together. The report must also fit into one datagram that is no longer than the query. If it
+/// does not, the peer leaves fields out and sets ``isShortened``.
 package struct StateReport: Hashable, Sendable {
-    /// The role of a peer, as it appears to others.
+    /// The Raft role of a peer, as it is reported to clients.
     package enum Role: String, Hashable, Sendable, CaseIterable {
-        /// The peer follows, or asks for pre-votes.
+        /// The peer is a follower.
+        ///
+        /// This includes a peer that is collecting pre-votes.
         case follower
-        /// The peer asks for votes.
+        /// The peer has started an election, and is collecting votes.
         case candidate
-        /// The peer leads.
+        /// The peer is the leader.
         case leader
     }
 
@@ -16,37 +27,43 @@ package struct StateReport: Hashable, Sendable {
         case blocked, warming, snapshotFails
     }
 
-    /// The peer that answers.
+    /// The id of the peer that sent this report.
     package var id: NodeID
 
     package var role: Role
 
-    /// "Latest term server has seen" (Figure 2).
+    /// The peer's current term: "Latest term server has seen" (Figure 2 of the Raft paper).
     package var term: Term
 
-    /// The leader of that term, as far as the peer knows.
+    /// The leader of the peer's current term.
+    ///
+    /// It is `nil` if the peer does not know one.
     package var leader: NodeID?
 
-    /// "CandidateId that received vote in current term (or null if none)" (Figure 2).
+    /// The peer's vote: "CandidateId that received vote in current term (or null if none)" (Figure
+    /// 2 of the Raft paper).
     package var votedFor: NodeID?
 
-    /// "Index of highest log entry known to be committed" (Figure 2).
+    /// The peer's commit index: "Index of highest log entry known to be committed" (Figure 2 of the
+    /// Raft paper).
     package var commitIndex: LogIndex
 
-    /// The end of its log.
+    /// The term and index of the last entry in the peer's log.
     package var lastLog: LogPosition
 
-    /// Why the leader was elected; `nil` if the peer does not know.
+    /// The reason why the current leader was elected, or `nil` if the peer does not know.
     ///
-    /// This is the raw value of an `ElectionCause`, or a word from a later version.
+    /// This is the raw value of an `ElectionCause`, or an unknown value from a later release.
     package var cause: String?
 
-    /// How long the peer's lease will last, in whole milliseconds.
+    /// How much longer the client may rely on the peer's leader lease, in whole milliseconds.
     ///
-    /// `nil` if there is no lease, or if the client did not ask for it.
+    /// It is `nil` if the peer has no lease, or if the client did not ask for it.
     package var lease: Duration?
 
-    /// Whether the peer holds a lease; for display only, because no client may rely on it.
+    /// Whether the peer held the leader lease when it replied.
+    ///
+    /// This is for display only, and clients must not rely on it.
     package var holdsLease: Bool {
         get { saysLeaseHeld || lease != nil }
         set { saysLeaseHeld = newValue }
@@ -54,71 +71,103 @@ package struct StateReport: Hashable, Sendable {
 
     private var saysLeaseHeld = false
 
-    /// The time until the peer stands for election if it hears nothing, in whole milliseconds.
+    /// The time until the peer starts an election unless it hears from a leader, in whole
+    /// milliseconds.
     ///
-    /// This is for display, because every heartbeat resets the timer. `nil` from a leader, and from
-    /// an earlier version.
+    /// This is for display only, because every heartbeat resets the timer. It is `nil` if the peer
+    /// is the leader or runs an earlier release.
     package var electionTimer: Duration?
 
-    /// Whether the peer may vote; `nil` from an earlier version.
+    /// Whether the peer is allowed to vote, or `nil` if it runs an earlier release that does not
+    /// report this.
     ///
-    /// A peer whose disk was replaced may not vote until it has heard from the others. A follower that
-    /// has lost its log says no until it has those entries again, because it demands them of a candidate.
+    /// A peer whose disk was replaced must not vote until it has heard from the other peers. A
+    /// follower that has lost its log reports false until it has the lost entries again, because it
+    /// requires a candidate to have them.
     package var mayVote: Bool?
 
-    /// The peers that must answer before this one may vote; empty if it may, and from an earlier
-    /// version.
+    /// The peers that must reply before the reporting peer may vote.
+    ///
+    /// The list is empty if the peer may already vote, or runs an earlier release.
     package var awaitedPeers: [NodeID] = []
 
-    /// The peers whose hosts refused a datagram within the last seconds, because no process listens
-    /// there.
+    /// The peers whose hosts reported within the last few seconds that no process listens on their
+    /// port.
     ///
-    /// Linux reports a refusal at most once a second, so another client may not hear of it.
+    /// Linux sends this ICMP error at most once a second, so a client may not receive one itself.
     package var refusingPeers: [NodeID] = []
 
-    /// The members from which no datagram arrives: its leader, or those whose paths it has tried.
+    /// The members from which the peer receives no datagrams.
+    ///
+    /// A member is listed only if it is the peer's leader, or if the peer has finished probing it.
     package var unheard: [NodeID] = []
 
-    /// The members whose paths the peer is still trying.
+    /// The silent members that the peer is still probing to find out whether it can reach them.
     package var untried: [NodeID] = []
 
-    /// The silent peers whose datagrams keep arriving, but count as replayed.
+    /// The peers that appear silent because their datagrams keep being dropped as replays.
+    ///
+    /// This happens after a machine is reverted to a VM snapshot.
     package var replayed: [NodeID] = []
 
     /// The followers whose round trips are too long to keep this leader's lease alive.
     package var distant: [NodeID] = []
 
-    /// The shortest election timeout that fits those round trips; `nil` if none does.
+    /// The shortest election timeout that is long enough for the round trips to the
+    /// ``distantFollowers``.
+    ///
+    /// It is `nil` if there are no such followers, or if no allowed timeout is long enough.
     package var fittingTimeout: Duration?
 
-    /// Whether the peer's members are changing, or it leads and a change waits.
+    /// Whether a membership change is in progress on the peer, or is waiting to begin while the
+    /// peer leads.
     package var isChanging = false
 
-    /// Why the peer has refused its last reload; empty if the reply had no room for the reason.
+    /// The reason why the peer rejected the last reload of its configuration.
+    ///
+    /// It is `nil` if the reload was not rejected, and empty if the reply had no room for the
+    /// reason.
     package var refusal: String?
 
-    /// The keys of its reloaded file that take effect only after a restart, with commas.
+    /// The comma-separated keys of the reloaded cluster file whose new values take effect only
+    /// after the peer restarts.
     package var restartKeys: String?
 
-    /// The members as the peer knows them; empty while its file is its membership.
+    /// The ids of the members according to the peer's membership record.
+    ///
+    /// The list is empty if the peer has no such record, and takes its members from the cluster
+    /// file.
     package var members: [NodeID] = []
 
-    /// The members whose disks the peer hears at other addresses than its file has, the leader first.
+    /// The members whose datagrams come from different addresses than the peer's cluster file
+    /// lists.
+    ///
+    /// The leader comes first if it is among them.
     package var moved: [MovedPeer] = []
 
-    /// The peers that answer with another history than this one's.
+    /// The peers that reply with a different cluster id than the reporting peer's, which means that
+    /// they belong to a separate cluster.
     package var otherHistory: [NodeID] = []
 
-    /// A machine that holds up a founding or a recovery, or has another history.
+    /// A machine that uses this cluster's name and that the peer hears from, but that the peer does
+    /// not accept as a member.
+    ///
+    /// Such a machine either blocks a bootstrap or a recovery, or has a different cluster id. The
+    /// value is `nil` if there is none.
     package var stranger: Stranger?
 
-    /// The key `bootstrap` of the peer's file.
+    /// The `bootstrap` setting in the peer's cluster file, which allows the peers to create or
+    /// recover a cluster without an operator.
     package var mayBootstrap = true
 
-    /// The digest of the peer's configuration; `nil` from an earlier version.
+    /// The digest of the peer's cluster file.
+    ///
+    /// It is `nil` if the peer runs an earlier release that sends none.
     package var configuration: ConfigurationDigest?
 
-    /// The name of the key with which the peer signs; `nil` if the cluster has no keys.
+    /// The id of the key that the peer signs its datagrams with.
+    ///
+    /// It is `nil` if the cluster has no keys.
     package var key: String?
 
     package var isDrained = false
@@ -127,32 +176,47 @@ package struct StateReport: Hashable, Sendable {
     /// Whether the peer's disk has no room for new log entries.
     package var isDiskFull = false
 
-    /// Whether the peer has been waiting for a write to its disk for seconds.
+    /// Whether a write to the peer's disk has been blocked for several seconds.
     package var isDiskHung = false
 
-    /// The trouble with the peer's files; `nil` if there is none, and from an earlier version.
+    /// A problem with the peer's data files.
+    ///
+    /// It is `nil` if there is none, or if the peer runs an earlier release.
     package var diskFault: DiskFault?
 
-    /// The worst trouble with the state machine of a RaftPeer.
+    /// The most serious problem with the state machine of a peer that runs in the RaftPeer library.
+    ///
+    /// It is `nil` if there is none.
     package var stateMachine: StateMachineFault?
 
-    /// How far the peer is while it catches up with its leader; `nil` from an earlier version.
+    /// The peer's progress in catching up with the leader's log.
+    ///
+    /// It is `nil` if the peer is not catching up, or runs an earlier release.
     package var catchUp: CatchUp?
 
-    /// The peer's priority; `nil` if no peer has a configured one, and from an earlier version.
+    /// The peer's priority in elections.
+    ///
+    /// It is `nil` if no peer has a configured priority, or if the peer runs an earlier release.
     package var priority: Int?
 
-    /// The version of the peer's program; `nil` from version 0.1.0, and if the reply had no room
-    /// for it.
+    /// The release of the peer's program.
+    ///
+    /// It is `nil` if the peer runs release 0.1.0, or if the reply had no room for it.
     package var version: String?
 
-    /// The state of the guarded command; `nil` if there is none.
+    /// The state of the user's service on this peer.
+    ///
+    /// It is `nil` if the peer has no service.
     package var command: CommandReport?
 
-    /// The state of the service's data; `nil` while the log is empty.
+    /// Statistics about the peer's key-value store.
+    ///
+    /// They are `nil` while the log is empty.
     package var store: StoreReport?
 
-    /// Whether the reply had no room for some fields, so that a missing one says nothing.
+    /// Whether the peer left out fields to make the reply fit.
+    ///
+    /// If so, nothing can be concluded from a missing field.
     package var isShortened = false
 
     package var isLeader: Bool { role == .leader }
@@ -217,7 +281,8 @@ extension StateReport: Report {
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try fields.numbers("awaitedPeers")
         refusingPeers = try fields.numbers("refusingPeers")
-        (unheard, untried) = (try fields.numbers("unheard"), try fields.numbers("untried"))
+        unheard = try fields.numbers("unheard")
+        untried = try fields.numbers("untried")
         replayed = try fields.numbers("replayed")
         distant = try fields.numbers("distant")
         fittingTimeout = try fields.millisecondsIfPresent("fittingTimeout")

@@ -1,43 +1,55 @@
 package import Raft
 
-/// A datagram of a client to the leader's store: the arguments of Store.
+/// The arguments of one Store RPC, with which a client sends part of a request to the leader's
+/// key-value store or fetches part of the response.
 package struct StoreDatagram: Hashable, Sendable {
-    /// The purpose of a datagram.
+    /// What a store datagram carries or asks for.
     package enum Part: Hashable, Sendable {
+        /// Carries a piece of the client's request.
         case question(Piece)
-        /// Asks for the answer, beginning at this byte.
+        /// Asks for the piece of the response that begins at the given byte offset.
         case answer(from: Int)
     }
 
-    /// A random number, the same in all datagrams about one question.
+    /// A random number that is the same in all datagrams that belong to one store request.
     package var number: UInt64
 
     package var part: Part
 
-    package init(number: UInt64, _ part: Part) {
-        self.number = number
+    package init(number requestID: UInt64, _ part: Part) {
+        self.number = requestID
         self.part = part
     }
 }
 
-/// The state of a question about the store: the reply to Store.
+/// A peer's reply to a ``StoreDatagram``, which is either a piece of the response or the status of
+/// the request.
 package enum StoreReply: Hashable, Sendable {
+    /// A piece of the store's response.
     case answer(Piece)
-    /// The peer has this piece of the question, and waits for the others.
+    /// The peer has received this piece of the request, and is waiting for the remaining pieces.
     case incomplete
-    /// The peer has the whole question, and is working on the answer.
+    /// The peer has the whole request, and is still working on the response.
     case pending
-    /// The peer does not know the question, or has forgotten it. The client must begin again.
+    /// The peer does not know the request, or has forgotten it.
+    ///
+    /// The client must send the request again from the beginning.
     case unknownQuestion
-    /// The peer does not lead, and has done nothing. This other peer may lead.
+    /// The peer is not the leader, and has done nothing.
+    ///
+    /// The value is the peer that it believes to be the leader, if any.
     case notLeader(NodeID?)
-    /// The peer has no room for another question, and has done nothing.
+    /// The peer has no room for another request, and has done nothing.
     case busy
-    /// The leadership has ended in the meantime. The changes may take effect, or not.
+    /// The peer lost its leadership while it was handling the request.
+    ///
+    /// The requested changes may or may not take effect.
     case undecided
-    /// Without keys, only the machines of the peers get an answer.
+    /// The client may not use the store.
+    ///
+    /// In a cluster without keys, only clients on the peers' own machines may.
     case forbidden
-    /// The peer has no store that it can read.
+    /// The peer has no key-value store that it can read.
     case noStore
 }
 

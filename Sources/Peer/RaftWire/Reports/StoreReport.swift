@@ -1,20 +1,22 @@
 package import Raft
 
-/// The state of the service's data on a peer, which is part of the peer's state report.
+/// Statistics about a peer's key-value store and log, as part of that peer's ``StateReport``.
 package struct StoreReport: Hashable, Sendable {
-    /// The log index of the last change of any key.
+    /// The log index of the most recent change to any key.
     package var revision: LogIndex
 
-    /// The number of keys.
+    /// The number of keys in the store.
     package var keys: UInt64
 
-    /// The number of bytes that count against the limit of the store.
+    /// The number of bytes that count toward the store's size limit.
     package var bytes: UInt64
 
     /// The approximate size of the log's entries, in bytes.
     package var logBytes: UInt64
 
-    /// The last entry that the snapshot replaces; zero if there is no snapshot.
+    /// The index of the last log entry that the snapshot covers.
+    ///
+    /// It is zero if there is no snapshot.
     package var snapshotIndex: LogIndex
 
     /// The size of the snapshot, in bytes.

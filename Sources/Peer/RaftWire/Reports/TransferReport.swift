@@ -1,20 +1,26 @@
 package import Raft
 
-/// The outcome of a request that steers a peer, such as Transfer, Drain or Pause.
+/// A peer's reply to a control request such as Transfer, Drain or Pause.
 package struct TransferReport: Hashable, Sendable {
-    /// Whether a transfer began, or the peer is in the requested state.
+    /// Whether the peer has begun the requested leadership transfer, or is now in the requested
+    /// state.
     package var isAccepted: Bool
 
-    /// The leader, as far as the peer knows; ask it if the peer itself cannot hand over.
+    /// The current leader, if the peer knows one.
+    ///
+    /// A client whose transfer request reached a follower can retry there.
     package var leader: NodeID?
 
-    /// The peer's term.
+    /// The replying peer's current term.
     package var term: Term
 
-    /// Why the peer rejected the request, in a few dozen bytes, so that the reply fits.
+    /// The reason why the peer rejected the request.
+    ///
+    /// It is limited to a few dozen bytes so that the reply fits.
     package var reason: String?
 
-    /// The reason if the request came from another machine, in a cluster without keys.
+    /// The reason that a peer without keys gives when it rejects a control request from another
+    /// machine.
     package static let notLocal = "accepted only from its own machine, over a loopback address"
 
     package init(isAccepted: Bool, leader: NodeID?, term: Term, reason: String? = nil) {
