@@ -1,27 +1,45 @@
 package import Raft
 package import RaftWire
 
-/// The leader of the cluster, or why there is none, as far as the replies of its peers show.
+/// The leader that the peers' replies agree on, or the reason why they do not agree on one.
+///
+/// A client accepts a leader only if a majority of the members name it in the same term, and the
+/// leader itself is part of that majority. Suppose that a cluster has the peers 1 to 5:
+///
+/// - Peer 1 led term 4, and is now cut off together with peer 2. Both still name peer 1, but two
+///   peers are not a majority. Peers 3, 4 and 5 name peer 3 in term 5, so peer 3 is the leader. A
+///   client that believed the first peer to claim leadership could have picked peer 1.
+/// - If the client reaches only peers 1 and 2, the result is ``tooFewReplies(_:)``. The majority is
+///   counted among all members, and not just among those that reply.
+/// - Now the partition heals, and peer 3 crashes. The other four peers name it until they notice.
+///   The result is ``leaderSilent(_:)``, because a majority alone would point to a dead leader.
 package enum Agreement: Hashable, Sendable {
-    /// This many of the members, a majority, name this leader in this term, and so does
-    /// the leader itself.
+    /// A majority of the members, including the leader itself, name this leader in this term.
+    ///
+    /// `peers` is the number of members that do.
     case leader(Leadership, peers: Int)
 
-    /// Too few peers answer to make a majority.
+    /// Fewer than a majority of the members replied.
+    ///
+    /// The value is the number that did.
     case tooFewAnswer(Int)
-    /// No peer that answers knows a leader.
+    /// None of the members that replied knows a leader.
     case nobodyNamed
-    /// A majority names a leader that does not answer.
+    /// A majority names a leader, but that leader did not reply.
     case leaderSilent(Leadership)
-    /// A majority names a leader that sees itself as something else.
+    /// A majority names a leader, but that peer does not confirm it.
+    ///
+    /// The last two values are the role and the term that the peer reports instead.
     case leaderDenies(Leadership, StateReport.Role, Term)
-    /// No leader is named by a majority in one term.
+    /// No majority names the same leader in the same term.
+    ///
+    /// The value lists the different leaders that were named.
     case divided([Leadership])
-    /// Several peers lead in the same term, which no election can cause.
+    /// Several peers claim to lead the same term, which no Raft election can cause.
     case doubled([NodeID], Term)
 
     package var leadership: Leadership? {
-        if case .leader(let leadership, _) = self { leadership } else { nil }
+        if case .leader(let agreed, _) = self { agreed } else { nil }
     }
 }
 
@@ -32,13 +50,13 @@ extension ClusterView {
         let reports = reports.filter { members.contains($0.id) }
         let quorum = members.count / 2 + 1
         guard reports.count >= quorum else { return .tooFewAnswer(reports.count) }
-        if let doubled { return doubled }
+        if let conflict = doubled { return conflict }
         let named = reports.compactMap(\.leadership)
         if let agreed = reports.leadership(namedBy: quorum) {
             return .leader(agreed, peers: named.count { $0 == agreed })
         }
         guard !named.isEmpty else { return .nobodyNamed }
-        let majority = named.first { one in named.count { $0 == one } >= quorum }
+        let majority = named.first { candidate in named.count { $0 == candidate } >= quorum }
         guard let majority else {
             var seen = Set<Leadership>()
             return .divided(named.filter { seen.insert($0).inserted })
@@ -49,13 +67,13 @@ extension ClusterView {
 
     private var doubled: Agreement? {
         let leaders = reports.filter { $0.role == .leader }
-        let rivals = leaders.filter { one in leaders.count { $0.term == one.term } > 1 }
-        guard let term = rivals.map(\.term).max() else { return nil }
-        return .doubled(rivals.filter { $0.term == term }.map(\.id), term)
+        let conflicting = leaders.filter { leader in leaders.count { $0.term == leader.term } > 1 }
+        guard let term = conflicting.map(\.term).max() else { return nil }
+        return .doubled(conflicting.filter { $0.term == term }.map(\.id), term)
     }
 }
 
-/// A leader and its term.
+/// The id of a leader, together with the term that it leads.
 package struct Leadership: Hashable, Sendable, CustomStringConvertible {
     package let leader: NodeID
     package let term: Term
@@ -69,21 +87,24 @@ package struct Leadership: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension StateReport {
-    /// The leader that the peer knows, and its term; `nil` if it knows no leader.
+    /// The leader that the reporting peer knows, together with the current term.
+    ///
+    /// It is `nil` if the peer knows no leader.
     package var leadership: Leadership? {
         leader.map { Leadership(leader: $0, term: term) }
     }
 }
 
 extension Sequence<StateReport> {
-    /// The leader that is agreed on: this many peers name it in one term, and so does the leader
-    /// itself.
+    /// Returns the leader that at least `count` of these reports name in the same term, including
+    /// the leader's own report.
     ///
-    /// This is the only rule for who leads. If it fits several leaders, the newest term counts.
+    /// This is the one rule by which clients decide who leads. If several leaders satisfy it, the
+    /// one with the newest term wins.
     ///
     /// - Parameter count: A majority of the *configured* peers, so that the smaller side of a
     ///   partition never agrees on a leader.
-    /// - Returns: The leader; `nil` if there is none.
+    /// - Returns: The leader, or `nil` if the reports do not agree on one.
     package func leadership(namedBy count: Int) -> Leadership? {
         filter(\.isLeader).compactMap(\.leadership)
             .filter { candidate in self.count { $0.leadership == candidate } >= count }

@@ -4,7 +4,8 @@ package import Raft
 internal import RaftConfiguration
 internal import RaftWire
 
-/// A socket that may be shared; it is closed with its last reference.
+/// A reference-counted wrapper around a UDP socket, which closes the socket when the last reference
+/// is released.
 private final class UDPSocketOwner {
     let socket: UDPSocket
 
@@ -13,10 +14,17 @@ private final class UDPSocketOwner {
     }
 }
 
-/// Sends requests and receives replies.
+/// Sends a client's requests to the peers over UDP, and turns the datagrams that come back into
+/// events.
 ///
-/// For each version of the internet protocol, it has one socket for remote peers, and one for the
-/// peers of this machine.
+/// ``PeerQuery`` decides what to send and when, and this type does the I/O. It encodes and signs
+/// each request, sends it to every address at which the peer may be, and responds to the peer's
+/// challenges. It accepts a reply only if the reply comes from such an address and carries the
+/// right peer id. ICMP errors and failed name lookups become events too, so that a query need not
+/// wait for a peer that cannot reply.
+///
+/// For each IP version, the transport uses one socket for remote peers and one for the peers on
+/// this machine. It identifies a peer by its index in the configuration's list of peers.
 package struct ClientTransport: ~Copyable {
     private let codec: DatagramCodec
     private let configuration: ClusterConfiguration
@@ -24,32 +32,49 @@ package struct ClientTransport: ~Copyable {
     private var requests: SignedRequests
     private var sockets: [UDPSocketOwner] = []
     private let own: [SocketAddress]
-    /// Requests that wait for the address of their peer, by the peer's index.
+    /// The requests that are waiting for their peer's host name to be resolved, keyed by the peer's
+    /// index.
     private var undelivered: [Int: [UInt8]] = [:]
-    /// The last request that changes a peer, by the peer's index.
+    /// The most recent control request (such as Drain) for each peer, keyed by the peer's index.
     private var orders: [Int: Order] = [:]
-    /// Events that happened while requests were sent.
+    /// The events that the next call of `receive` returns.
+    ///
+    /// Some of them arise while requests are being sent.
     private var events: [PeerQuery.Event] = []
 
-    /// The earliest time to read this machine's signposts again.
+    /// The earliest time at which to check again whether a peer on this machine has announced a
+    /// different address (see `LocalRedirect`).
     private var nextSearch = Instant.zero
 
-    /// How long a request must have had no answer before the peer may be elsewhere.
+    /// How long a peer must leave a request unanswered before the client checks whether the peer
+    /// listens at another address on this machine.
     private static let silence = Duration.milliseconds(20)
 
-    /// A request that changes the peer that gets it.
+    /// A request such as Drain, which changes the peer that receives it and so must reach the right
+    /// peer.
     ///
-    /// No request names its receiver, and without keys any peer obeys. So each attempt first asks
-    /// for the state, and the request follows only to the address from which the right id answers.
+    /// Requests do not name their receiver, and a peer without keys cannot tell that a request was
+    /// meant for another. So each attempt first sends GetState, and the real request goes only to
+    /// the address from which the expected peer id replies.
+    ///
+    /// Suppose that an operator drains peer 2, but the client's cluster file lists the address
+    /// where peer 3 is listening. Sent directly, the request would drain peer 3. Instead, the reply
+    /// to GetState carries id 3, and the client reports the mismatch without sending the request.
     private struct Order {
         let sequence: UInt64
-        /// The request, while it waits for that answer.
+        /// The encoded request, while it waits for the reply to GetState.
+        ///
+        /// It is `nil` once the request has been sent.
         var bytes: [UInt8]?
-        /// Where it has gone, because a repetition must not reach a second machine with this id.
+        /// The address to which the request was sent, or `nil` if it has not been sent yet.
+        ///
+        /// A retry goes only there, so that it cannot reach a second machine with the same peer id.
         var receiver: SocketAddress?
     }
 
-    /// Starts to look up the names of the peers; without keys, nothing is signed.
+    /// Creates a transport, and starts resolving the peers' host names.
+    ///
+    /// If `keys` is `nil`, requests are not signed.
     init(_ configuration: ClusterConfiguration, _ keys: KeyRing? = nil) throws(SystemError) {
         let own = try SocketAddress.ownAddresses()
         let peerAddresses = try PeerAddresses(
@@ -61,7 +86,10 @@ package struct ClientTransport: ~Copyable {
         self.peerAddresses = peerAddresses
     }
 
-    /// Sends a request as soon as the address of its peer is known.
+    /// Sends a request to its peer.
+    ///
+    /// If the peer's host name is still being resolved, the request is sent once the address is
+    /// known.
     package mutating func send(_ request: PeerQuery.Request) throws(SystemError) {
         let index = request.peerIndex
         let sequence = request.sequence
@@ -80,9 +108,11 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    /// The address that got a peer's order, if a look-up has replaced it since.
+    /// Returns the address that received a peer's control request, if that is no longer among the
+    /// peer's addresses.
     ///
-    /// The order must not go to a second address, so its reply can only come from there.
+    /// A name lookup may replace the address in the meantime. The request must not go to a second
+    /// address, so its reply can only come from the old one.
     private func formerReceiver(of index: Int) -> SocketAddress? {
         orders[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
@@ -105,12 +135,12 @@ package struct ClientTransport: ~Copyable {
         }
         if peerAddresses.isUnknown(index) { undelivered[index] = bytes }
         guard !addresses.isEmpty else { return }
-        var isOnItsWay = false
-        for address in addresses where send(bytes, at: address) { isOnItsWay = true }
-        if !isOnItsWay { events.append(.unreachable(.noRoute, index)) }
+        var wasSent = false
+        for address in addresses where send(bytes, at: address) { wasSent = true }
+        if !wasSent { events.append(.unreachable(.noRoute, index)) }
     }
 
-    /// Sends a datagram; false if the address cannot be reached.
+    /// Sends a datagram to an address, and returns false if the address cannot be reached.
     private mutating func send(_ bytes: [UInt8], at address: SocketAddress) -> Bool {
         switch socket(to: address)?.socket.send(bytes, to: address) {
         case .sent, .wouldBlock: true
@@ -118,21 +148,26 @@ package struct ClientTransport: ~Copyable {
         }
     }
 
-    /// Learns where this machine's peers still listen, at most once a second.
+    /// Checks whether peers on this machine announce that they listen at other addresses than the
+    /// cluster file lists.
+    ///
+    /// The check runs at most once a second.
     private mutating func readSignposts() {
         guard .now >= nextSearch else { return }
         nextSearch = .now + .seconds(1)
-        for signpost in Signpost.all(for: configuration) {
-            guard let index = configuration.peers.firstIndex(where: { $0.id == signpost.id })
+        for redirect in Signpost.all(for: configuration) {
+            guard let index = configuration.peers.firstIndex(where: { $0.id == redirect.id })
             else { continue }
-            _ = peerAddresses.note(index, elsewhere: signpost.address, at: .now)
+            _ = peerAddresses.note(index, elsewhere: redirect.address, at: .now)
         }
     }
 
-    /// The socket for an address; `nil` if this machine does not support its protocol.
+    /// Returns the socket to use for an address, or `nil` if this machine does not support the
+    /// address's IP version.
     ///
-    /// A peer of this machine is always asked from a loopback address. Without keys it obeys only
-    /// requests from there, because no datagram from outside can have such a source.
+    /// Requests to a peer on this machine are always sent from a loopback address. A peer without
+    /// keys obeys control requests only from such an address, because no datagram from another
+    /// machine can have it as its source.
     private mutating func socket(to address: SocketAddress) -> UDPSocketOwner? {
         let local: SocketAddress =
             address.isLocal(among: own)
@@ -147,12 +182,14 @@ package struct ClientTransport: ~Copyable {
 }
 
 extension ClientTransport {
-    /// The most datagrams to read from one socket before checking the time again.
+    /// The maximum number of datagrams to read from one socket before checking the time again.
     private static let datagramsPerTurn = 256
 
     var descriptors: [CInt] { sockets.map { $0.socket.descriptor } + peerAddresses.descriptors }
 
-    /// Waits for events, and returns them in their order; empty at the deadline.
+    /// Waits for replies and delivery errors, and returns them in the order in which they occurred.
+    ///
+    /// The result is empty if the wait ends without any, for example at the deadline.
     package mutating func receive(
         until deadline: Instant?, or descriptors: [CInt] = [], hangUpOf output: CInt? = nil
     ) throws(SystemError) -> [PeerQuery.Event] {
@@ -166,7 +203,7 @@ extension ClientTransport {
         return events
     }
 
-    /// Sends the requests that have waited for an address, if the look-up is done.
+    /// Sends the requests that were waiting for name lookups that have now finished.
     private mutating func deliverWhatCanBe() {
         for index in peerAddresses.finishLookups() {
             guard let bytes = undelivered.removeValue(forKey: index) else { continue }
@@ -183,7 +220,9 @@ extension ClientTransport {
         while let failure = owner.socket.nextDeliveryFailure() { take(failure) }
     }
 
-    /// Accepts a reply from the address of a peer, and drops everything else.
+    /// Authenticates and handles a datagram from a peer's address.
+    ///
+    /// Datagrams from other addresses are dropped.
     private mutating func take(_ datagram: RaftPOSIX.Datagram) {
         guard !datagram.isTruncated else { return }
         let source = datagram.source
@@ -201,7 +240,8 @@ extension ClientTransport {
     private mutating func take(_ bytes: [UInt8], from index: Int, at source: SocketAddress) {
         guard case .reply(let reply, let id, let sequence)? = try? codec.decode(bytes)
         else { return }
-        guard id == configuration.peers[index].id, reply.claimedSender ?? id == id else {
+        let claimedSender = reply.claimedSender ?? id
+        guard id == configuration.peers[index].id, claimedSender == id else {
             return note(.otherPeer(id), of: index, at: source)
         }
         peerAddresses.noteContact(index, from: source, at: .now)
@@ -209,11 +249,12 @@ extension ClientTransport {
         if case .state = reply { sendOrder(sequence, to: index, at: source) }
     }
 
-    /// Sends the order that has waited for this answer, if there is one.
+    /// Sends the control request that was waiting for the peer to confirm its id at `source`, if
+    /// there is such a request.
     private mutating func sendOrder(_ sequence: UInt64, to index: Int, at source: SocketAddress) {
-        guard let order = orders[index], order.sequence == sequence, let bytes = order.bytes,
-            order.receiver ?? source == source
+        guard let request = orders[index], request.sequence == sequence, let bytes = request.bytes
         else { return }
+        if let receiver = request.receiver, receiver != source { return }
         orders[index] = Order(sequence: sequence, bytes: nil, receiver: source)
         _ = send(requests.sign(bytes, to: index), at: source)
     }

@@ -3,35 +3,39 @@ package import Raft
 internal import RaftConfiguration
 internal import RaftWire
 
-// Gathers what a verdict needs: the peers' states, after they have tried their paths.
+// Collects the input for the cluster's health verdict: the state of each peer after it has probed
+// its network paths.
 extension ClusterClient {
-    /// The view for a verdict, and each peer's last round trip.
+    /// Collects the state of all peers for a health check, and returns it with each peer's latest
+    /// round-trip time.
     ///
-    /// A failover or a start is over in a moment. So a view that is not `good` is asked for again, for
-    /// up to `patience`. All questions end at the deadline.
+    /// A failover or a startup takes only a moment, and should not be reported as a fault. So while
+    /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. All polling
+    /// ends at the deadline.
     package func examine(
-        until deadline: Instant, patience: Duration = .milliseconds(500),
+        until deadline: Instant, patience settlingTime: Duration = .milliseconds(500),
         isGood: (ClusterView) -> Bool
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
         let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: .milliseconds(25))
         var query = query(.paths, policy)
         var start = Instant.now
-        var nextFollowing = start
+        var nextDiscoveryTime = start
         func view(of query: PeerQuery) -> ClusterView {
             query.view(of: configuration, at: .now, notOlderThan: .seconds(2))
         }
         while true {
             try run(&query, until: deadline) { query in
                 let view = view(of: query)
-                if view.hasUnknownMembers, .now >= nextFollowing { return true }
-                return view.isComplete && !view.isTryingPaths
-                    && (isGood(view) || .now >= start + patience)
+                if view.hasUnknownMembers, .now >= nextDiscoveryTime { return true }
+                guard view.isComplete, !view.isTryingPaths else { return false }
+                return isGood(view) || .now >= start + settlingTime
             }
-            guard view(of: query).hasUnknownMembers, .now >= nextFollowing, .now < deadline else {
+            guard view(of: query).hasUnknownMembers, .now >= nextDiscoveryTime, .now < deadline
+            else {
                 break
             }
-            nextFollowing = .now + .seconds(1)
-            if followMembers(in: view(of: query), until: min(deadline, nextFollowing)) {
+            nextDiscoveryTime = .now + .seconds(1)
+            if followMembers(in: view(of: query), until: min(deadline, nextDiscoveryTime)) {
                 query = self.query(.paths, policy)
                 start = .now
             }
@@ -41,7 +45,9 @@ extension ClusterClient {
         return (last, query.targets.map(\.roundTrip))
     }
 
-    /// Asks the leader what a change waits for, if the view shows that one is due.
+    /// Asks the leader what is blocking a membership change, and stores the reply in the view.
+    ///
+    /// It does nothing unless the view shows that a change is in progress or due.
     package func addWait(to view: inout ClusterView, until deadline: Instant) throws {
         guard let leader = view.leaderReport, leader.isChanging || view.hasOtherMembers,
             let index = index(of: leader.id)
@@ -51,22 +57,26 @@ extension ClusterClient {
 }
 
 extension ClusterView {
-    /// Whether a peer is still trying its path to a peer that answers this machine.
+    /// Whether any peer is still probing its network path to another peer that this client can
+    /// reach.
     fileprivate var isTryingPaths: Bool {
         reports.contains { $0.untried.contains { report(of: $0) != nil } }
     }
 
-    /// Counts the paths as cut that have been tried in vain for several round trips.
+    /// Marks a network path between two peers as cut if it has been probed without success for
+    /// several round trips.
     ///
-    /// With a long election timeout, a peer would come to that result only after the deadline.
+    /// With a long election timeout, the peers would reach that conclusion themselves only after
+    /// the client's deadline.
     ///
-    /// A path to or from the leader needs no trial, because the heartbeats have already failed on it.
+    /// A path to or from the leader needs no probing, because heartbeats have already failed on it.
     /// It counts as cut even if a slow peer has left no time for several round trips.
     package mutating func giveUpPaths(of query: PeerQuery, since start: Instant) {
-        let span = .milliseconds(200) + (query.targets.compactMap(\.roundTrip).max() ?? .zero) * 3
+        let slowestRoundTrip = query.targets.compactMap(\.roundTrip).max() ?? .zero
+        let probeDuration = .milliseconds(200) + slowestRoundTrip * 3
         for (index, target) in query.targets.enumerated() {
             guard var report = peers[index].report, let last = target.replies.last else { continue }
-            let wasTried = last.asked >= start + span
+            let wasTried = last.asked >= start + probeDuration
             let cut = report.untried.filter { wasTried || report.isLeader || $0 == report.leader }
             report.unheard = (report.unheard + cut).sorted()
             report.untried.removeAll(where: cut.contains)

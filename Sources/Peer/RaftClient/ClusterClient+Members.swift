@@ -3,32 +3,45 @@ package import Raft
 package import RaftConfiguration
 package import RaftWire
 
-/// A peer's whole reply to GetMembers.
+/// A peer's complete reply to GetMembers, assembled from all of its pages.
 package struct MembersReport: Hashable, Sendable {
     package let id: NodeID
 
-    /// Its file and its standing.
+    /// The digest of the peer's cluster file, together with the peer's disk id, cluster id and
+    /// membership version.
     package let file: ConfigurationDigest
 
-    /// What a change waits for, if this peer leads.
+    /// A description of what is blocking a membership change.
+    ///
+    /// It is `nil` unless this peer leads and a change is blocked.
     package let waitingFor: String?
 
-    /// `nil` if the peer has none, or if the pieces did not arrive.
+    /// The peer's membership record.
+    ///
+    /// It is `nil` if the peer has none, or if some of its pieces did not arrive.
     package let record: MembershipRecord?
 
+    /// A machine that uses this cluster's name and that the peer hears from, but that the peer does
+    /// not accept as a member.
+    ///
+    /// It is `nil` if there is none.
     package let stranger: Stranger?
 }
 
-// The file is only a list of peers to begin with.
+// The cluster file is only a starting point. The client learns the actual members from the peers.
 extension ClusterClient {
-    /// The reports of the peers with these indices, or of all, as far as they answer.
+    /// Fetches the membership reports of the peers at the given indices, or of all peers if
+    /// `indices` is `nil`.
+    ///
+    /// Peers that do not reply are left out of the result.
     package func membersReports(
         ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws -> [MembersReport] {
         let targets = try replies(to: .members(from: nil), ofPeersAt: indices, until: deadline)
         return zip(configuration.peers, targets).compactMap { peer, target in
             guard
-                case .members(.first(let file, let reason, let stranger))? = target.replies.first?
+                case .members(.first(let file, let reason, let foreignPeer))? = target.replies
+                    .first?
                     .reply
             else {
                 return nil
@@ -38,13 +51,14 @@ extension ClusterClient {
             }
             return MembersReport(
                 id: peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes),
-                stranger: stranger)
+                stranger: foreignPeer)
         }
     }
 
-    /// Adds the members of a peer's record that this client does not know; false if there are none.
+    /// Fetches a peer's membership record, and adds the members that this client does not know yet.
     ///
-    /// Indices stay valid, but a query that is under way must begin again.
+    /// Returns whether any were added. Existing peer indices stay valid, but the caller must
+    /// restart any query that is in progress.
     package func followMembers(of id: NodeID, until deadline: Instant) -> Bool {
         guard let index = index(of: id),
             let record = try? membersReports(ofPeersAt: [index], until: deadline).first?.record
@@ -52,22 +66,28 @@ extension ClusterClient {
         return follow(record)
     }
 
-    /// Adds the members that a view names and this client does not know; false if there are none.
+    /// Adds the members that the peers in a view report but this client does not know yet.
+    ///
+    /// Returns whether any were added.
     package func followMembers(in view: ClusterView, until deadline: Instant) -> Bool {
         guard view.hasUnknownMembers, let id = view.newestMembers?.id else { return false }
         return followMembers(of: id, until: deadline)
     }
 
-    /// Goes on with a new file, and keeps this machine's peers that it omits: one may still lead.
+    /// Switches to a new cluster file.
+    ///
+    /// Peers on this machine are kept even if the new file omits them, because one of them may
+    /// still be the leader.
     package func follow(file: ClusterConfiguration) throws {
         let here = try peersHere().map { configuration.peers[$0] }
         try use(file.including(here))
     }
 
-    /// Forgets the peers that neither the file nor the members name; false if there are none.
+    /// Forgets the peers that are neither in the cluster file nor members any longer, and returns
+    /// whether there were any.
     ///
-    /// A peer stays if the caller or a signpost has said that it runs on this machine. A query that
-    /// is under way must begin again.
+    /// A peer is kept if it is known to run on this machine, either from the caller or from a
+    /// `LocalRedirect`. The caller must restart any query that is in progress.
     package func dropFormerMembers(in view: ClusterView) -> Bool {
         guard let members = view.newestMembers?.members else { return false }
         let kept = configuration.peers.indices.filter { index in
@@ -78,6 +98,9 @@ extension ClusterClient {
         return narrower != configuration && (try? use(narrower)) != nil
     }
 
+    /// Adds the voting members of a membership record that this client does not know yet.
+    ///
+    /// Returns whether any were added.
     package func follow(_ record: MembershipRecord) -> Bool {
         var wider = configuration
         for member in record.members where member.votes && wider.peer(member.id) == nil {
@@ -89,7 +112,8 @@ extension ClusterClient {
 }
 
 extension ClusterConfiguration {
-    /// The same configuration with those of these peers that it lacks.
+    /// Returns this configuration with each of the given peers added, unless it already has a peer
+    /// with that id.
     func including(_ others: [Peer]) -> Self {
         others.filter { peer($0.id) == nil }.reduce(self) {
             $0.adding($1.id, at: $1.address, priority: $1.priority)

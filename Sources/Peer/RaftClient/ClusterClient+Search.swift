@@ -3,100 +3,119 @@ package import Raft
 internal import RaftConfiguration
 internal import RaftWire
 
-// While a change is under way, the file omits peers, or has addresses that they do not have yet.
+// Finds peers that are not where the cluster file says. During a membership change, the file may
+// omit peers, or list addresses that they do not use yet.
 extension ClusterClient {
-    /// The longest that a search may take from the question that needs it.
+    /// The maximum time that a search for moved peers may take away from the query that needs it.
     private static let searchSpan = Duration.milliseconds(250)
 
-    /// Where a peer has answered, if that is not its address in the file.
+    /// Returns the address from which a peer last replied, if that differs from its address in the
+    /// cluster file.
     package func otherAddress(ofPeerAt index: Int) -> SocketAddress? {
         transport.peerAddresses.otherAddress(of: index)
     }
 
-    /// Whether a peer is on this machine at present; one that was found here may have moved away.
+    /// Returns whether a peer currently runs on this machine.
+    ///
+    /// The result can change, because a peer may move to another machine.
     package func isHere(_ id: NodeID) -> Bool {
         (try? peersHere())?.contains { configuration.peers[$0].id == id } ?? false
     }
 
-    /// Takes the addresses in a reply that a query waits for; returns the peers with a new one.
+    /// Records the new addresses of moved peers that a state report mentions, and returns the
+    /// indices of those peers.
     ///
-    /// Other replies do not count, because anybody can forge them.
+    /// The report is used only if one of the queries is waiting for it, because anybody could forge
+    /// an unsolicited reply.
     func findMovedPeers(in event: PeerQuery.Event, of queries: [PeerQuery]) -> [Int] {
         guard case .reply(.state(let report), let sender, let sequence) = event,
             queries.contains(where: { $0.awaits(sequence, from: sender) })
         else { return [] }
-        // A peer that has started with the new file takes a member at its old address for a stranger.
+        // A peer that was started with the new cluster file reports a member at its old address as
+        // a foreign peer.
         let missing = report.stranger.flatMap {
             $0.kind == .member ? MovedPeer($0.id, at: $0.address) : nil
         }
         return (report.moved + [missing].compactMap(\.self)).compactMap { peer in
-            guard let index = index(of: peer.id), let address = SocketAddress(text: peer.address),
-                !address.isLoopback || transport.peerAddresses.answersHere(sender),
-                transport.peerAddresses.note(index, elsewhere: address, at: .now)
+            guard let index = index(of: peer.id), let address = SocketAddress(text: peer.address)
+            else { return nil }
+            // A loopback address is useful only if the reporting peer is on this machine.
+            let isUsable = !address.isLoopback || transport.peerAddresses.answersHere(sender)
+            guard isUsable, transport.peerAddresses.note(index, elsewhere: address, at: .now)
             else { return nil }
             return index
         }
     }
 
-    /// Asks the peers where they hear each other; returns whether one answers at another address.
+    /// Asks the peers which addresses they receive each other's datagrams from.
+    ///
+    /// Returns whether any peer replies at a different address than the cluster file lists.
     package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
         var search = query(.state)
         try run(&search, until: min(deadline, .now + Self.searchSpan), isEnough: isOver)
         return configuration.peers.indices.contains { otherAddress(ofPeerAt: $0) != nil }
     }
 
-    /// Runs a query to its end.
+    /// Runs a query until it finishes or the deadline passes, searching for peers that have moved.
     ///
-    /// If a peer is missing, it also asks all peers for their state, which says where that peer is.
+    /// If a peer cannot be reached, the client also asks all peers for their state, because their
+    /// reports say where the missing peer is now.
     func runSearching(_ query: inout PeerQuery, until deadline: Instant) throws(SystemError) {
         repeat {
             try advance(&query, until: deadline)
         } while !query.isFinished && !query.missesPeer && .now < deadline
         if query.missesPeer {
-            var both = [query, self.query(.state)]
+            var queries = [query, self.query(.state)]
             let limit = min(deadline, .now + Self.searchSpan)
-            while !both[1].isFinished, !isOver(both[1]), .now < limit {
-                try advance(&both, until: limit)
+            while !queries[1].isFinished, !isOver(queries[1]), .now < limit {
+                try advance(&queries, until: limit)
             }
-            query = both[0]
+            query = queries[0]
         }
         while !query.isFinished, .now < deadline { try advance(&query, until: deadline) }
         noteUnresolved(in: &query)
     }
 
-    /// A search waits for one answer and for the addresses that this names, never for a dead peer.
+    /// Returns whether a search for moved peers can end.
+    ///
+    /// A search waits for the first reply, and then for the peers that are reported at new
+    /// addresses. It never waits for a peer that is simply dead.
     private func isOver(_ search: PeerQuery) -> Bool {
-        search.targets.contains { !$0.replies.isEmpty }
-            && !search.targets.indices.contains {
-                search.targets[$0].next != nil && transport.peerAddresses.mayBeElsewhere($0)
-            }
+        let hasReply = search.targets.contains { !$0.replies.isEmpty }
+        let isWaitingForMovedPeer = search.targets.indices.contains {
+            search.targets[$0].next != nil && transport.peerAddresses.mayBeElsewhere($0)
+        }
+        return hasReply && !isWaitingForMovedPeer
     }
 
-    /// Takes the peers that say that they run on this machine, although the file does not.
+    /// Finds the peers that announce that they run on this machine although the cluster file says
+    /// otherwise, and sends their requests there from now on.
     ///
-    /// This may add peers; a query that is under way must then begin again.
+    /// This may add peers, in which case the caller must restart any query that is in progress.
     package func followSignposts() throws(SystemError) {
-        for signpost in Signpost.all(for: configuration) {
-            if index(of: signpost.id) == nil, let address = try? PeerAddress("\(signpost.address)")
+        for redirect in Signpost.all(for: configuration) {
+            if index(of: redirect.id) == nil, let address = try? PeerAddress("\(redirect.address)")
             {
                 let priority = Membership.defaultPriority
-                try use(configuration.adding(signpost.id, at: address, priority: priority))
+                try use(configuration.adding(redirect.id, at: address, priority: priority))
             }
-            guard let index = index(of: signpost.id) else { continue }
-            transport.peerAddresses.pin(index, to: signpost.address)
+            guard let index = index(of: redirect.id) else { continue }
+            transport.peerAddresses.pin(index, to: redirect.address)
         }
     }
 
-    /// Looks for peers of this machine that the file omits or moves, for ``peersHere()``.
+    /// Searches for peers on this machine that the cluster file omits or lists at another address,
+    /// so that ``localPeerIndices()`` includes them.
     ///
-    /// It leaves the caller at least half of the time until the deadline.
+    /// The search uses at most half of the time that is left until the deadline.
     package func searchHere(until deadline: Instant) throws(SystemError) {
         try followSignposts()
         let now = Instant.now
         guard now < deadline else { return }
         let limit = now + min((deadline - now) / 2, Self.searchSpan * 4)
         let known = configuration
-        // A peer that knows the leader has named the members, and the leader's address if it differs.
+        // One reply from a peer that knows the leader is enough. It lists the members, and the
+        // leader's address if that differs from the cluster file.
         _ = try view(until: limit) { $0.reports.contains { $0.leader != nil } }
         if configuration != known { try resolveNames(until: limit) }
     }

@@ -4,12 +4,23 @@ package import Raft
 package import RaftConfiguration
 package import RaftWire
 
-/// A client of a cluster: queries one peer or all of them, and finds the leader.
+/// A blocking client that queries the peers of a cluster and finds its leader.
 ///
-/// Everything happens on the calling thread, and only during a call. A call throws if a socket can
-/// no longer be used, or if this process has too many open files or threads.
+/// `raftctl` uses this class to talk to the peers. Methods such as ``view(asking:until:isEnough:)``
+/// and ``leader(until:where:)`` run a whole query, and return a ``ClusterView`` with each peer's
+/// state. A caller with its own event loop can instead create a ``PeerQuery`` with
+/// ``makeQuery(_:_:)``, and drive it with `advance`. The query decides what to send and when, while
+/// ``ClientTransport`` owns the sockets and the signatures.
+///
+/// The cluster file is only a starting point. If the peers report other members, or a member at
+/// another address, the client adds them to what it knows. Many methods identify a peer by its
+/// index in the peers of ``configuration``.
+///
+/// The client does its work on the calling thread, and only during a call. A call throws if a
+/// socket can no longer be used, or if this process has too many open files or threads.
 package final class ClusterClient {
-    /// The file, and the members that the file omits, as far as the peers have named them.
+    /// The contents of the cluster file, extended by any further members that the peers have
+    /// reported.
     package private(set) var configuration: ClusterConfiguration
 
     package private(set) var keys: KeyRing?
@@ -18,29 +29,38 @@ package final class ClusterClient {
 
     package var transport: ClientTransport
 
-    /// The index of the peer that the caller has named as this machine's.
+    /// The index of the peer that the caller has declared to run on this machine.
+    ///
+    /// It is `nil` if the caller has not named one.
     private(set) var expected: Int?
 
-    /// With keys, it signs requests, and drops unsigned replies unless the configuration accepts them.
+    /// Creates a client for a cluster.
+    ///
+    /// If keys are given, the client signs its requests, and drops unsigned replies unless the
+    /// configuration accepts them.
     package init(_ configuration: ClusterConfiguration, keys: KeyRing? = nil) throws(SystemError) {
         self.configuration = configuration
         self.keys = keys
         transport = try ClientTransport(configuration, keys)
     }
 
-    /// Goes on with other peers; a query that is under way must begin again.
+    /// Switches to another configuration.
+    ///
+    /// The caller must restart any query that is in progress.
     package func use(_ other: ClusterConfiguration) throws(SystemError) {
-        let here = expected.map { configuration.peers[$0] }
-        let other = other.including(here.map { [$0] } ?? [])
+        let localPeer = expected.map { configuration.peers[$0] }
+        let other = other.including(localPeer.map { [$0] } ?? [])
         let known = transport.peerAddresses
         transport = try ClientTransport(other, keys)
         transport.peerAddresses.inherit(from: known)
         configuration = other
-        expected = here.flatMap { index(of: $0.id) }
-        if let expected { transport.peerAddresses.noteHere(expected) }
+        expected = localPeer.flatMap { index(of: $0.id) }
+        if let index = expected { transport.peerAddresses.noteHere(index) }
     }
 
-    /// Goes on with other keys; a query that is under way must begin again.
+    /// Switches to other keys.
+    ///
+    /// The caller must restart any query that is in progress.
     package func use(keys other: KeyRing?) throws(SystemError) {
         let old = keys
         keys = other
@@ -50,21 +70,25 @@ package final class ClusterClient {
         }
     }
 
-    /// The descriptors that are readable when `advance` has something to take.
+    /// The file descriptors that become readable when `advance` has input to process.
     package var descriptors: [CInt] { transport.descriptors }
 
-    /// Starts a query to all peers.
+    /// Creates a query to all peers.
+    ///
+    /// Nothing is sent until the caller runs or advances the query.
     package func query(_ query: Query, _ policy: RetryPolicy = .once) -> PeerQuery {
-        // The number is random, so that only a program that sees the request can forge a reply.
+        // The sequence number is random, so that only a program that sees the request can forge a
+        // reply.
         let sequence = UInt64.random(in: 1..<1 << 52)
         return PeerQuery(
             of: configuration.peers.count, query, policy, sequence: sequence, at: .now)
     }
 
-    /// Sends the requests that are due, and waits for the first events.
+    /// Sends the query's requests that are due, waits for the next events, and passes them to the
+    /// query.
     ///
-    /// The wait also ends at the limit, when one of the descriptors becomes readable, and when the
-    /// reader of `output` is gone.
+    /// The wait also ends at `limit`, when one of `descriptors` becomes readable, or when the
+    /// reader of `output` closes its end.
     package func advance(
         _ query: inout PeerQuery, until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
@@ -74,7 +98,8 @@ package final class ClusterClient {
         query = queries[0]
     }
 
-    /// Advances several queries at once.
+    /// Sends the due requests of several queries, waits for the next events, and passes them to
+    /// every query.
     package func advance(
         _ queries: inout [PeerQuery], until limit: Instant?, or descriptors: [CInt] = [],
         hangUpOf output: CInt? = nil
@@ -92,7 +117,7 @@ package final class ClusterClient {
         }
     }
 
-    /// Runs a query until the replies are enough, the time is up, or no peer is left to ask.
+    /// Runs a query until `isEnough` returns true, the deadline passes, or no peer is left to ask.
     package func run(
         _ query: inout PeerQuery, until deadline: Instant,
         isEnough: (PeerQuery) -> Bool = { _ in false }
@@ -103,18 +128,19 @@ package final class ClusterClient {
         noteUnresolved(in: &query)
     }
 
-    /// Gives a query that ends the reason for each peer whose name is still being looked up.
+    /// Marks each peer whose host name is still being resolved as unreachable, so that a query that
+    /// ends now can say why the peer did not reply.
     func noteUnresolved(in query: inout PeerQuery) {
         for index in query.targets.indices {
-            if let silence = transport.peerAddresses.silence(of: index, at: .now) {
-                query.handle(.unreachable(silence, index), at: .now)
+            if let reason = transport.peerAddresses.silence(of: index, at: .now) {
+                query.handle(.unreachable(reason, index), at: .now)
             }
         }
     }
 
-    /// Runs a query, and returns all pages of each peer's reply, in the order of the file.
+    /// Runs a query, and returns all pages of each peer's reply, in the order of the cluster file.
     ///
-    /// If there are indices, only these peers are asked.
+    /// If `indices` is not `nil`, only the peers at those indices are asked.
     package func replies(
         to query: Query, ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
@@ -124,7 +150,9 @@ package final class ClusterClient {
         return query.targets
     }
 
-    /// Asks only the peers at these indices for their states; the others count as silent.
+    /// Asks only the peers at the given indices for their state.
+    ///
+    /// All other peers appear in the view as not having replied.
     package func view(
         ofPeersAt indices: [Int], until deadline: Instant
     ) throws(SystemError) -> ClusterView {
@@ -134,14 +162,15 @@ package final class ClusterClient {
         return query.view(of: configuration, at: .now)
     }
 
-    /// Asks each peer for its state, once; returns before the deadline if the replies are enough.
+    /// Asks every peer for its state, and returns the replies as a view of the cluster.
     ///
-    /// A client that relies on the lease asks ``Query/lease``.
+    /// The call returns early once `isEnough` accepts the view. A caller that wants to rely on the
+    /// leader's lease must pass `Query.lease`.
     package func view(
-        asking question: Query = .state, until deadline: Instant,
+        asking request: Query = .state, until deadline: Instant,
         isEnough: (ClusterView) -> Bool = { _ in false }
     ) throws(SystemError) -> ClusterView {
-        var query = query(question)
+        var query = query(request)
         try run(&query, until: deadline) { query in
             let view = query.view(of: configuration, at: .now)
             return view.hasUnknownMembers || isEnough(view)
@@ -149,15 +178,17 @@ package final class ClusterClient {
         let first = query.view(of: configuration, at: .now)
         guard first.hasUnknownMembers, .now < deadline else { return first }
         _ = followMembers(in: first, until: deadline)
-        query = self.query(question)
+        query = self.query(request)
         try run(&query, until: deadline) { isEnough($0.view(of: configuration, at: .now)) }
         return query.view(of: configuration, at: .now)
     }
 
-    /// Whether a peer holds a lease, on which the caller may rely until it expires.
+    /// Asks a peer whether it holds the leader lease, in a way that lets the caller rely on the
+    /// lease until it expires.
     ///
-    /// The query has a cost: a successor then waits until the lease has expired, and so does the
-    /// peer itself before it hands off. So ask only a peer that probably holds a lease.
+    /// This query has a cost. A successor must then wait until the reported lease has expired, and
+    /// so must the peer itself before it hands over leadership. So ask only a peer that probably
+    /// holds the lease.
     package func hasLease(
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
@@ -170,7 +201,8 @@ package final class ClusterClient {
 
     /// Polls until the peers agree on a leader that satisfies `isWanted`, or until the deadline.
     ///
-    /// - Returns: The leader, if there is one, and the last view of the cluster.
+    /// - Returns: The leader, or `nil` if the deadline passed first, and the last view of the
+    ///   cluster.
     package func leader(
         until deadline: Instant,
         where isWanted: (Leadership, ClusterView) -> Bool = { _, _ in true }
@@ -191,72 +223,82 @@ package final class ClusterClient {
 }
 
 extension ClusterClient {
-    /// The index of a peer in the file.
+    /// Returns the index of a peer in the configuration, or `nil` if the peer is unknown.
     package func index(of id: NodeID) -> Int? {
         configuration.peers.firstIndex { $0.id == id }
     }
 
-    /// The address of a peer without the port; `nil` while its name is looked up.
+    /// Returns a peer's IP address without the port, or `nil` if its host name has not been
+    /// resolved.
     package func address(ofPeerAt index: Int) -> String? {
         transport.peerAddresses.ownAddresses(of: index).first?.hostText
     }
 
-    /// The indices of this machine's peers: the expected one, otherwise all that have an address of
-    /// this machine; a peer whose name has not been looked up yet is missing.
+    /// Returns the indices of the peers that run on this machine.
+    ///
+    /// If the caller has named the local peer, the result is just that peer. Otherwise it is every
+    /// peer that has one of this machine's addresses, which leaves out peers whose host names are
+    /// not resolved yet.
     package func peersHere() throws(SystemError) -> [Int] {
-        if let expected { return [expected] }
+        if let index = expected { return [index] }
         let own = try SocketAddress.ownAddresses()
         return configuration.peers.indices.filter { index in
             transport.peerAddresses.addresses(of: index).contains { $0.isLocal(among: own) }
         }
     }
 
-    /// Starts to look up the names of silent peers again; a later call of `advance` takes the
-    /// results.
+    /// Starts resolving the host names of silent peers again.
+    ///
+    /// A later call of `advance` picks up the results.
     package func lookUpNames() throws(SystemError) {
         for index in configuration.peers.indices {
             try transport.peerAddresses.refresh(index, at: .now)
         }
     }
 
-    /// Waits until all names have been looked up, or the time is up.
+    /// Waits until all host name lookups have finished, or until the deadline.
     package func resolveNames(until deadline: Instant) throws(SystemError) {
         while !transport.peerAddresses.descriptors.isEmpty, .now < deadline {
             _ = try transport.receive(until: deadline)
         }
     }
 
-    /// Why a peer has no address; `nil` if it has one.
+    /// Returns the reason why a peer's host name has not been resolved, or `nil` if the peer has an
+    /// address.
     package func lookupProblem(ofPeerAt index: Int) -> UnreachableReason? {
         let peers = transport.peerAddresses
         guard peers.addresses(of: index).isEmpty else { return nil }
         return peers.failure(of: index) ?? peers.silence(of: index, at: .now)
     }
 
-    /// Why some peers cannot reach each other at their addresses, a sentence each, as far as this
-    /// machine can tell.
+    /// Sentences that explain why some peers cannot reach each other at their configured addresses,
+    /// as far as this machine can tell.
     package var addressProblems: [String] {
         configuration.addressProblems { peer in
             guard let index = index(of: peer.id) else { return [] }
             let addresses = transport.peerAddresses.ownAddresses(of: index)
             // The name might resolve to loopback only on this machine, as with Debian's /etc/hosts.
-            let isOwnName = peer.address.isName && !peer.address.isLocalhost
-            return isOwnName && addresses.allSatisfy(\.isLoopback) ? [] : addresses
+            let isOrdinaryName = peer.address.isName && !peer.address.isLocalhost
+            return isOrdinaryName && addresses.allSatisfy(\.isLoopback) ? [] : addresses
         }
     }
 
-    /// Names this machine's peer, which the client then asks at this machine's addresses too.
+    /// Declares that a peer runs on this machine, so that the client also tries to reach it at this
+    /// machine's own addresses.
     ///
-    /// The peer's own address may lead to a router that does not send such datagrams back.
+    /// The peer's configured address may belong to a NAT router that does not forward datagrams
+    /// back to the machine they came from.
     package func expectHere(_ id: NodeID) {
         expected = index(of: id)
-        if let expected { transport.peerAddresses.noteHere(expected) }
+        if let index = expected { transport.peerAddresses.noteHere(index) }
     }
 
-    /// The leader that a majority agrees on, or a peer of this machine that leads and holds the
-    /// lease, whichever is known first.
+    /// Finds the leader, without waiting for a majority if a peer on this machine leads and holds
+    /// the lease.
     ///
-    /// A lease needs no confirmation. At the deadline, the local peer's view is used.
+    /// A lease needs no confirmation from other peers. If no local peer holds one, the result is
+    /// the leader that a majority agrees on. If there is still no agreement when all peers have
+    /// replied or the deadline passes, the result is the leader that the local peer knows.
     package func leaderHere(
         until deadline: Instant
     ) throws(SystemError) -> (leadership: Leadership?, view: ClusterView) {

@@ -2,14 +2,14 @@ package import Raft
 package import RaftConfiguration
 package import RaftWire
 
-/// The state of one peer, or why it is unknown.
+/// One peer's state as a client sees it, or the reason why the client could not get that state.
 package struct PeerView: Hashable, Sendable {
     package enum Status: Hashable, Sendable {
         case answered(StateReport)
         case unreachable(UnreachableReason)
     }
 
-    /// The peer, as the configuration describes it.
+    /// The peer's entry in the client's configuration.
     package let peer: ClusterConfiguration.Peer
 
     package var status: Status
@@ -25,37 +25,59 @@ package struct PeerView: Hashable, Sendable {
     }
 }
 
-/// The states of all configured peers, in the order of the file.
+/// What a client has learned about all peers of a cluster at one moment.
+///
+/// ``ClusterClient`` builds a view from the replies to GetState. For each peer, in the order of the
+/// cluster file, the view holds either the peer's report or the reason why there is none. It also
+/// holds a few facts about the client's own cluster file, so that the file can be compared with
+/// what the peers report.
+///
+/// A view is a plain value, and everything that is derived from it is a pure function.
+/// ``agreement`` decides who leads, and RaftVerdict judges the cluster's health from a view. The
+/// ``members`` that the peers report can differ from ``peers``, for example during a membership
+/// change.
 package struct ClusterView: Hashable, Sendable {
     /// The name of the cluster.
     package let cluster: String
 
     package var peers: [PeerView]
 
-    /// The digest of the client's own `cluster.json`; `nil` if that is not known.
+    /// The digest of the client's own `cluster.json`.
+    ///
+    /// It is `nil` if the digest is not known.
     package var configuration: ConfigurationDigest?
 
     /// Whether the client's own `cluster.json` names a key file.
     package var hasKeys = false
 
-    /// The key `bootstrap` of the client's own `cluster.json`.
+    /// The `bootstrap` setting in the client's own `cluster.json`, which allows the peers to create
+    /// or recover a cluster without an operator.
     package var mayBootstrap = true
 
-    /// What sentences call the client's own file, such as `/etc/raft/web.json`.
+    /// The name under which messages refer to the client's own cluster file, such as
+    /// `/etc/raft/web.json`.
     package var fileName = ClusterConfiguration.localPath
 
-    /// The path of `run-cluster.sh` if it has started the peers, so that advice can name its commands.
+    /// The path of `run-cluster.sh` if that script started the peers, so that error messages can
+    /// suggest its commands.
     package var script: String?
 
-    /// How long the peers had to answer; `nil` if that is not known.
+    /// How long the client waited for the peers to reply.
+    ///
+    /// It is `nil` if the timeout is not known.
     package var patience: Duration?
 
     package var reports: [StateReport] { peers.compactMap(\.report) }
 
-    /// What a change of the members waits for, if the leader was asked.
+    /// The leader's description of what is blocking a membership change.
+    ///
+    /// It is `nil` if nothing is, or if the leader was not asked.
     package var waitingFor: String?
 
-    /// The report with the newest record of the members; `nil` in a fixed cluster.
+    /// The report of the peer that has the newest membership record.
+    ///
+    /// It is `nil` if no peer reports members, as in a cluster whose members are fixed by the
+    /// cluster file.
     package var newestMembers: StateReport? {
         func version(_ report: StateReport) -> MembershipRecord.Version {
             report.configuration?.standing?.version ?? .init(.zero, 0)
@@ -63,37 +85,43 @@ package struct ClusterView: Hashable, Sendable {
         return reports.filter { !$0.members.isEmpty }.max { version($0) < version($1) }
     }
 
-    /// The peers whose votes count: those that the peers report, otherwise the configured ones.
+    /// The ids of the voting members.
+    ///
+    /// They come from the newest membership record that a peer reports, or from the client's
+    /// configuration if there is none.
     package var members: [NodeID] { newestMembers?.members ?? peers.map(\.id) }
 
+    /// Whether the peers report a member for which the client has no address.
     package var hasUnknownMembers: Bool { members.contains { address(of: $0) == nil } }
 
-    /// The ids in the client's own file.
+    /// The ids of the peers that the client's own cluster file lists.
     package var listedIDs: [NodeID] {
         peers.prefix(configuration?.peerCount ?? peers.count).map(\.id)
     }
 
     package var hasOtherMembers: Bool { newestMembers != nil && Set(members) != Set(listedIDs) }
 
-    /// The report of the agreed leader.
+    /// The report of the leader that a majority agrees on.
+    ///
+    /// It is `nil` if there is no such leader.
     package var leaderReport: StateReport? {
         agreement.leadership.flatMap { report(of: $0.leader) }
     }
 
-    /// How many of the members make a majority.
+    /// The number of members that form a majority.
     package var quorum: Int { members.count / 2 + 1 }
 
-    /// Whether every peer has answered, or is known to be unable to.
+    /// Whether every peer has either replied or is known to be unreachable.
     package var isComplete: Bool { ids(.noAnswer).isEmpty }
 
     package func report(of id: NodeID) -> StateReport? { peers.first { $0.id == id }?.report }
 
-    /// The ids of the peers that are unreachable for this reason.
+    /// Returns the ids of the peers that are unreachable for the given reason.
     package func ids(_ reason: UnreachableReason) -> [NodeID] {
         peers.filter { $0.status == .unreachable(reason) }.map(\.id)
     }
 
-    /// The ids of the peers whose reports satisfy a condition.
+    /// Returns the ids of the peers whose reports satisfy a condition.
     package func ids(where isWanted: (StateReport) -> Bool) -> [NodeID] {
         reports.filter(isWanted).map(\.id)
     }
@@ -108,14 +136,16 @@ package struct ClusterView: Hashable, Sendable {
         return view
     }
 
-    /// The address of a peer in the configuration.
+    /// Returns a peer's address in the client's configuration, or `nil` if the peer is unknown.
     package func address(of id: NodeID) -> PeerAddress? {
         peers.first { $0.id == id }?.peer.address
     }
 }
 
 extension ClusterView {
-    /// The view in which these peers have answered, and the other peers of the file have not.
+    /// Creates a view from the given reports.
+    ///
+    /// Any other peer in the cluster file counts as not having replied.
     package init(of reports: [StateReport], in file: ClusterConfiguration) {
         let peers = file.peers.map { peer in
             let report = reports.first { $0.id == peer.id }
@@ -126,21 +156,26 @@ extension ClusterView {
     }
 }
 
+/// The reason why a client has no usable reply from a peer.
 package enum UnreachableReason: Hashable, Sendable {
-    /// Nothing came back in time.
+    /// No reply arrived in time.
     case noAnswer
-    /// Its host reports that no process listens there; a firewall that rejects does the same.
+    /// The peer's host reports that no process listens on the port.
+    ///
+    /// A firewall that rejects datagrams has the same effect.
     case refused
     case noRoute
-    /// Its name has no address, for this reason.
+    /// The peer's host name could not be resolved.
+    ///
+    /// The value is the resolver's error message.
     case unknownHost(String)
-    /// Its name was not looked up in time: no name server answered.
+    /// No name server responded to the lookup of the peer's host name within the given time.
     case unresolved(String, within: Duration)
-    /// Its replies are not signed, although this program has a key.
+    /// The peer's replies are not signed, although the client has a key and requires signatures.
     case unsigned
-    /// Another peer answers at its address.
+    /// A peer with a different id replies at the peer's address.
     case otherPeer(NodeID)
-    /// Each page of its reply announces another one.
+    /// The peer's reply does not end, because every page announces another one.
     case endless
 }
 
@@ -152,8 +187,8 @@ extension UnreachableReason: CustomStringConvertible {
         case .endless: "its reply does not end"
         case .noRoute: "no route to that host"
         case .unknownHost(let reason): "its name cannot be looked up: \(reason)"
-        case .unresolved(let name, let span):
-            "\(name) was not resolved within \(span.inTenths): is the name server reachable?"
+        case .unresolved(let name, let timeout):
+            "\(name) was not resolved within \(timeout.inTenths): is the name server reachable?"
         case .unsigned: "its replies are not signed: does it have the key file?"
         case .otherPeer(let id): "peer \(id) answers there: was it started with another file?"
         }
@@ -161,7 +196,9 @@ extension UnreachableReason: CustomStringConvertible {
 }
 
 extension Duration {
-    /// The duration in seconds, such as `0.5 s`; below a tenth in milliseconds.
+    /// The duration rounded to tenths of a second, such as `0.5 s`.
+    ///
+    /// A duration that would round to zero is given in milliseconds.
     fileprivate var inTenths: String {
         let tenths = (milliseconds + 50) / 100
         guard tenths > 0 else { return "\(milliseconds) ms" }

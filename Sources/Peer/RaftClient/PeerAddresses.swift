@@ -2,18 +2,25 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
 
-/// The addresses of the peers, and the peer behind an address.
+/// Tracks the addresses at which a client can reach each peer, and which peer a given address
+/// belongs to.
 ///
-/// Names are looked up in the background.
+/// A peer's addresses normally come from the cluster file, and host names are resolved in the
+/// background. Two other sources can add to them. A peer on this machine may also be tried at the
+/// machine's own addresses. And a peer that has moved gets an *alternate address*, which the client
+/// learns from another peer's report or from a `LocalRedirect`.
+///
+/// Peers are identified by their index in the client's configuration.
 struct PeerAddresses {
-    /// How long a peer with a name must have been silent before its name is looked up again.
+    /// How long a peer must have been silent before its host name is resolved again.
     private static let patience = Duration.seconds(5)
 
     private var entries: [Entry]
-    /// The addresses of this machine, with port 0.
+    /// The IP addresses of this machine, with the port set to 0.
     private let own: [SocketAddress]
 
-    /// How long after an answer from the file's address no other address is worth asking.
+    /// How long after a peer's last reply the client ignores reports that the peer is at another
+    /// address.
     private static let loyalty = Duration.seconds(1)
 
     private struct Entry {
@@ -21,39 +28,53 @@ struct PeerAddresses {
         let address: PeerAddress
         var addresses: [SocketAddress] = []
         var lookup: NameLookup?
-        /// Where the peer is said to be, while it does not answer at the file's address.
+        /// An address at which the peer is reported to be, other than the one in the cluster file.
+        ///
+        /// It is reset to `nil` when the peer replies at the address in the file.
         var elsewhere: SocketAddress?
-        /// Whether only that address is asked, because the peer runs there on this machine.
+        /// Whether requests go only to `alternateAddress`, because the peer is known to run there
+        /// on this machine.
         var isPinned = false
-        /// Where the peer last answered from; ``lastContact`` says when.
+        /// The address that the peer's latest reply came from.
+        ///
+        /// It is `nil` if the peer has not replied, or has since become unreachable there.
         var source: SocketAddress?
-        /// When the first request left that has no answer yet.
+        /// The time at which the oldest unanswered request was sent.
+        ///
+        /// It is `nil` if no request is outstanding.
         var awaitedSince: Instant?
-        /// Whether the peer has this machine's name, so that no name server is needed to find it.
+        /// Whether the peer's host name is this machine's name, so that the client can find the
+        /// peer without a name server.
         var hasOwnName = false
-        /// Whether the caller has said that the peer runs on this machine.
+        /// Whether the caller has declared that the peer runs on this machine.
         var isHere = false
-        /// When the first look-up of its name began.
+        /// The time at which the first lookup of the peer's host name began.
         let began: Instant
-        /// Why the name has no addresses.
+        /// The reason why the peer's host name could not be resolved.
+        ///
+        /// It is `nil` if the peer has addresses, or if no lookup has failed.
         var failure: String?
-        /// When the name was last looked up, or the peer last answered.
+        /// The time of the peer's latest reply or of the latest lookup of its host name, whichever
+        /// is later.
         var lastContact: Instant
-        /// The addresses at which the last request has not found the peer, and why.
+        /// The addresses at which the latest request failed to reach the peer, each with the
+        /// reason.
         var misses: [SocketAddress: UnreachableReason] = [:]
     }
 
-    /// Starts to look up the names of these peers; `own` and `hostName` are those of this machine.
+    /// Starts resolving the host names of the given peers.
+    ///
+    /// This machine's addresses and host name serve to recognize the peers that run on it.
     init(
         _ peers: [ClusterConfiguration.Peer], own: [SocketAddress] = [], hostName: String? = nil,
         at now: Instant
     ) throws(SystemError) {
         entries = []
         self.own = own.filter { !$0.isLinkLocal }
-        let namesake = hostName.flatMap { peers.namesake(of: $0) }
+        let localPeerID = hostName.flatMap { peers.namesake(of: $0) }
         for peer in peers {
             var entry = Entry(id: peer.id, address: peer.address, began: now, lastContact: now)
-            entry.hasOwnName = peer.id == namesake
+            entry.hasOwnName = peer.id == localPeerID
             if let address = peer.address.literal {
                 entry.addresses = [address]
             } else {
@@ -63,33 +84,36 @@ struct PeerAddresses {
         }
     }
 
-    /// The descriptors of the look-ups that are under way, to wait on.
+    /// The file descriptors that become readable when a pending name lookup finishes.
     var descriptors: [CInt] { entries.compactMap { $0.lookup?.descriptor } }
 
-    /// All addresses that a peer may have.
+    /// Returns all addresses to which requests for a peer should be sent.
     ///
-    /// A peer of this machine may have an address that leads elsewhere: to a router that does not
-    /// send such datagrams back, or nowhere while the name server is silent. Then it is asked at
-    /// this machine's addresses too.
+    /// A peer on this machine may be unreachable at its configured address. That address may belong
+    /// to a NAT router that does not forward datagrams back to their origin, or the name server may
+    /// be down. Such a peer is also tried at this machine's own addresses.
     func addresses(of index: Int) -> [SocketAddress] {
         let usual = usualAddresses(of: entries[index])
-        guard let elsewhere = entries[index].elsewhere else { return usual }
-        return (entries[index].isPinned ? [] : usual.filter { $0 != elsewhere }) + [elsewhere]
+        guard let alternate = entries[index].elsewhere else { return usual }
+        if entries[index].isPinned { return [alternate] }
+        return usual.filter { $0 != alternate } + [alternate]
     }
 
     private func usualAddresses(of entry: Entry) -> [SocketAddress] {
-        let isGuessed =
-            entry.isHere
-            ? !entry.addresses.contains { $0.isLocal(among: own) }
-            : entry.hasOwnName && entry.addresses.isEmpty
-        guard isGuessed else { return entry.addresses }
+        let needsMachineAddresses =
+            if entry.isHere {
+                !entry.addresses.contains { $0.isLocal(among: own) }
+            } else {
+                entry.hasOwnName && entry.addresses.isEmpty
+            }
+        guard needsMachineAddresses else { return entry.addresses }
         return entry.addresses + own.map { $0.withPort(entry.address.port) }
     }
 
-    /// The addresses to which the peer's address in the configuration resolves.
+    /// Returns the socket addresses to which a peer's configured address resolves.
     func ownAddresses(of index: Int) -> [SocketAddress] { entries[index].addresses }
 
-    /// Whether the address of a peer is still being looked up for the first time.
+    /// Returns whether a peer has no address yet because its host name is still being resolved.
     func isUnknown(_ index: Int) -> Bool {
         entries[index].addresses.isEmpty && entries[index].lookup != nil
     }
@@ -97,25 +121,33 @@ struct PeerAddresses {
     /// Records that a peer runs on this machine.
     mutating func noteHere(_ index: Int) { entries[index].isHere = true }
 
-    /// The reason why a peer could not even be asked, if no name server has answered yet.
+    /// Returns an `unresolved` reason if the client is still waiting for a name server to resolve
+    /// the peer's host name.
+    ///
+    /// Returns `nil` otherwise.
     func silence(of index: Int, at now: Instant) -> UnreachableReason? {
         guard isUnknown(index) else { return nil }
         return .unresolved(entries[index].address.host, within: now - entries[index].began)
     }
 
-    /// The reason why the name of a peer has no addresses.
+    /// Returns the reason why a peer's host name could not be resolved.
+    ///
+    /// Returns `nil` if no lookup has failed, or if the peer has an alternate address to try.
     func failure(of index: Int) -> UnreachableReason? {
         entries[index].elsewhere == nil ? entries[index].failure.map { .unknownHost($0) } : nil
     }
 
-    /// The indices of the peers that may have this address; a guess may be another peer's address.
+    /// Returns the indices of the peers that may be at an address.
+    ///
+    /// There can be several, because an address that was guessed for one peer may belong to
+    /// another.
     func indices(of address: SocketAddress) -> [Int] {
         entries.indices.filter { addresses(of: $0).contains(address) }
     }
 
-    /// Records that a request is on its way to all addresses of a peer.
+    /// Records that a request is being sent to all addresses of a peer.
     ///
-    /// - Returns: How long an earlier request has been waiting for an answer.
+    /// - Returns: How long the oldest unanswered request to that peer has been waiting.
     mutating func noteRequest(to index: Int, at now: Instant) -> Duration {
         let since = entries[index].awaitedSince ?? now
         entries[index].misses = [:]
@@ -123,7 +155,7 @@ struct PeerAddresses {
         return now - since
     }
 
-    /// Records that a peer has answered.
+    /// Records that a peer has replied from the given address.
     mutating func noteContact(_ index: Int, from source: SocketAddress, at now: Instant) {
         entries[index].lastContact = now
         entries[index].source = source
@@ -132,10 +164,11 @@ struct PeerAddresses {
         if entries[index].addresses.contains(source) { forgetElsewhere(index) }
     }
 
-    /// Records that a peer is not at one of its addresses.
+    /// Records that a request did not reach a peer at one of its addresses.
     ///
-    /// - Returns: `nil` if the peer may still be at another one; otherwise the reason for its first
-    ///   address, because a wrong guess explains nothing.
+    /// - Returns: `nil` if the peer may still be at another address. Otherwise, the reason for the
+    ///   failure at the peer's first address, because a failure at a guessed address would not help
+    ///   the user.
     mutating func noteMiss(
         of index: Int, at address: SocketAddress, _ reason: UnreachableReason
     ) -> UnreachableReason? {
@@ -147,7 +180,7 @@ struct PeerAddresses {
         return reasons.first ?? reason
     }
 
-    /// Starts to look up the name of a peer again if it has been silent for too long.
+    /// Starts resolving a peer's host name again if the peer has been silent for too long.
     mutating func refresh(_ index: Int, at now: Instant) throws(SystemError) {
         let entry = entries[index]
         guard entry.address.isName, entry.lookup == nil,
@@ -157,7 +190,8 @@ struct PeerAddresses {
         entries[index].lookup = try NameLookup(host: entry.address.host, port: entry.address.port)
     }
 
-    /// Takes the results of look-ups, and returns the indices of their peers.
+    /// Applies the results of the name lookups that have finished, and returns the indices of the
+    /// affected peers.
     mutating func finishLookups() -> [Int] {
         entries.indices.filter { finishLookup(of: $0) }
     }
@@ -168,7 +202,9 @@ struct PeerAddresses {
         entries[index].misses = [:]
     }
 
-    /// Takes the result of a look-up; if that failed, the peer keeps the addresses that it had.
+    /// Applies the result of a peer's name lookup if it has finished, and returns whether it has.
+    ///
+    /// After a failed lookup, the peer keeps its previous addresses.
     private mutating func finishLookup(of index: Int) -> Bool {
         guard let answer = entries[index].lookup?.answer() else { return false }
         entries[index].lookup = nil
@@ -181,9 +217,10 @@ struct PeerAddresses {
     }
 }
 
-// Peers that are not where the file says.
+// Peers that are not at the address that the cluster file lists.
 extension PeerAddresses {
-    /// Where a peer has answered, if that is not the address in the file.
+    /// Returns the address from which a peer last replied, if that is its alternate address rather
+    /// than the one in the cluster file.
     func otherAddress(of index: Int) -> SocketAddress? {
         entries[index].source == entries[index].elsewhere ? entries[index].source : nil
     }
@@ -192,29 +229,35 @@ extension PeerAddresses {
 
     func isPinned(_ index: Int) -> Bool { entries[index].isPinned }
 
-    /// Whether a peer has last answered from this machine.
+    /// Returns whether a peer's latest reply came from an address of this machine.
     func answersHere(_ index: Int) -> Bool { entries[index].source?.isLocal(among: own) ?? false }
 
-    /// Asks a peer at this address too, unless it answers at the file's; false if nothing changes.
+    /// Records another address at which to try a peer, and returns whether that changed anything.
+    ///
+    /// The address is ignored if the peer has replied recently, is pinned to an address, or is
+    /// already tried there.
     mutating func note(_ index: Int, elsewhere address: SocketAddress, at now: Instant) -> Bool {
         let entry = entries[index]
-        let answers = entry.source != nil && now - entry.lastContact < Self.loyalty
-        guard !answers, !entry.isPinned, !addresses(of: index).contains(address) else {
+        let hasRepliedRecently = entry.source != nil && now - entry.lastContact < Self.loyalty
+        guard !hasRepliedRecently, !entry.isPinned, !addresses(of: index).contains(address) else {
             return false
         }
         entries[index].elsewhere = address
         return true
     }
 
-    /// Asks a peer only at this address of this machine, until it is gone from there.
+    /// Sends a peer's requests only to the given address on this machine, until the peer is gone
+    /// from there.
     ///
-    /// Its successor may already answer under the same id, while the service still runs here.
+    /// A replacement machine may already reply under the same peer id while the service is still
+    /// running on this one.
     mutating func pin(_ index: Int, to address: SocketAddress) {
         entries[index].elsewhere = address
         entries[index].isPinned = true
     }
 
-    /// Keeps what was known under an earlier file, because a new file moves no process.
+    /// Carries over what the client had learned under the previous cluster file, because editing
+    /// the file does not move any running process.
     mutating func inherit(from earlier: PeerAddresses) {
         for (index, entry) in entries.enumerated() {
             guard let old = earlier.entries.first(where: { $0.id == entry.id }) else { continue }
@@ -236,16 +279,20 @@ extension PeerAddresses {
 }
 
 extension [ClusterConfiguration.Peer] {
-    /// The only peer that has this machine's name, if there is one; either name may lack the
-    /// domain.
+    /// Returns the id of the peer that has the given host name, or `nil` unless exactly one peer
+    /// does.
+    ///
+    /// The names also match if one of them lacks the domain.
     fileprivate func namesake(of hostName: String) -> NodeID? {
         func parts(_ name: String) -> [Substring] { name.lowercased().split(separator: ".") }
         let own = parts(hostName)
-        let namesakes = filter { peer in
+        let matches = filter { peer in
+            guard peer.address.isName else { return false }
             let other = parts(peer.address.host)
-            let isShort = own.count == 1 || other.count == 1
-            return peer.address.isName && (other == own || isShort && other.first == own.first)
+            if other == own { return true }
+            let eitherLacksDomain = own.count == 1 || other.count == 1
+            return eitherLacksDomain && other.first == own.first
         }
-        return namesakes.count == 1 ? namesakes[0].id : nil
+        return matches.count == 1 ? matches[0].id : nil
     }
 }

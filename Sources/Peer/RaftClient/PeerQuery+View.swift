@@ -3,10 +3,10 @@ package import RaftConfiguration
 internal import RaftWire
 
 extension PeerQuery {
-    /// The states of the peers, by their last replies.
+    /// Builds a view of the cluster from each peer's latest reply.
     ///
-    /// A reply that is older than the limit counts as missing. Timers are reduced by the time since
-    /// the reply arrived.
+    /// A reply that is older than `limit` counts as missing. The election timers and leases in the
+    /// reports are reduced by the time that has passed since.
     package func view(
         of configuration: ClusterConfiguration, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> ClusterView {
@@ -18,8 +18,8 @@ extension PeerQuery {
             cluster: configuration.cluster,
             peers: configuration.peers.indices.map { index in
                 let peer = configuration.peers[index]
-                // Linux sends a client one such refusal per second, and another peer might have got
-                // it.
+                // Linux sends at most one "port unreachable" error per second, and it may have gone
+                // to another peer. So the client also relies on the refusals that the peers report.
                 let isRefused =
                     statuses[index] == .unreachable(.noAnswer) && refusing.contains(peer.id)
                     && now - targets[index].asked >= Self.patience
@@ -29,10 +29,12 @@ extension PeerQuery {
             mayBootstrap: configuration.mayBootstrap, fileName: configuration.fileName)
     }
 
-    /// How long to wait for a peer before relying on the other peers' reports about it.
+    /// How long the client waits for a peer's own reply before it believes other peers' reports
+    /// that nothing listens on that peer's port.
     private static let patience = Duration.milliseconds(200)
 
-    /// The view for a client that waits for a change: a reply counts for a quarter of a second.
+    /// Builds a view of the cluster from the replies of the last quarter of a second, for a client
+    /// that is polling for a change.
     package func recentView(of configuration: ClusterConfiguration, at now: Instant) -> ClusterView
     {
         view(of: configuration, at: now, notOlderThan: .milliseconds(250))
@@ -42,16 +44,20 @@ extension PeerQuery {
 extension PeerQuery.Target {
     fileprivate func status(at now: Instant, notOlderThan limit: Duration?) -> PeerView.Status {
         if let unreachable { return .unreachable(unreachable) }
-        guard let received = replies.last, case .state(var report) = received.reply,
-            limit.map({ now - received.at <= $0 }) ?? true
+        guard let received = replies.last, case .state(var report) = received.reply
         else { return .unreachable(.noAnswer) }
+        if let limit, now - received.at > limit { return .unreachable(.noAnswer) }
         report.electionTimer = report.electionTimer.map { max(.zero, $0 - (now - received.at)) }
         report.lease = report.lease.map { max(.zero, $0 - (now - received.asked)) }
         return .answered(report)
     }
 
-    /// Whether the peer's lease still runs; it counts from the request, because a reply may be
-    /// slow.
+    /// Returns whether the lease that the peer last reported is still valid.
+    ///
+    /// The lease is measured from when the request was sent, because the reply may have been
+    /// delayed. Suppose that a request leaves at 0 ms, and that a reply with a lease of 300 ms
+    /// arrives at 200 ms. The peer may have replied at once, so the client can rely on the lease
+    /// only until 300 ms. By 500 ms, another peer could be leading.
     func hasLease(at now: Instant) -> Bool {
         guard let received = replies.last, case .state(let report) = received.reply,
             let lease = report.lease

@@ -1,42 +1,60 @@
 package import Raft
 package import RaftWire
 
-/// The state machine of a query to all peers: it schedules requests and handles replies.
+/// Tracks one query to all peers of a cluster: it schedules the requests and collects the replies.
 ///
-/// A request without a reply is sent again under the same number. So each reply counts once, even
-/// if the network repeats it. If a page says that there is another one, the query requests that
-/// too.
+/// This type does no I/O. ``ClusterClient`` asks it for the requests that are due, sends them, and
+/// passes back the replies and errors as ``Event`` values. Each peer has its own ``Target``, so a
+/// slow or dead peer does not delay the requests to the others.
+///
+/// A request that gets no reply is resent with the same sequence number. Each reply therefore
+/// counts only once, even if the network duplicates it. If a reply says that another page follows,
+/// the query requests that page too. The ``RetryPolicy`` sets the delays, and decides whether the
+/// query ends after one reply from each peer or keeps polling.
 package struct PeerQuery: Sendable {
-    /// The requests to one peer, and its replies.
+    /// The progress of a query to one peer, including the replies so far.
     package struct Target: Sendable {
         fileprivate(set) var query: Query
         fileprivate(set) var sequence: UInt64
         fileprivate(set) var attempt = 0
 
-        /// Whether a long request got no reply: from then on, requests and replies are short.
+        /// Whether requests to this peer, and thus its replies, are kept short because a long
+        /// request got no reply.
         fileprivate(set) var isNarrow = false
 
-        /// Whether a state was shortened: from then on, each first attempt is a long one.
+        /// Whether the peer had to shorten a state report to make it fit.
+        ///
+        /// From then on, the first attempt of each request is padded to the maximum length.
         fileprivate(set) var isWide = false
 
-        /// When to send the next request; `nil` if there is none.
+        /// The time at which to send the next request.
+        ///
+        /// It is `nil` if there is nothing more to ask this peer.
         fileprivate(set) var next: Instant?
 
-        /// When the request was first sent.
+        /// The time at which the current request was first sent.
+        ///
+        /// Retries do not change it.
         fileprivate(set) var asked: Instant
 
-        /// The replies so far: all pages, or the newest one.
+        /// The peer's replies so far.
+        ///
+        /// These are all pages for a one-time query, and only the newest reply for a query that
+        /// keeps polling.
         package fileprivate(set) var replies: [Received] = []
 
-        /// Why the peer cannot reply, if that is known.
+        /// The reason why the peer cannot be reached.
+        ///
+        /// It is `nil` if no such reason is known.
         package fileprivate(set) var unreachable: UnreachableReason?
 
-        /// Counts an attempt, and schedules the next one.
+        /// Returns the request to send now, and schedules its retry.
         fileprivate mutating func request(to index: Int, _ policy: RetryPolicy, at now: Instant)
             -> Request
         {
             if attempt == 0 { asked = now }
-            // Some paths lose only long datagrams, so a long request is repeated as a short one.
+            // Some network paths lose only long datagrams, so a long request is retried as a short
+            // one.
             if query.asksForPage, attempt > 0, policy.shortens { isNarrow = true }
             var bytes = isNarrow ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
             if isWide, attempt == 0 { bytes = Limits.datagramBytes }
@@ -46,19 +64,20 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    /// A reply, when it arrived, and when its request was first sent.
+    /// A peer's reply, with the times at which its request was first sent and the reply arrived.
     package struct Received: Hashable, Sendable {
         package let reply: Reply
         package let at: Instant
         package let asked: Instant
     }
 
-    /// A request to the peer with this index in the file.
+    /// A request that is due to be sent to one peer.
     package struct Request: Equatable {
         package let peerIndex: Int
         package let query: Query
         package let sequence: UInt64
-        /// The length of the datagram, and the greatest length of the reply.
+        /// The length to which the datagram is padded, which is also the maximum length of the
+        /// reply.
         package let bytes: Int
 
         package init(peerIndex: Int, query: Query, sequence: UInt64, bytes: Int) {
@@ -69,24 +88,29 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    /// An event that concerns the peer with this index in the file.
+    /// A reply or an error for one peer, which is identified by its index in the client's
+    /// configuration.
     package enum Event: Equatable {
-        /// The reply to the request with this number.
+        /// The peer replied to the request with the given sequence number.
         case reply(Reply, from: Int, sequence: UInt64)
         case unreachable(UnreachableReason, Int)
-        /// An unsigned reply came from the peer, although replies have to be signed.
+        /// The peer sent an unsigned reply, although the client requires signatures.
         case unsigned(Int)
     }
 
-    /// The requests and replies of each peer, in the order of the file.
+    /// The progress of the query for each peer, in the order of the client's configuration.
     package private(set) var targets: [Target]
 
     private(set) var policy: RetryPolicy
     private var lastSequence: UInt64
-    /// When the leader was lost, if the query looks for one.
+    /// The time since which the caller has seen no leader.
+    ///
+    /// It is `nil` while there is a leader, or if the caller is not watching for one.
     private var lostAt: Instant?
 
-    /// Starts to ask this many peers; the requests are numbered from this number on.
+    /// Creates a query to the given number of peers.
+    ///
+    /// The requests get consecutive sequence numbers, starting at `sequence`.
     init(of peers: Int, _ query: Query, _ policy: RetryPolicy, sequence: UInt64, at now: Instant) {
         self.policy = policy
         targets = (0..<peers).map { index in
@@ -95,13 +119,15 @@ package struct PeerQuery: Sendable {
         lastSequence = sequence + UInt64(peers) - 1
     }
 
-    /// When to call ``requests(at:)`` next, if nothing comes in before.
+    /// The time at which the next request is due, unless an event arrives first.
+    ///
+    /// It is `nil` if the query has finished.
     package var deadline: Instant? { targets.compactMap(\.next).min() }
 
-    /// Whether every peer has sent all pages, or cannot.
+    /// Whether every peer has either sent its complete reply or turned out to be unreachable.
     package var isFinished: Bool { targets.allSatisfy { $0.next == nil } }
 
-    /// The requests that are due.
+    /// Returns the requests that are due now, and schedules their retries.
     mutating func requests(at now: Instant) -> [Request] {
         targets.indices.compactMap { index in
             guard let next = targets[index].next, next <= now else { return nil }
@@ -109,7 +135,9 @@ package struct PeerQuery: Sendable {
         }
     }
 
-    /// Handles an event; a reply that is not the awaited one is ignored.
+    /// Updates the query with a reply or an error.
+    ///
+    /// A reply that does not match the outstanding request is ignored.
     mutating func handle(_ event: Event, at now: Instant) {
         switch event {
         case .reply(let reply, let index, let sequence):
@@ -119,8 +147,8 @@ package struct PeerQuery: Sendable {
             handle(reply, from: index, at: now)
         case .unreachable(let reason, let index): handle(reason, of: index, at: now)
         case .unsigned(let index):
-            // An attacker can send this. So it does not end the query, and counts only if nothing
-            // else is known.
+            // An attacker can forge an unsigned reply. So it does not end the query, and it is
+            // reported only if nothing else is known about the peer.
             guard targets[index].replies.isEmpty else { return }
             targets[index].unreachable = targets[index].unreachable ?? .unsigned
         }
@@ -151,34 +179,35 @@ package struct PeerQuery: Sendable {
 
     private mutating func handle(_ reason: UnreachableReason, of index: Int, at now: Instant) {
         guard targets[index].next != nil else { return }
-        // A peer of this machine can answer before a name server does.
+        // A peer on this machine can reply before its host name has been resolved.
         if case .unresolved = reason, !targets[index].replies.isEmpty { return }
         targets[index].unreachable = reason
         if policy.repetition != nil { targets[index].replies = [] }
         repeatOrEnd(index, now)
     }
 
-    /// Whether a peer without a reply cannot be reached, or has left two requests unanswered.
+    /// Whether any peer that has not replied is unreachable or has left two requests unanswered.
     var missesPeer: Bool {
         targets.contains { $0.replies.isEmpty && ($0.unreachable != nil || $0.attempt > 2) }
     }
 
-    /// Whether the query waits for the reply of this peer with this number.
+    /// Returns whether the query is waiting for a reply with the given sequence number from the
+    /// peer at `index`.
     func awaits(_ sequence: UInt64, from index: Int) -> Bool {
         targets[index].sequence == sequence && targets[index].next != nil
     }
 
-    /// Asks a peer again at once that has not answered, because it has another address now.
+    /// Schedules an immediate retry for a peer that has not replied yet, because the client has
+    /// learned a new address for it.
     mutating func askAgain(_ index: Int, at now: Instant) {
         let target = targets[index]
-        guard target.replies.isEmpty, target.next != nil || target.unreachable != nil else {
-            return
-        }
+        let wasAsked = target.next != nil || target.unreachable != nil
+        guard target.replies.isEmpty, wasAsked else { return }
         targets[index].unreachable = nil
         targets[index].next = now
     }
 
-    /// Limits the query to the peers with these indices.
+    /// Restricts the query to the peers at the given indices.
     package mutating func limit(to indices: [Int]) {
         for other in targets.indices where !indices.contains(other) { targets[other].next = nil }
     }
@@ -199,19 +228,26 @@ package struct PeerQuery: Sendable {
         targets[index].next = instant
     }
 
-    /// How long to ask quickly after the leader is lost.
+    /// How long the query polls quickly after the leader is lost.
     private static let hurry = Duration.seconds(2)
 
-    /// Polls quickly for a while after the leader is lost, and slowly otherwise.
+    /// Makes the query poll quickly for a while after the leader is lost, and slowly at all other
+    /// times.
     ///
     /// Call this each time you have examined the replies.
     package mutating func change(toFindLeader isLost: Bool, at now: Instant) {
-        lostAt = isLost ? lostAt ?? now : nil
+        if !isLost {
+            lostAt = nil
+        } else if lostAt == nil {
+            lostAt = now
+        }
         let isQuick = lostAt.map { now - $0 < Self.hurry } ?? false
         change(to: isQuick ? .quick : .calm, at: now)
     }
 
-    /// Changes the policy; a quicker one takes effect at once.
+    /// Switches to another retry policy.
+    ///
+    /// If the new policy polls more often, polls that are already scheduled are moved forward.
     mutating func change(to policy: RetryPolicy, at now: Instant) {
         guard policy != self.policy else { return }
         self.policy = policy
@@ -222,41 +258,46 @@ package struct PeerQuery: Sendable {
     }
 }
 
-/// How often a peer is asked.
+/// Determines how soon a client resends an unanswered request, and whether it keeps polling after a
+/// reply.
 package struct RetryPolicy: Hashable, Sendable {
-    /// How long to wait for a reply before the request is sent again, because UDP loses datagrams.
+    /// The times to wait for a reply before resending a request, which UDP may have lost.
     ///
-    /// The first span is for the first attempt, and so on; the last one is for all further
-    /// attempts.
+    /// The first element applies to the first attempt, the second to the second, and so on. The
+    /// last element applies to all further attempts.
     package let retries: [Duration]
 
-    /// How long after a reply to ask again; `nil` to ask for one reply only.
+    /// How long to wait after a reply before asking again.
+    ///
+    /// If it is `nil`, each peer is asked for only one reply.
     package let repetition: Duration?
 
-    /// Whether a long request without a reply is repeated as a short one.
+    /// Whether a long request that gets no reply is retried as a short one.
     var shortens = true
 
-    /// - Precondition: there is at least one span to wait for a reply.
-    package init(retries: [Duration], repetition: Duration?) {
+    /// Creates a policy with the given retry delays and polling interval.
+    ///
+    /// - Precondition: `retries` is not empty.
+    package init(retries: [Duration], repetition pollInterval: Duration?) {
         precondition(!retries.isEmpty, "a request that is lost must be sent again")
         self.retries = retries
-        self.repetition = repetition
+        self.repetition = pollInterval
     }
 
-    /// For one reply.
+    /// The policy for getting a single reply from each peer.
     package static let once = RetryPolicy(
         retries: [.milliseconds(50), .milliseconds(100), .milliseconds(200)], repetition: nil)
 
-    /// To see a change as soon as it happens.
+    /// The policy for noticing a change as soon as it happens, which polls every 10 ms.
     package static let quick = RetryPolicy(
         retries: [.milliseconds(25)] + once.retries, repetition: .milliseconds(10))
 
-    /// To stay up to date for hours at little cost.
+    /// The policy for staying up to date for hours at little cost, which polls every 100 ms.
     package static let calm = RetryPolicy(retries: once.retries, repetition: .milliseconds(100))
 
-    /// The longest time between two requests.
+    /// The longest time that this policy waits between two requests to a peer.
     package var longest: Duration { (retries + [repetition ?? .zero]).max() ?? .zero }
 
-    /// How long to wait after this attempt; the first one is 0.
+    /// Returns how long to wait for a reply to the given attempt, where the first attempt is 0.
     package func retry(after attempt: Int) -> Duration { retries[min(attempt, retries.count - 1)] }
 }

@@ -4,13 +4,17 @@ internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftWire
 
-/// Signs requests, and checks the signatures of replies; without keys, it accepts everything.
+/// Signs a client's requests, and verifies the signatures of the peers' replies.
+///
+/// If the client has no keys, it signs nothing and accepts every reply.
 package struct SignedRequests: Sendable {
     package enum Verdict: Equatable {
         case taken
-        /// The peer asks for a fresh signature: send these bytes.
+        /// The peer wants proof that the request is not a replay.
+        ///
+        /// The value is the request with a new signature, which the caller must send.
         case challenged([UInt8])
-        /// The datagram is not signed, although it should be.
+        /// The datagram is not signed, although the client requires signatures.
         case unsigned
         /// The datagram cannot be trusted.
         case dropped
@@ -18,7 +22,8 @@ package struct SignedRequests: Sendable {
 
     private let acceptsUnsigned: Bool
     private var sessions: [ClientSession]
-    /// The last request to each peer, without its signature.
+    /// The latest request to each peer, kept without its signature so that it can be signed again
+    /// after a challenge.
     private var sent: [[UInt8]?]
 
     init(_ configuration: ClusterConfiguration, _ keys: KeyRing?) {
@@ -45,11 +50,11 @@ package struct SignedRequests: Sendable {
 
     private var hasKeys: Bool { !sessions.isEmpty }
 
-    /// Signs a request; a repeated one gets a new signature, because peers accept each signature
-    /// once.
+    /// Signs a request to the peer at `index`.
     ///
-    /// A reply is never longer than its request. So the request is padded, to leave room for the
-    /// signature of the reply.
+    /// A retry must be signed again, because a peer accepts each signature only once. The request
+    /// is also padded to leave room for the signature of the reply, because a reply is never longer
+    /// than its request.
     package mutating func sign(_ request: [UInt8], to index: Int) -> [UInt8] {
         guard hasKeys else { return request }
         let room = min(Authenticator.signatureBytes, Limits.datagramBytes - request.count)
@@ -58,7 +63,7 @@ package struct SignedRequests: Sendable {
         return sessions[index].sign(plain)
     }
 
-    /// Checks a datagram from a peer.
+    /// Verifies the signature of a datagram from the peer at `index`.
     package mutating func receive(_ datagram: [UInt8], from index: Int) -> Verdict {
         guard hasKeys else { return .taken }
         switch sessions[index].receive(datagram) {

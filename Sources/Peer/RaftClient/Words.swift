@@ -1,7 +1,8 @@
 internal import Raft
 
 extension Duration {
-    /// The duration in its one or two greatest units: `61 ms`, `3.2 s`, `4 min 5 s`.
+    /// The duration formatted for people in its one or two largest units, such as `61 ms`, `3.2 s`
+    /// or `4 min 5 s`.
     package var inWords: String {
         let total = Swift.max(0, milliseconds)
         let seconds = total / 1_000
@@ -15,7 +16,7 @@ extension Duration {
     }
 }
 
-/// A number and its noun, such as `1 key` or `2 keys`.
+/// Returns a count followed by the singular or plural of a noun, such as `1 key` or `2 keys`.
 package func counted(_ count: some BinaryInteger, _ noun: String) -> String {
     "\(count) \(noun)\(count == 1 ? "" : "s")"
 }
