@@ -28,11 +28,11 @@ struct CommandChecker: Sendable {
     /// The lease expiry that each peer has most recently promised to its guard process.
     private var promised: [Int: Instant] = [:]
 
-    /// The service in which each peer was most recently the leader, or service 0 if the peer has no
+    /// The service that each peer has most recently led, which is service 0 if the peer has no
     /// entry.
     ///
-    /// Unrelated clusters in one run have different services, which may overlap. See
-    /// `TrackedCluster`.
+    /// A service is identified by the index of the cluster that began it (see `TrackedCluster`).
+    /// Commands of different services may run at the same time.
     var services: [Int: Int] = [:]
 
     /// The latest fencing token that a command has received in each service, and the peer on which
@@ -71,8 +71,8 @@ struct CommandChecker: Sendable {
 
     init(hasCleanup: Bool = false) { self.hasCleanup = hasCleanup }
 
-    /// Checks that a peer's order to its guard process promises no longer a lease than the peer
-    /// holds, and returns any violations.
+    /// Checks that a peer's order to its guard process does not promise a longer lease than the
+    /// peer holds, and returns any violations.
     mutating func note(_ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant)
         -> [String]
     {

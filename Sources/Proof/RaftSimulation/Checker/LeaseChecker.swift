@@ -16,10 +16,10 @@ struct LeaseChecker: Sendable {
     /// The latest time at which each peer's lease can end, by machine index.
     private(set) var ends: [TrueTime] = []
 
-    /// The service in which each peer was most recently the leader.
+    /// The service that each peer has most recently led.
     ///
-    /// Unrelated clusters in one run have different services, whose leases may overlap. See
-    /// `TrackedCluster`.
+    /// A service is identified by the index of the cluster that began it (see `TrackedCluster`).
+    /// Leases of different services may overlap.
     private var services: [Int] = []
 
     /// The time at which each peer was last seen without a lease.

@@ -22,6 +22,7 @@ struct Lineage: Sendable {
     /// The checker for the clients of the ledger, which is used only in the first cluster of a
     /// service.
     var clients = ClientChecker()
+
     /// The checker for the clients of the store, which is used only in the first cluster of a
     /// service.
     var store = StoreChecker()
@@ -68,6 +69,7 @@ struct Lineage: Sendable {
 struct Acquaintance: Sendable {
     /// The index in `SimulationChecker.clusters` of the cluster that the process belongs to.
     var lineage = 0
+
     /// The cluster id in the process's membership record, or `nil` if the process has no record.
     var history: UInt64?
 

@@ -24,8 +24,10 @@ internal import RaftSafetyChecker
 struct SimulationChecker: Sendable {
     /// Every cluster that has been bootstrapped or recovered in this run, in order of creation.
     var lineages = [Lineage(service: 0)]
+
     /// The index in `clusters` for each cluster id.
     var histories: [UInt64: Int] = [:]
+
     /// The state of the daemon process on each machine, by machine index.
     var machines: [Acquaintance] = []
 

@@ -215,7 +215,8 @@ extension SimulatedCluster {
 }
 
 extension Message {
-    /// The same message without the fields that peers of commit 0c2e84b do not know.
+    /// The same message without the newer fields, as an old peer (one built from commit 0c2e84b)
+    /// would send it.
     fileprivate var ofEarlierVersion: Message {
         switch self {
         case .appendEntries(let request):

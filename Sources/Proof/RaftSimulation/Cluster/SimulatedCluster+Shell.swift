@@ -27,7 +27,7 @@ extension SimulatedCluster {
         {
             report(["its clean-up starts beside its command"], by: index)
         }
-        // A clean-up that has failed once is likely to fail again.
+        // A cleanup that has failed once is likely to fail again.
         let odds = peers[index].guardian?.subject.isRepeating == true ? 2 : 8
         let fault = randomFault(if: suffers(.commandEnd) && chance.processes.oneIn(odds))
         let span = chance.processes.longTailed(

@@ -86,7 +86,8 @@ extension SimulatedCluster {
                 inputs.count == 1
                 ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == position }
             trace.recorder?.noteReading(of: packet?.datagram)
-            // An input without steps leaves the node as the next step finds it.
+            // The recorder needs the node as it is after this input. If the input caused no step,
+            // that is the node before the next step, or the current node if no step follows.
             trace.recorder?.noteStep(
                 of: index, by: input, steps,
                 to: steps.last?.new ?? output.steps.first { $0.input > position }?.old
@@ -251,8 +252,8 @@ extension ServiceInput {
         if case .peer(.event(.persisted)) = self { true } else { false }
     }
 
-    /// Whether this input is part of a reload that does not deliver a new cluster file to the
-    /// server.
+    /// Whether this input is part of a reload of the configuration and keys that leaves the cluster
+    /// file unchanged.
     fileprivate var isAboutFiles: Bool {
         switch self {
         case .peer(.configurationRead(let change)): change.file == nil

@@ -18,6 +18,7 @@ struct SimulatedDisk: Hashable, Sendable {
 
     /// Whether `raftctl pause` is in effect, which is saved together with `state`.
     var isPaused = false
+
     /// How long the peer's acknowledgements to a leader bind the peer, which is saved together with
     /// `state`.
     ///
@@ -31,6 +32,7 @@ struct SimulatedDisk: Hashable, Sendable {
     /// The id that distinguishes this disk from all others, or `nil` if the peer does not record
     /// the members.
     var id: UInt64?
+
     /// The saved membership record, or `nil` if none has been saved, as in a fixed cluster.
     var record: MembershipRecord?
 
@@ -101,7 +103,7 @@ struct SimulatedDisk: Hashable, Sendable {
         return state.term >= votingRights.floor && log.last >= votingRights.log
     }
 
-    /// Whether the disk holds all the state that the cluster relies on it for.
+    /// Whether the disk holds all the state that the cluster expects it to have.
     ///
     /// Only a minority of the disks may lack that state at any time.
     var hasRecovered: Bool { canElect && state.term > .zero }

@@ -15,6 +15,7 @@ struct SimulatedFile: Hashable, Sendable {
 
     /// The timing, which a daemon reads only when it starts.
     var timing = Timing()
+
     /// The policy for signing datagrams, which a daemon reads only when it starts.
     var keys = Keys.none
 

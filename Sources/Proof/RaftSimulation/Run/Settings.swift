@@ -244,8 +244,9 @@ extension CommandSettings {
 }
 
 extension NodeID {
-    /// Creates the number of the machine at this index, which for an initial machine is also its
-    /// peer id.
+    /// Creates the peer id of the initial machine at this index, which is the index plus one.
+    ///
+    /// The checkers use the same numbering to name machines that are added later.
     init(at index: Int) { self.init(UInt64(index + 1)) }
 
     /// The index of the initial machine that has this peer id.

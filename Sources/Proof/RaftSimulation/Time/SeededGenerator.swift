@@ -3,6 +3,7 @@ internal import Raft
 /// A random generator that gives the same numbers for the same seed, in every process.
 struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     private var source: SplitMix64
+
     /// The number that the generator always returns, or `nil` if it returns pseudorandom numbers.
     private var constant: UInt64?
 
