@@ -2,33 +2,40 @@ package import RaftPOSIX
 internal import Raft
 
 extension ClusterConfiguration {
-    /// Why some peers cannot reach each other at their addresses, a sentence each.
+    /// Returns one sentence for each reason why some peers cannot reach each other at their
+    /// addresses.
     ///
-    /// A file with such problems is accepted: the other peers may be a majority, and work.
-    /// `lookUp` returns the known addresses of a peer. The most basic problems come first.
+    /// The most basic problems come first. `lookUp` must return the known socket addresses of a
+    /// peer. A cluster file with such problems is still accepted, because the other peers may form
+    /// a working majority.
     package func addressProblems(_ lookUp: (Peer) -> [SocketAddress]) -> [String] {
         let unusable = peers.compactMap { peer in
             peer.address.problem.map { "peer \(peer.id): \($0)" }
         }
-        let places = peers.filter { $0.address.problem == nil }
+        let resolved = peers.filter { $0.address.problem == nil }
             .map { PeerPlace(id: $0.id, addresses: lookUp($0)) }
             .filter { !$0.addresses.isEmpty }
-        return unusable + [places.loopbackProblem, places.familyProblem].compactMap(\.self)
-            + places.sharedAddresses
+        return unusable + [resolved.loopbackProblem, resolved.familyProblem].compactMap(\.self)
+            + resolved.sharedAddresses
     }
 }
 
 extension PeerAddress {
-    /// The address, if it is a literal; `nil` for a name.
+    /// The socket address, if the host is an IP address.
+    ///
+    /// It is `nil` if the host is a name.
     package var literal: SocketAddress? { SocketAddress(host: host, port: port) }
 
-    /// Whether the host is a name that means the machine itself, on every machine (RFC 6761 §6.3).
+    /// Whether the host is a name such as `localhost`, which always refers to the machine that uses
+    /// it (RFC 6761 §6.3).
     package var isLocalhost: Bool {
         let name = host.lowercased()
         return name == "localhost" || name.hasPrefix("localhost.") || name.hasSuffix(".localhost")
     }
 
-    /// Why no peer can ever be reached at this address; `nil` if there is no such reason.
+    /// The reason why no peer can ever be reached at this address.
+    ///
+    /// It is `nil` if the address may be usable.
     fileprivate var problem: String? {
         guard let literal else { return nil }
         if literal.isWildcard {
@@ -43,7 +50,9 @@ extension PeerAddress {
     }
 }
 
-/// A peer and its addresses, at least one.
+/// A peer together with the socket addresses that its host resolves to.
+///
+/// There is at least one address.
 private struct PeerPlace {
     let id: NodeID
     let addresses: [SocketAddress]
@@ -56,7 +65,9 @@ private struct PeerPlace {
 }
 
 extension [PeerPlace] {
-    /// The problem if some peers have loopback addresses, and others do not.
+    /// A message that reports that some peers have loopback addresses while others do not.
+    ///
+    /// It is `nil` if there is no such mix.
     fileprivate var loopbackProblem: String? {
         let inside = filter(\.isLoopback)
         let outside = filter { !$0.isLoopback }
@@ -65,16 +76,19 @@ extension [PeerPlace] {
             + (outside.count == 1 ? "another machine" : "other machines") + " cannot reach"
     }
 
-    /// The problem if some peers have only IPv4 addresses, and others only IPv6 addresses.
+    /// A message that reports that some peers have only IPv4 addresses while others have only IPv6
+    /// addresses.
+    ///
+    /// It is `nil` if there is no such mix.
     fileprivate var familyProblem: String? {
-        let old = filter { $0.speaksOnly(.ipv4) }
-        let new = filter { $0.speaksOnly(.ipv6) }
-        guard !old.isEmpty, !new.isEmpty else { return nil }
-        return "\(new.names) \(new.have("IPv6 address")) and \(old.names) "
-            + "\(old.have("IPv4 address")): they cannot talk to each other"
+        let ipv4Only = filter { $0.speaksOnly(.ipv4) }
+        let ipv6Only = filter { $0.speaksOnly(.ipv6) }
+        guard !ipv4Only.isEmpty, !ipv6Only.isEmpty else { return nil }
+        return "\(ipv6Only.names) \(ipv6Only.have("IPv6 address")) and \(ipv4Only.names) "
+            + "\(ipv4Only.have("IPv4 address")): they cannot talk to each other"
     }
 
-    /// The problems if several peers have the same address.
+    /// One message for each address that several peers share.
     fileprivate var sharedAddresses: [String] {
         var seen: [SocketAddress] = []
         return flatMap(\.addresses).compactMap { address in
@@ -88,6 +102,8 @@ extension [PeerPlace] {
 
     private var names: String { map(\.id).asPeers }
 
+    /// Returns a phrase such as "has an IPv4 address" or "have IPv4 addresses", to match the number
+    /// of peers.
     private func have(_ thing: String) -> String {
         let article = thing.hasPrefix("I") ? "an" : "a"
         return count == 1 ? "has \(article) \(thing)" : "have \(thing)es"

@@ -3,10 +3,14 @@ internal import RaftPOSIX
 internal import Raft
 
 extension ClusterConfiguration {
-    /// The most bytes to read from a file: several times what 101 peers need.
+    /// The maximum number of bytes that are read from a cluster file.
+    ///
+    /// It is several times what 101 peers need.
     private static let greatestFile = 1 << 20
 
-    /// Loads a file; the error is why it cannot be read, or the first mistake in it.
+    /// Reads and validates the cluster file at a path.
+    ///
+    /// The error says why the file cannot be read, or describes the first problem in it.
     package static func load(_ path: String) throws(ConfigurationError) -> ClusterConfiguration {
         let file = try TextFile(
             path, atMost: greatestFile, ifMissing: "name another file with --config or RAFT_CONFIG")
@@ -25,13 +29,17 @@ extension ClusterConfiguration {
             file: path, found: "the file is larger than 1 MiB, and the rest of it is not read")
     }
 
-    /// The directory with the configurations of this machine's clusters.
+    /// The directory that holds the cluster files of all clusters on this machine.
     package static let systemDirectory = "/etc/raft"
 
-    /// The configuration in the working directory.
+    /// The relative path of the cluster file in the working directory.
     package static let localPath = "cluster.json"
 
-    /// The path if there is no usual one; the error names the clusters to choose from.
+    /// Chooses a cluster file when ``usualPath(given:)`` has found none.
+    ///
+    /// If `directory` holds exactly one JSON file and `takesOnlyCluster` is true, the result is
+    /// that file. If the directory holds none, the result is ``localPath``. In any other case, the
+    /// method throws an error that lists the files to choose from.
     package static func fallbackPath(
         takesOnlyCluster: Bool, in directory: String = systemDirectory
     ) throws(ConfigurationError) -> String {
@@ -41,8 +49,11 @@ extension ClusterConfiguration {
         throw ConfigurationError(file: directory, found: "choose a cluster with \(choices)")
     }
 
-    /// The given path, otherwise that in `RAFT_CONFIG`, otherwise `cluster.json` in the working
-    /// directory or in `/etc/raft`; `nil` if neither of these two files exists.
+    /// Returns the path of the cluster file to use.
+    ///
+    /// In order of preference, this is the given path, the value of `RAFT_CONFIG`, `cluster.json`
+    /// in the working directory, or `cluster.json` in `/etc/raft`. The result is `nil` if no path
+    /// was specified and neither of the two default files exists.
     package static func usualPath(given path: String?) -> String? {
         self.path(given: path, variable: Environment.inherited["RAFT_CONFIG"]) {
             WholeFile.exists($0)
@@ -56,9 +67,12 @@ extension ClusterConfiguration {
     }
 }
 
-/// Lines for `--check` and `raftctl check`, so that people see how their file was understood.
+/// Text for `--check` and `raftctl check`, which shows people how their cluster file was
+/// understood.
 extension ClusterConfiguration {
-    /// The timing, the priorities and a forbidden bootstrap, a sentence each.
+    /// Sentences that describe the timing and the priorities.
+    ///
+    /// A third sentence is added if the file forbids bootstrapping a cluster.
     package var summary: [String] {
         let joining = "an empty peer only joins, and a lost majority waits for raftctl recover"
         return [timingSummary, prioritySummary] + (mayBootstrap ? [] : [joining])
@@ -88,7 +102,8 @@ extension ClusterConfiguration {
         return "\(groups.joined(separator: "; ")); \(consequence)"
     }
 
-    /// A warning if the file sets `"unsigned"` although there is no key file.
+    /// Returns a warning if the cluster file has the `unsigned` setting, which has no effect
+    /// without a key file.
     package func unsignedAdvice(keyFile: String?) -> String? {
         guard saysUnsigned, keyFile == nil else { return nil }
         return "unsigned: has no effect without keys; nothing is signed"
@@ -96,11 +111,12 @@ extension ClusterConfiguration {
 }
 
 extension Timing {
-    /// Reads the timing.
+    /// Reads the heartbeat interval, the election timeouts and the `probing` setting from a cluster
+    /// file.
     ///
-    /// The shortest timeout has to be at least twice the heartbeat, and the longest at least 1.5
-    /// times the shortest and at most 5 s. So the upper bound of each value leaves room for the
-    /// next one.
+    /// The shortest election timeout must be at least twice the heartbeat interval. The longest
+    /// must be at least 1.5 times the shortest, and at most 5 s. The upper bound of each value is
+    /// chosen so that a valid next value always exists.
     init(_ file: Item) throws(ConfigurationError) {
         let longestLimit = UInt64(Self.longestTimeout.milliseconds)
         let shortestLimit = longestLimit * 2 / 3

@@ -2,16 +2,18 @@ internal import Raft
 package import RaftMembers
 internal import RaftPOSIX
 
-// The policy of the members calls no system, so it gets each address as a text and an endpoint.
+// RaftMembers makes no system calls, so it is given each address both as text and as a parsed
+// endpoint.
 extension ClusterConfiguration {
-    /// The members as this file wishes them.
+    /// The peers and settings of this cluster file, in the form that the membership policy uses.
     package var file: ClusterFile {
         ClusterFile(
             peers: listed.map(ClusterFile.Peer.init), isProbing: timing.isProbing,
             isPreempting: isPreempting, mayBootstrap: mayBootstrap)
     }
 
-    /// The digest that a peer with this file reports.
+    /// The digest that a peer with this cluster file reports, so that peers can detect differences
+    /// between their files.
     package var digest: ConfigurationDigest { file.digest(with: timing) }
 }
 

@@ -3,14 +3,27 @@ internal import RaftCommandLine
 internal import RaftJSON
 package import Raft
 
-/// The content of `cluster.json`, checked: one cluster, its peers and its timing.
+/// The validated contents of the cluster file (`cluster.json`), which names a cluster, its peers
+/// and its timing.
+///
+/// Peers and clients read the same file, usually with ``load(_:)``. People edit it by hand, so
+/// parsing is strict and stops at the first problem. An unknown or repeated key is an error, and
+/// each ``ConfigurationError`` says where the problem is, what was expected and what was found. A
+/// few problems that must not stop a running cluster are collected in ``warnings`` instead.
+///
+/// The file lists the members that the operator wants, and the cluster's actual members may differ
+/// during a membership change. A client can therefore extend its copy with
+/// ``adding(_:at:priority:)``. ``peers`` includes such additions, while ``listedPeers`` has only
+/// the peers from the file.
 package struct ClusterConfiguration: Hashable, Sendable {
     package struct Peer: Hashable, Sendable {
         package let id: NodeID
 
         package let address: PeerAddress
 
-        /// Its priority as a leader; a peer with priority 0 votes and never leads.
+        /// The peer's priority in leader elections.
+        ///
+        /// A peer with priority 0 votes, but never leads.
         package let priority: Int
 
     }
@@ -20,46 +33,52 @@ package struct ClusterConfiguration: Hashable, Sendable {
 
     package let timing: Timing
 
-    /// Whether a leader hands off to a healthy peer of higher priority.
+    /// Whether a leader hands over leadership to a healthy peer with a higher priority.
     package let isPreempting: Bool
 
-    /// Whether the peers may found a cluster, or recover from a lost majority, without an operator.
+    /// Whether the peers may create a new cluster, or recover from the loss of a majority, without
+    /// an operator.
     package let mayBootstrap: Bool
 
-    /// The path of the key file; `nil` if the cluster has no keys.
+    /// The path of the key file, or `nil` if the cluster has no keys.
     ///
-    /// A relative path is resolved against the directory of the configuration.
+    /// A relative path in the cluster file has already been resolved against that file's directory.
     package let keyFile: String?
 
-    /// Whether unsigned datagrams are accepted, if there are keys.
+    /// Whether peers and clients that have keys still accept unsigned datagrams.
     package let unsigned: UnsignedPolicy
 
-    /// Whether the file has the key `unsigned`.
+    /// Whether the cluster file sets `unsigned` explicitly.
     let saysUnsigned: Bool
 
-    /// The least severe level to log; `nil` if the file does not say.
+    /// The least severe level of messages to log.
+    ///
+    /// It is `nil` if the cluster file does not set one.
     package let logLevel: LogLevel?
 
-    /// The peers in the order of the file, 1 to 101, all with different ids and addresses.
+    /// The peers, in the order of the cluster file.
     ///
-    /// Members that the file omits may follow them (``adding(_:at:priority:)``).
+    /// The file lists 1 to 101 peers, all with different ids and addresses. They are followed by
+    /// any members that were added with ``adding(_:at:priority:)``.
     package private(set) var peers: [Peer]
 
     private var addedCount = 0
 
-    /// What messages call the file: the path that it was loaded from, such as `/etc/raft/web.json`.
+    /// The path that the cluster file was loaded from, such as `/etc/raft/web.json`, for use in
+    /// messages.
     package var fileName = ClusterConfiguration.localPath
 
-    /// The peers that the file itself names.
+    /// The peers that the cluster file itself lists, without any that were added later.
     package var listed: ArraySlice<Peer> { peers.dropLast(addedCount) }
 
-    /// Mistakes in the file that do not prevent a peer from starting, a sentence each.
+    /// Sentences that describe problems in the cluster file that do not prevent a peer from
+    /// starting.
     ///
-    /// A cluster that already runs with such a file must start again after an upgrade. Only
-    /// `--check` rejects the file.
+    /// Only `--check` rejects such a file, because a cluster that already runs with it must still
+    /// start after an upgrade.
     package internal(set) var objections: [String] = []
 
-    /// The ids and the priorities of the peers in the file.
+    /// The ids and priorities of the peers that the cluster file lists.
     package var membership: Membership {
         Membership(
             listed.map(\.id),
@@ -68,7 +87,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
 
     package func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
 
-    /// The configuration as the file has it.
+    /// This configuration with only the peers that the cluster file lists.
     package var asListed: Self {
         var configuration = self
         configuration.peers = Array(listed)
@@ -76,7 +95,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
         return configuration
     }
 
-    /// The same configuration with a member that the file omits.
+    /// Returns this configuration with an additional member that the cluster file does not list.
     package func adding(_ id: NodeID, at address: PeerAddress, priority: Int) -> Self {
         var configuration = self
         configuration.peers.append(Peer(id: id, address: address, priority: priority))
@@ -86,7 +105,8 @@ package struct ClusterConfiguration: Hashable, Sendable {
 }
 
 extension ClusterConfiguration {
-    /// Parses the content of a file; the error is the first mistake.
+    /// Parses and validates the contents of a cluster file, and throws an error for the first
+    /// problem in it.
     package init(json: [UInt8], fileName: String) throws(ConfigurationError) {
         let file: Item
         do throws(JSONProblem) {
@@ -114,13 +134,14 @@ extension ClusterConfiguration {
         }
     }
 
-    /// Whether a cluster may have this name.
+    /// Returns whether a string is allowed as the name of a cluster.
     package static func isName(_ name: String) -> Bool {
-        1...64 ~= name.utf8.count
-            && name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
+        guard 1...64 ~= name.utf8.count else { return false }
+        return name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
     }
 
-    /// The keys that differ in another configuration and take effect only when this peer restarts.
+    /// Returns the JSON keys whose values differ in `other` and take effect only after peer `id`
+    /// restarts.
     package func keysToRestart(_ id: NodeID, for other: ClusterConfiguration) -> [String] {
         let isSame = [
             ("cluster", cluster == other.cluster),
@@ -141,7 +162,9 @@ extension Item {
         return name
     }
 
-    /// The path of the key file; a relative path is resolved against this file's directory.
+    /// Parses this value as the path of the key file, or returns `nil` if it is not set.
+    ///
+    /// A relative path is resolved against the cluster file's directory.
     fileprivate func keyFile() throws(ConfigurationError) -> String? {
         if isDefault { return nil }
         let expected = "the path of a file with keys"
@@ -176,23 +199,24 @@ extension Item {
         try checkKeys(
             ["id", "address", "priority"], expecting: #"{ "id": 1, "address": "host:port" }"#)
         let id = NodeID(try self["id"].wholeNumber(in: 0...Term.last.number))
-        if let twin = others.firstIndex(where: { $0.id == id }) {
+        if let duplicate = others.firstIndex(where: { $0.id == id }) {
             throw self["id"].refusal(
                 expecting: "an id that no other peer has",
-                found: "\(id), which peers[\(twin)] has")
+                found: "\(id), which peers[\(duplicate)] has")
         }
         let address = try self["address"].address()
-        if let twin = others.firstIndex(where: { $0.address == address }) {
+        if let duplicate = others.firstIndex(where: { $0.address == address }) {
             throw self["address"].refusal(
                 expecting: "an address that no other peer has",
-                found: "\("\(address)".quoted), which peers[\(twin)] has")
+                found: "\("\(address)".quoted), which peers[\(duplicate)] has")
         }
         let priority = try self["priority", default: .number("\(Membership.defaultPriority)")]
             .wholeNumber(in: 0...UInt64(Membership.priorityRange.upperBound))
         return .init(id: id, address: address, priority: Int(priority))
     }
 
-    /// Rejects a port that has a key of its own, and says where it belongs.
+    /// Throws if a peer has a separate `port` key, with an error that shows how to write the port
+    /// in the address.
     private func refuseSeparatePort() throws(ConfigurationError) {
         let port = self["port"]
         guard let value = port.value else { return }
@@ -216,7 +240,9 @@ extension Item {
 }
 
 extension JSONValue {
-    /// The text or the number, as it is written.
+    /// The contents of a JSON string, or the original spelling of a JSON number.
+    ///
+    /// It is `nil` for any other value.
     fileprivate var plainText: String? {
         switch self {
         case .string(let text): text

@@ -1,17 +1,24 @@
 internal import RaftCommandLine
 internal import RaftJSON
 
-/// A value of the configuration, or a missing one, with its place in the file for errors.
+/// A JSON value in the cluster file, together with its location for use in error messages.
+///
+/// It can also stand for a value that is missing.
 struct Item {
     let file: String
-    /// Its place, such as `peers[1].address`; empty for the whole file.
+    /// The location of the value, such as `peers[1].address`.
+    ///
+    /// It is empty for the top-level object.
     let key: String
-    /// The value; `nil` if the key is missing.
+    /// The JSON value.
+    ///
+    /// It is `nil` if the key is missing and has no default.
     let value: JSONValue?
-    /// Whether the key is missing, and this is the default value.
+    /// Whether `value` is a default that stands in for a missing key.
     var isDefault = false
 
-    /// The error for an unexpected value.
+    /// Returns an error that reports this value's location, what was expected there, and what was
+    /// found.
     func refusal(expecting expected: String, found: String? = nil) -> ConfigurationError {
         ConfigurationError(
             file: file, key: key.isEmpty ? nil : key, expected: expected,
@@ -25,7 +32,10 @@ struct Item {
         return isDefault ? "\(short) (the default)" : short + foreignCharacter
     }
 
-    /// Names a character that may be invisible, or that looks like one on the keyboard.
+    /// A phrase for error messages that names the first invisible or look-alike character in a
+    /// string value.
+    ///
+    /// It is empty if there is no such character.
     private var foreignCharacter: String {
         guard !key.isEmpty, case .string(let text) = value,
             let name = text.unicodeScalars.compactMap(\.inWords).first
@@ -33,7 +43,10 @@ struct Item {
         return ", with \(name) in it"
     }
 
-    /// The error for a string in place of a number or a Boolean, as some template tools write it.
+    /// Returns the error for an invalid number or Boolean.
+    ///
+    /// If the value is merely in quotation marks, as some template tools write it, the error says
+    /// to remove them.
     private func refusalOfText(expecting expected: String) -> ConfigurationError {
         guard case .string(let text) = value, UInt64(text) != nil || Bool(text) != nil else {
             return refusal(expecting: expected)
@@ -76,7 +89,7 @@ extension Item {
         }
     }
 
-    /// One of the words that are the raw values of a type.
+    /// Parses this value as a string, and returns the enum case that has it as its raw value.
     func word<Word: RawRepresentable<String>>(expecting expected: String) throws(ConfigurationError)
         -> Word
     {
@@ -86,9 +99,10 @@ extension Item {
         return word
     }
 
-    /// The field with this key; if there is none, the default value.
+    /// Returns the field of this object with the given key, or `fallback` if the field is missing.
     ///
-    /// A null counts as a missing field, because templates write it for a variable that is not set.
+    /// If there is a fallback, `null` counts as missing, because templates write it for a variable
+    /// that is not set.
     subscript(key: String, default fallback: JSONValue? = nil) -> Item {
         var value = members?.first { $0.key == key }?.value
         if value == .null, fallback != nil { value = nil }
@@ -97,9 +111,9 @@ extension Item {
             isDefault: value == nil && fallback != nil)
     }
 
-    /// Checks that this is an object in which each key is known and appears once.
+    /// Checks that this value is an object whose keys are all known and appear only once.
     ///
-    /// Keys that begin with `_` or `$` are notes.
+    /// Keys that begin with `_` or `$` serve as comments, and are ignored.
     func checkKeys(_ keys: [String], expecting expected: String) throws(ConfigurationError) {
         guard let members else { throw refusal(expecting: expected) }
         var seen: [String] = []
@@ -129,25 +143,29 @@ extension Item {
     }
 }
 
-/// A mistake in a configuration, in one line.
+/// An error in a cluster file or a key file, which is printed as a single line.
 package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The file, as the user named it.
+    /// The path of the file, as the user gave it.
     package let file: String
 
-    /// The place in the file; `nil` for the whole file.
+    /// The location of the error in the file, or `nil` if the error concerns the whole file.
     ///
-    /// It is a key such as `peers[1].address`, or a line and a column if the JSON is invalid.
+    /// It is a key path such as `peers[1].address`, or a line and a column if the JSON is invalid.
     package var key: String?
 
-    /// The text that should be there; `nil` if `found` says what to do.
+    /// A description of what the file should contain at this location.
+    ///
+    /// It is `nil` if ``found`` holds the whole message.
     package var expected: String?
 
-    /// The text that is there.
+    /// A description of what the file contains instead, or the whole message if ``expected`` is
+    /// `nil`.
     package let found: String
 
     package var description: String {
         let name = file.printable
-        let place = key.map { "\(name): \($0)" } ?? name
-        return expected.map { "\(place): expected \($0), found \(found)" } ?? "\(place): \(found)"
+        let location = key.map { "\(name): \($0)" } ?? name
+        return expected.map { "\(location): expected \($0), found \(found)" }
+            ?? "\(location): \(found)"
     }
 }

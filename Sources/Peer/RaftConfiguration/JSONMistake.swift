@@ -1,16 +1,17 @@
 internal import RaftCommandLine
 internal import RaftJSON
 
-/// Explains to the author of a file why it is not valid JSON.
+/// Turns a JSON syntax error in the cluster file into a message that helps the file's author.
 ///
-/// The parser also reads datagrams, and reports only the place. This type knows the mistakes that
-/// people make.
+/// The JSON parser also reads datagrams, and reports little more than the position of an error.
+/// This type recognizes the errors that people typically make, such as comments, trailing commas
+/// and curly quotation marks.
 struct JSONMistake {
     let file: String
     let bytes: [UInt8]
     let problem: JSONProblem
 
-    /// The replacement for a key.
+    /// The words that an error message shows in place of text that looks like a secret key.
     private static let key = "a key"
 
     var error: ConfigurationError {
@@ -28,7 +29,9 @@ struct JSONMistake {
         ConfigurationError(file: file, key: place(of: offset), found: advice)
     }
 
-    /// The file is of another kind.
+    /// The error for a file that is empty, is a key file, or is not a JSON object at all.
+    ///
+    /// It is `nil` for any other file.
     private var wrongFile: ConfigurationError? {
         guard let start = bytes.firstIndex(where: { !$0.isSpace }) else {
             return ConfigurationError(file: file, found: "the file is empty")
@@ -43,7 +46,10 @@ struct JSONMistake {
         return error(at: start, expected: "{, because the file must be JSON")
     }
 
-    /// A character that looks right in an editor but is not.
+    /// The error for a character that looks right in an editor, such as a curly quotation mark or a
+    /// byte that is not UTF-8.
+    ///
+    /// It is `nil` if the parser stopped for another reason.
     private var wrongCharacter: ConfigurationError? {
         if let invalid = bytes[offset...].firstInvalidUTF8,
             invalid == offset || problem.expected == "text in UTF-8"
@@ -57,7 +63,10 @@ struct JSONMistake {
         return error(at: offset, expected: #"a straight quotation mark (")"#)
     }
 
-    /// The syntax is that of another language.
+    /// The error for syntax that other languages allow: a comment, a trailing comma or a leading
+    /// zero.
+    ///
+    /// It is `nil` if the parser stopped for another reason.
     private var wrongHabit: ConfigurationError? {
         if isComment(at: offset) {
             return error(
@@ -80,19 +89,20 @@ struct JSONMistake {
         ["//", "/*", "#"].contains { bytes[offset...].starts(with: $0.utf8) }
     }
 
-    /// The line and the column of an offset, both starting at 1, as editors count them.
+    /// Returns the line and the column of a byte offset, both counted from 1 as in an editor.
     private func place(of offset: Int) -> String {
         let ends = bytes.indices.prefix(offset).filter { index in
             // CRLF counts as one line ending.
-            bytes[index] == UInt8(ascii: "\n")
-                || bytes[index] == UInt8(ascii: "\r")
-                    && bytes[(index + 1)...].first != UInt8(ascii: "\n")
+            if bytes[index] == UInt8(ascii: "\n") { return true }
+            guard bytes[index] == UInt8(ascii: "\r") else { return false }
+            return bytes[(index + 1)...].first != UInt8(ascii: "\n")
         }
         let line = bytes[(ends.last.map { $0 + 1 } ?? 0)..<offset]
         return "line \(ends.count + 1), column \(String(decoding: line, as: UTF8.self).count + 1)"
     }
 
-    /// The word or the character at an offset, and its name if it is not on every keyboard.
+    /// Describes the word or character at an offset for an error message, and names the character
+    /// if it is unusual.
     ///
     /// The parser may stop at a letter in the middle of a secret key. So the whole word is checked
     /// before any part of it is printed.
@@ -120,15 +130,17 @@ extension UInt8 {
 }
 
 extension ArraySlice<UInt8> {
-    /// The index of the first bytes that are not UTF-8.
+    /// The index of the first byte sequence that is not valid UTF-8.
+    ///
+    /// It is `nil` if all bytes are valid.
     fileprivate var firstInvalidUTF8: Int? {
         var parser = UTF8.ForwardParser()
         var iterator = makeIterator()
-        var place = startIndex
+        var offset = startIndex
         while true {
             switch parser.parseScalar(from: &iterator) {
-            case .valid(let encoded): place += encoded.count
-            case .error: return place
+            case .valid(let encoded): offset += encoded.count
+            case .error: return offset
             case .emptyInput: return nil
             }
         }

@@ -1,32 +1,37 @@
 internal import RaftJSON
 internal import RaftPOSIX
 
-/// The address of a peer: a host and a UDP port.
+/// The address of a peer, which consists of a host and a UDP port.
 ///
-/// Different spellings of one address are equal. The case of a name does not matter, nor do the
-/// zeros that an IPv6 address leaves out, nor the IPv6 form of an IPv4 address. Only the network
-/// knows whether two different *names* lead to one host.
+/// Different spellings of the same address compare equal. The comparison ignores the case of a host
+/// name and the zeros that an IPv6 address may omit, and treats an IPv4-mapped IPv6 address as its
+/// IPv4 address. Two different host names are never equal, because only a lookup could tell whether
+/// they refer to the same host.
 package struct PeerAddress: Sendable {
-    /// The host as it was written, an IPv6 address without its brackets.
+    /// The host name or IP address as it was written, but without the brackets around an IPv6
+    /// address.
     package let host: String
 
-    /// Whether the host is a name that has to be looked up.
+    /// Whether the host is a DNS name that has to be resolved, rather than an IP address.
     package let isName: Bool
 
-    /// The port, from 1 to 65535; an address to listen on may have 0, which lets the system choose.
+    /// The UDP port, from 1 to 65535.
+    ///
+    /// An address to listen on may also have port 0, which lets the system choose.
     package let port: UInt16
 
-    /// Whether the host means the same machine, wherever it is used.
+    /// Whether the host is `localhost` or a loopback address, and so refers to whichever machine
+    /// uses it.
     package var isLoopback: Bool {
         isLocalhost || SocketAddress(host: host, port: port)?.isLoopback == true
     }
 
-    /// The host in a spelling that all equal addresses share.
+    /// The host in a normalized spelling, which is used to compare and hash addresses.
     private let canonicalHost: String
 
-    /// The error for a text that is not an address.
+    /// The error that is thrown for a string that is not a valid address.
     package struct Refusal: Error, Hashable, Sendable {
-        /// The text that should be there.
+        /// A description of the form that the address should have.
         package let expected: String
     }
 
@@ -56,10 +61,15 @@ package struct PeerAddress: Sendable {
                 expected: "\"host:port\" with a port from \(first) to \(last) after the last colon")
         }
         self.port = port
-        (host, isName, canonicalHost) = try Self.host(String(text[..<colon]))
+        let parsed = try Self.host(String(text[..<colon]))
+        host = parsed.host
+        isName = parsed.isName
+        canonicalHost = parsed.canonicalHost
     }
 
-    private static func host(_ text: String) throws(Refusal) -> (String, Bool, String) {
+    private static func host(
+        _ text: String
+    ) throws(Refusal) -> (host: String, isName: Bool, canonicalHost: String) {
         if text.hasPrefix("["), text.hasSuffix("]") {
             let host = String(text.dropFirst().dropLast())
             guard host.contains(":"), let canonical = canonicalAddress(host) else {
@@ -88,20 +98,22 @@ extension PeerAddress: Hashable, CustomStringConvertible {
         hasher.combine(port)
     }
 
-    /// The address as it was written.
+    /// The address as `host:port`, with the host spelled as it was written.
     package var description: String {
         host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 }
 
-// The spellings of a host.
+// Validation and normalization of the host.
 extension PeerAddress {
-    /// Whether this is a DNS name: letters, digits and hyphens in parts of up to 63, no hyphen at
-    /// either end of a part (RFC 1123 §2.1), and a dot at the end if it is absolute.
+    /// Returns whether a string is a valid DNS name.
     ///
-    /// Names of containers may also have underscores, so these are accepted. The last part must not
-    /// be all digits. That would be a mistyped IPv4 address, which resolvers complete in surprising
-    /// ways.
+    /// Each label has up to 63 letters, digits and hyphens, and does not begin or end with a hyphen
+    /// (RFC 1123 §2.1). An absolute name ends with a dot. Underscores are also accepted, because
+    /// the names of containers may have them.
+    ///
+    /// The last label must not consist only of digits. Such a name is a mistyped IPv4 address,
+    /// which resolvers complete in surprising ways.
     private static func isDNSName(_ text: String) -> Bool {
         let name = text.hasSuffix(".") ? text.dropLast() : text[...]
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)
@@ -109,15 +121,18 @@ extension PeerAddress {
             return false
         }
         return parts.allSatisfy { part in
-            1...63 ~= part.utf8.count && part.first != "-" && part.last != "-"
-                && part.utf8.allSatisfy { $0.isLetter || $0.isDigit || "-_".utf8.contains($0) }
+            guard 1...63 ~= part.utf8.count, part.first != "-", part.last != "-" else {
+                return false
+            }
+            return part.utf8.allSatisfy { $0.isLetter || $0.isDigit || "-_".utf8.contains($0) }
         }
     }
 
-    /// The canonical spelling of an address; `nil` if the text is not an address.
+    /// Returns the canonical spelling of an IP address, or `nil` if the string is not an IP
+    /// address.
     ///
-    /// An IPv6 address may have a zone (`fe80::1%eth0`), whose interface does not have to exist
-    /// here.
+    /// An IPv6 address may have a zone, as in `fe80::1%eth0`. The zone's interface does not have to
+    /// exist on this machine.
     private static func canonicalAddress(_ text: String) -> String? {
         let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
         guard let address = SocketAddress(host: String(parts[0]), port: 0) else { return nil }
@@ -125,17 +140,17 @@ extension PeerAddress {
         return parts[0].contains(":") && isZone(parts[1]) ? "\(address.hostText)%\(parts[1])" : nil
     }
 
-    /// Whether this may name a network interface.
+    /// Returns whether a string could be the name of a network interface.
     private static func isZone(_ zone: Substring) -> Bool {
-        1...15 ~= zone.utf8.count
-            && zone.utf8.allSatisfy { $0.isLetter || $0.isDigit || ".-_".utf8.contains($0) }
+        guard 1...15 ~= zone.utf8.count else { return false }
+        return zone.utf8.allSatisfy { $0.isLetter || $0.isDigit || ".-_".utf8.contains($0) }
     }
 }
 
 extension UInt8 {
-    /// Whether it is an ASCII letter.
+    /// Whether this byte is an ASCII letter.
     var isLetter: Bool { self < 0x80 && Unicode.Scalar(self).properties.isAlphabetic }
 
-    /// Whether it is an ASCII digit.
+    /// Whether this byte is an ASCII digit.
     var isDigit: Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= self }
 }

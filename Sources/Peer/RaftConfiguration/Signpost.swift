@@ -2,11 +2,18 @@ internal import RaftAuthentication
 package import RaftPOSIX
 package import Raft
 
-/// Tells the clients on a peer's machine where the peer listens, if its file omits or moves it.
+/// Tells the clients on a peer's machine where the peer is listening, when the cluster file omits
+/// the peer or lists another address for it.
 ///
-/// When all ports change at once, no address of the new file answers until the first restart. The
-/// name of a signpost has a digest of that file's addresses, so that a client never follows it to
-/// another cluster of the same name.
+/// The peer publishes the redirect by binding an abstract Unix socket, whose name contains the
+/// peer's id and address.
+///
+/// Suppose that an operator changes the port of every peer from 7001 to 7002. Until the first peer
+/// restarts, no address in the new file responds, and `raftctl` could not reach the cluster at all.
+/// The redirect tells it that the local peer is still on port 7001.
+///
+/// The socket's name also contains a digest of the new file's addresses, so that a client never
+/// follows a redirect to another cluster with the same name.
 package struct Signpost: Hashable, Sendable {
     package let id: NodeID
     package let address: SocketAddress
@@ -16,12 +23,14 @@ package struct Signpost: Hashable, Sendable {
         self.address = address.isWildcard ? .loopback(address.family, port: address.port) : address
     }
 
-    /// The name that the peer holds for the clients with this file.
+    /// Returns the name of the abstract Unix socket that the peer binds so that clients with the
+    /// given cluster file find it.
     package func name(for file: ClusterConfiguration) -> String {
         "\(Self.prefix(for: file))\(id)/\(address)"
     }
 
-    /// The signposts on this machine for the clients with this file.
+    /// Returns the redirects that peers on this machine have published for clients with the given
+    /// cluster file.
     package static func all(for file: ClusterConfiguration) -> [Signpost] {
         let own = (try? SocketAddress.ownAddresses()) ?? []
         return LocalName.endings(after: prefix(for: file)).sorted().compactMap { ending in

@@ -2,24 +2,28 @@ package import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// A hand-edited text file: a byte-order mark is removed, and UTF-16 is converted.
+/// The contents of a hand-edited text file, converted from UTF-16 if necessary and without a
+/// byte-order mark.
 struct TextFile {
     /// The text in UTF-8.
     let bytes: [UInt8]
 
     let permissions: UInt32
 
-    /// Whether the file is longer than the limit, so that the rest was not read.
+    /// Whether the file exceeds the size limit, so that only its beginning was read.
     let isCutOff: Bool
 
-    /// Reads a file; if there is none, the error gives the advice.
+    /// Reads a text file up to a size limit.
+    ///
+    /// The error includes `advice` if the file does not exist, and `remedy` if permission is
+    /// denied.
     init(
-        _ path: String, atMost greatest: Int, ifMissing advice: String,
+        _ path: String, atMost maximumBytes: Int, ifMissing advice: String,
         ifDenied remedy: String? = nil
     ) throws(ConfigurationError) {
         let content: WholeFile.Content
         do {
-            content = try WholeFile.content(of: path, atMost: greatest + 1)
+            content = try WholeFile.content(of: path, atMost: maximumBytes + 1)
         } catch {
             let found =
                 switch error.number {
@@ -30,20 +34,20 @@ struct TextFile {
                 }
             throw ConfigurationError(file: path, found: found)
         }
-        isCutOff = content.bytes.count > greatest
+        isCutOff = content.bytes.count > maximumBytes
         permissions = content.permissions
-        guard let bytes = Self.decode(content.bytes.prefix(greatest)) else {
+        guard let bytes = Self.decode(content.bytes.prefix(maximumBytes)) else {
             throw ConfigurationError(
                 file: path, found: "the file is not in UTF-8: save it as UTF-8")
         }
         self.bytes = bytes
     }
 
-    /// Converts the bytes to UTF-8 without a byte-order mark; `nil` for UTF-32 and for damaged
-    /// UTF-16.
+    /// Converts a file's bytes to UTF-8 without a byte-order mark.
     ///
-    /// The text begins with a bracket, a digit or a `#`. So in UTF-16, one of the first two bytes
-    /// is zero, even if there is no mark.
+    /// Returns `nil` for UTF-32 and for invalid UTF-16. UTF-16 is detected even without a
+    /// byte-order mark: the text begins with a bracket, a digit or a `#`, so one of its first two
+    /// bytes is zero.
     static func decode(_ bytes: ArraySlice<UInt8>) -> [UInt8]? {
         let start = Array(bytes.prefix(4))
         if start.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
@@ -70,10 +74,10 @@ struct TextFile {
 }
 
 extension KeyFile {
-    /// Loads the keys from a file.
+    /// Reads and parses the key file at a path.
     ///
-    /// - Throws: The reason why the file cannot be read, or the first mistake in it: with its line,
-    ///   but never with a byte of the file.
+    /// - Throws: An error that says why the file cannot be read, or describes the first problem in
+    ///   it. The error gives the line number, but never quotes the file.
     package static func load(_ path: String) throws(ConfigurationError) -> KeyRing {
         let file = try TextFile(
             path, atMost: greatestBytes,
@@ -95,14 +99,15 @@ extension KeyFile {
         }
     }
 
-    /// Loads the keys from a file; `nil` if this user may not read it.
+    /// Reads and parses the key file at a path, or returns `nil` if the current user has no
+    /// permission to read it.
     package static func loadIfReadable(_ path: String) throws(ConfigurationError) -> KeyRing? {
         do throws(SystemError) {
             _ = try WholeFile.read(path, atMost: 1)
         } catch  where error.number == .accessDenied {
             return nil
         } catch {
-            // The next attempt reports the problem.
+            // The call of `load` below runs into the same error, and reports it.
         }
         return try load(path)
     }
