@@ -168,7 +168,7 @@ struct CheckSchedule: Hashable, Sendable {
         }
     }
 
-    /// Detects that the machine was suspended if the guard has woken up much later than planned.
+    /// Records that the machine was suspended if the guard has woken up much later than planned.
     private mutating func lookForPause(at now: Instant) {
         guard case .running(let limit, let nextWakeUp) = phase else { return }
         if now > nextWakeUp + lookInterval { wasPaused = true }

@@ -33,8 +33,9 @@ extension Guard {
     /// the cleanup is killed if it is still running at 990 ms.
     func termination(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
 
-    /// Returns when the service must be killed to be gone before its lease expires, even if it was
-    /// granted more time to stop.
+    /// Returns the latest time to kill the service so that it is gone before its lease expires.
+    ///
+    /// This time applies even if the service was granted longer to stop.
     private func lastInstant(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
 
     /// Returns when the cleanup must have finished, which is shortly before the lease expires or,
@@ -134,7 +135,7 @@ extension Guard {
         }
     }
 
-    /// Asks the service to stop, and schedules its kill for `killAt`.
+    /// Asks the service to stop, and schedules a kill for `killAt` in case it does not.
     ///
     /// A running health check is killed immediately, because it would only delay the stop.
     mutating func terminate(

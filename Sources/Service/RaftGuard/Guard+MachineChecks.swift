@@ -6,10 +6,10 @@ internal import Raft
 /// Such a check tests the machine, so the guard only reports the results and never stops the
 /// service.
 extension Guard {
-    /// Whether a check of the machine may run.
+    /// Whether the health check of `--check-on all` may run now.
     ///
-    /// It may not while the guard is waiting for all of its children to exit, or after `raftd` is
-    /// gone.
+    /// No check runs while the guard is waiting for all of its children to exit, or after `raftd`
+    /// is gone.
     private var mayCheckMachine: Bool {
         if case .killing = phase { false } else { daemon == .alive }
     }

@@ -22,8 +22,9 @@ extension Guard {
         }
     }
 
-    /// Whether the current run is a standby, which has no lease, even if it is already being
-    /// stopped.
+    /// Whether the current run is a standby, which is a command that has no lease yet.
+    ///
+    /// This stays true while the standby is being stopped.
     var isStandingBy: Bool { run?.isStandby == true }
 
     mutating func standBy(run number: UInt64, _ actions: inout [GuardAction]) {

@@ -12,11 +12,12 @@ extension Guard {
         actions += units.advance(at: now).map(GuardAction.unit)
     }
 
-    /// How long the last will is held back for a unit that is allowed to finish its `ExecStop=`.
+    /// Until when the guard holds back the last will for a unit that is allowed to finish its
+    /// `ExecStop=`.
     ///
     /// The value is `nil` if there is no such unit.
     ///
-    /// The unit is still doing its work during that time, so the next leader must not be told to
+    /// The unit is still doing its work during that time, so nothing may prompt the next leader to
     /// start early. Once the lease has expired, the other peers no longer need the last will.
     var sparedUnitLimit: Instant? {
         guard units.hasSparedUnit, let run else { return nil }

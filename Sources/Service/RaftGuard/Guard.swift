@@ -31,7 +31,7 @@ package struct Guard: Hashable, Sendable {
     var phase = Phase.idle
     var daemon = Daemon.alive
     private var will = Will()
-    /// Whether the guard has told `raftd` that it is ready to start the service.
+    /// Whether the guard has reported to `raftd` that it is ready to start the service.
     private(set) var isReady = false
     /// The term of the last run, if the cleanup after that run has failed.
     var uncleanedTerm: Term?
@@ -50,10 +50,11 @@ package struct Guard: Hashable, Sendable {
     /// ``GuardOrder/keepGrace(_:)``.
     var keepsGrace = false
     var units = UnitKeeper()
-    /// Until when the guard sends the last will a second time if the service ends.
+    /// The deadline for sending the last will a second time, which the guard does if the service
+    /// ends only after the first sending has begun.
     ///
-    /// After this time, the service's lease has expired or the guard exits. The value is `nil` if
-    /// no second sending is pending.
+    /// At this deadline, the service's lease expires or the guard exits. The value is `nil` if no
+    /// second sending is pending.
     private var laterWillUntil: Instant?
     /// Whether the guard has already retried a failed cleanup on its own, after `raftd` was gone.
     private var hasMadeLastAttempt = false

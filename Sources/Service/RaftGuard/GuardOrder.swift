@@ -52,7 +52,7 @@ package enum GuardOrder: Hashable, Sendable {
     /// ``GuardReport/cleanupRetryEnded(hasSucceeded:)``.
     case cleanUp(after: Term)
 
-    /// Start or stop running the health check whether or not this peer leads (`--check-on all`).
+    /// Turn on or off the health checks that run on leaders and followers alike (`--check-on all`).
     ///
     /// The guard only reports the failures of such checks, and does not stop the service.
     case checkMachine(Bool)

@@ -186,9 +186,9 @@ package struct CheckPlan: Hashable, Sendable {
     /// How many consecutive failures cause the service to be stopped.
     package let failures: UInt32
 
-    /// How long after the service has started failures are ignored.
+    /// The grace period after the start of the service, during which failed checks are ignored.
     ///
-    /// The first pass normally ends this grace period early.
+    /// The first pass normally ends this period early.
     package let grace: Duration
 
     package init(

@@ -47,10 +47,10 @@ package struct GuardSupervisor: Hashable, Sendable {
     ///
     /// The value is `nil` unless `raftd` is shutting down.
     private var leaveBy: Instant?
-    /// Why the last attempt to start a guard failed, which is kept so that the same reason is
-    /// reported only once.
+    /// The reason why the last attempt to start a guard failed.
     ///
-    /// The value is `nil` if no attempt has failed since a guard was last ready.
+    /// It is kept so that the same reason is reported only once. The value is `nil` if no attempt
+    /// has failed since a guard was last ready.
     private var problem: String?
     /// Kills the systemd units that a failed guard has left running.
     private var units = UnitKeeper()
@@ -111,10 +111,11 @@ package struct GuardSupervisor: Hashable, Sendable {
         case reportProblem(String)
     }
 
-    /// How long after the lease has expired a shutting-down `raftd` waits for the guard to quit.
+    /// How long `raftd` waits for the guard to quit during a shutdown, counted from the end of the
+    /// lease.
     static let longestQuit = Duration.seconds(2)
 
-    /// How long a shutting-down `raftd` waits for the processes of a failed guard to exit.
+    /// How long `raftd` waits during a shutdown for the processes of a failed guard to exit.
     static let longestClearing = Duration.seconds(1)
 
     /// The delay before the next attempt if a guard cannot be started or dies immediately.

@@ -66,8 +66,8 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// a service that is not running.
     static let longestStart = Duration.seconds(5)
 
-    /// How long the guard may fail to report an overdue end of the service before the guard is
-    /// replaced.
+    /// How long `raftd` waits for the guard to report that an overdue service has ended, before it
+    /// replaces the guard.
     static let longestSilence = Duration.milliseconds(500)
 
     /// How often `raftd` repeats the kill of the guard's processes once the lease has run out.

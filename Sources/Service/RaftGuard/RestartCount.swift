@@ -27,8 +27,8 @@ struct RestartCount: Hashable, Sendable {
     /// The same duration applies to a command.
     static let goodRun = Duration.seconds(60)
 
-    /// The `RestartSec=` from which a unit is given up after its second consecutive crash, because
-    /// another restart is not worth waiting for.
+    /// If a unit's `RestartSec=` is at least this long, the guard gives up on the unit after its
+    /// second consecutive crash instead of waiting for another restart.
     static let longDelay = Duration.seconds(5)
 
     /// The number of crashes or restarts, if there have been too many to keep the unit.

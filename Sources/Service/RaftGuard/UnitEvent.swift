@@ -130,8 +130,8 @@ package struct UnitStatus: Hashable, Sendable {
     /// The unit's `RestartSec=`.
     package var restartDelay = Duration.zero
 
-    /// Whether the unit's `Restart=` does not apply to a clean exit, so that every restart
-    /// indicates a crash.
+    /// Whether `Restart=` restarts the unit only after a failure, so that every restart indicates a
+    /// crash.
     package var restartsOnlyAfterFailure = false
 
     /// Whether the unit has `RuntimeMaxSec=`, in which case a timeout is a planned end and not a

@@ -65,7 +65,7 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Whether the service also has a health check, which changes how a unit's dead daemon is
     /// detected.
     var hasHealthCheck = false
-    /// The crashes after which systemd restarts the unit by itself, which are kept until
+    /// The crashes that systemd handles by restarting the unit, which are collected here until
     /// `takeCrashes()` is called.
     private var crashes: [CommandEnd] = []
     /// When to read the units' control groups next.

@@ -9,8 +9,8 @@ struct NeighbourFrames {
     private let address: [UInt8]
     private let own: [UInt8]
 
-    /// Creates the frames about an IP address, to be sent from the interface with the Ethernet
-    /// address `own`.
+    /// Creates a builder for frames about an IP address, which will be sent from the interface with
+    /// the Ethernet address `own`.
     init(about address: SocketAddress, from own: [UInt8]) {
         self.address = address.hostBytes
         self.own = own
@@ -18,7 +18,8 @@ struct NeighbourFrames {
 
     private var isIPv4: Bool { address.count == 4 }
 
-    /// The EtherType of the frames, which is ARP for an IPv4 address and IPv6 otherwise.
+    /// The EtherType of the frames, which selects ARP for an IPv4 address and IPv6 for an IPv6
+    /// address.
     var kind: UInt16 { isIPv4 ? 0x0806 : 0x86DD }
 
     /// Returns the frame that tells the neighbours to send traffic for the address to this machine.

@@ -63,8 +63,8 @@ package final class UnitHolder {
     /// Whether an earlier `raftd` started the units and exited before they had ended.
     package var wereAbandoned: Bool { gates.contains { WholeFile.exists($0.environmentPath) } }
 
-    /// Exempts the container units that are already running when `raftd` starts from being killed,
-    /// so that they can finish their `ExecStop=`.
+    /// Marks the container units that are already running when `raftd` starts as exempt from being
+    /// killed, so that they can finish their `ExecStop=`.
     ///
     /// The marker files of the earlier `raftd` are lost, because systemd has emptied the runtime
     /// directory.
@@ -206,8 +206,9 @@ extension UnitHolder {
         return (isAnswered ? takeAnswer() : []) + (hasChanged ? [.changed] : [])
     }
 
-    /// Updates the marker files that tell every process which could kill the units which of them to
-    /// spare.
+    /// Updates the marker files that exempt units from being killed.
+    ///
+    /// The decision is stored in files so that every process that could kill the units sees it.
     ///
     /// Once a unit's gate is shut, the unit can no longer become exempt. Otherwise a killed unit
     /// would be spared as soon as its `ExecStop=` runs the Docker client.

@@ -75,11 +75,13 @@ struct UnitObservation {
         return contents.isContainer || isActiveWithoutProcess
     }
 
-    /// Like `mustSpare(_:)`, but for the moment at which the gate is shut, when this observation
-    /// may be out of date.
+    /// Returns whether the unit must be exempt from a kill at the moment its gate is shut, when
+    /// this observation may be out of date.
     ///
-    /// If a unit that had no process now has one, that process is most likely its `ExecStop=`, so
-    /// the earlier decision still applies.
+    /// The result is `nil` if the earlier decision still applies.
+    ///
+    /// This differs from `mustSpare(_:)` for a unit that had no process. If such a unit now has a
+    /// process, that process is most likely its `ExecStop=`, so the earlier decision is kept.
     func mustSpareAtStop(_ contents: Contents) -> Bool? {
         guard phase.isExited else { return mustSpare(contents) }
         return contents.processes == .empty ? true : nil

@@ -44,8 +44,9 @@ extension GatedUnit {
             .filter { !$0.contains(where: "*?[".contains) }
     }
 
-    /// The program of the unit's first command, or an empty list if the unit might start even
-    /// though that program is missing here.
+    /// The program of the unit's first command, as a list of at most one path.
+    ///
+    /// The list is empty if the unit might start even though the program is missing here.
     ///
     /// The programs of later commands are not checked, because an earlier command may install them.
     private var firstProgram: [String] {

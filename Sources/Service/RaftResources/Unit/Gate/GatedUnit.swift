@@ -34,8 +34,9 @@ package struct GatedUnit: Hashable, Sendable {
         let loadState: String
     }
 
-    /// Whether systemd has loaded the unit's settings, which it has not for a masked or missing
-    /// unit.
+    /// Whether systemd has loaded the unit's settings.
+    ///
+    /// This is false for a masked or missing unit.
     package var isLoaded: Bool { rules["LoadState"].text == "loaded" }
 
     /// The text of the systemd drop-in that installs the gate for this unit.

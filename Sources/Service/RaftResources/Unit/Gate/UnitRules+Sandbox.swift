@@ -80,15 +80,15 @@ extension UnitRules {
         return forbidden == 0 || longestMatch(in: "ExecPaths") > forbidden
     }
 
-    /// A setting that may work only for the unit's privileged commands, or only after they have
-    /// run.
+    /// A sandbox setting that could make the gate's commands fail because the unit relies on a
+    /// privileged start command.
     ///
-    /// The value is `nil` if there is none.
+    /// The value is `nil` if there is no such setting.
     ///
     /// For example, `ExecStartPre=+chown app /srv/app` lets the user enter `WorkingDirectory=`, but
-    /// it runs after the gate. Such a command already exposes root to the unit's environment, so
-    /// running the gate as root adds no risk. The result must not depend on the files, which differ
-    /// while the leader has a disk mounted.
+    /// it runs after the gate's commands. Such a command already exposes root to the unit's
+    /// environment, so running the gate as root adds no risk. The result must not depend on the
+    /// files, which differ while the leader has a disk mounted.
     private var settingThatNeedsRoot: String? {
         let commands = self["ExecStartPreEx"].list + self["ExecStartEx"].list
         let flags = Set(commands.flatMap { $0[2].texts })
