@@ -2,60 +2,80 @@ internal import Raft
 internal import RaftJSON
 internal import RaftWire
 
-/// What a shell has found out about the data directory.
+/// A change in the state of the data directory, which the host process reports to the server.
 @usableFromInline
 package enum DiskNews: Hashable, Sendable {
-    /// The disk is short of room; `nil` if it no longer is.
+    /// The disk is running low on space.
+    ///
+    /// `nil` means that it has enough space again.
     case room(DiskRoom?)
 
-    /// Nothing can be saved, for this reason; the write that is under way ends when that changes.
+    /// Nothing can be saved, for the given reason.
+    ///
+    /// A write that is in progress does not end until the directory is writable again.
     case unwritable(String, isReadOnly: Bool)
 
+    /// The data directory can be written again.
     case writable
 
-    /// An inspection of the files takes as long as a write that hangs, or it has ended.
+    /// A check of the data files has taken so long that the disk counts as hung (`isLate` is true),
+    /// or such a check has finally ended.
     case inspection(isLate: Bool)
 
-    /// These files were lost, and are written anew.
+    /// These data files had disappeared, and the host has written them again.
     case rewritten([String])
 }
 
-/// Whether the disk is full, hangs or has lost files; each change is worth one line in the log.
+/// Tracks whether the disk is full, hung or unwritable, or has lost files.
+///
+/// Each method that changes this state returns a log line for the change, or `nil` if there is
+/// nothing to log.
 struct DiskHealth: Hashable, Sendable {
-    /// When the write that is under way began.
+    /// When the current write began.
+    ///
+    /// `nil` if no write is in progress.
     var writingSince: Instant?
 
-    /// Whether the disk has no room for the log.
+    /// Whether the disk has no space left for the Raft log.
     private(set) var isFull = false
 
-    /// Whether a write has been under way for longer than any candidate waits for a vote.
+    /// Whether a write, or a check of the data files, has taken longer than any candidate waits for
+    /// a vote.
     private(set) var isHung = false
     private var isInspectionLate = false
 
-    /// Why nothing can be saved; `nil` if something can.
+    /// Why nothing can be saved.
+    ///
+    /// `nil` if the data directory is writable.
     private var obstacle: DiskFault?
 
-    /// Until when the peer reports that it has written its files anew.
+    /// Until when the peer reports that it had to rewrite lost data files.
+    ///
+    /// `nil` if there is no such report.
     private var rewrittenUntil: Instant?
 
-    /// How long it reports that: long enough for an alert, and for a person to ask.
+    /// How long rewritten files are reported as a fault.
+    ///
+    /// This leaves time for an alert to fire, and for a person to look at the peer's state.
     private static let reportSpan = Duration.seconds(600)
 
     var isWritable: Bool { obstacle == nil }
 
     var fault: DiskFault? { obstacle ?? rewrittenUntil.map { _ in .rewritten } }
 
-    /// Notes why the disk has no room; `nil` if it has.
+    /// Records that the disk is full for the given reason, or that it has space again if `reason`
+    /// is `nil`.
     mutating func noteFull(_ reason: String?) -> LogLine? {
         guard isFull != (reason != nil) else { return nil }
         isFull.toggle()
         guard let reason else { return .diskHasRoom }
-        // A new log file waits for a descriptor as it waits for room, but the remedy is another one.
+        // Running out of file descriptors blocks a new log file just as a full disk does, but the
+        // operator needs different advice.
         return reason.contains(text: "open files") ? .outOfDescriptors(reason) : .diskFull(reason)
     }
 
-    mutating func note(_ news: DiskNews, at now: Instant) -> LogLine? {
-        switch news {
+    mutating func note(_ event: DiskNews, at now: Instant) -> LogLine? {
+        switch event {
         case .room: return nil
         case .inspection(let isLate):
             isInspectionLate = isLate
@@ -74,9 +94,12 @@ struct DiskHealth: Hashable, Sendable {
         }
     }
 
+    /// Updates the state that depends only on time: whether the disk is hung, and whether rewritten
+    /// files are still reported.
     mutating func advance(to now: Instant) -> LogLine? {
         if let end = rewrittenUntil, now >= end { rewrittenUntil = nil }
-        let isLate = isInspectionLate || now - (writingSince ?? now) >= Timing.longestTimeout
+        let writeDuration = now - (writingSince ?? now)
+        let isLate = isInspectionLate || writeDuration >= Timing.longestTimeout
         guard isWritable, isHung != isLate else { return nil }
         isHung.toggle()
         return isHung ? .diskHung : .diskRecovered
@@ -86,14 +109,20 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
-    mutating func take(_ news: DiskNews, _ turn: inout Turn) {
-        if case .room(let room) = news { snapshots.room = room }
-        turn.note(disk.note(news, at: turn.now))
+    mutating func take(_ event: DiskNews, _ turn: inout Turn) {
+        if case .room(let room) = event { snapshots.room = room }
+        turn.note(disk.note(event, at: turn.now))
         reportStorage(&turn)
     }
 
-    /// Tells the node what the disk can do, so that it saves what its record asks for.
+    /// Tells the Raft node whether its storage is writable, unwritable or damaged.
+    ///
+    /// The node needs to know this to save what its membership record requires.
     mutating func reportStorage(_ turn: inout Turn) {
-        step(.storage(repair != nil ? .damaged : disk.isWritable ? .writable : .unwritable), &turn)
+        if repair != nil {
+            step(.storage(.damaged), &turn)
+        } else {
+            step(.storage(disk.isWritable ? .writable : .unwritable), &turn)
+        }
     }
 }

@@ -1,15 +1,16 @@
 internal import Raft
 
-// A peer with a damaged log hands its node no message and no tick, so it saves nothing.
+// While the log is damaged, the server passes no messages and no ticks to its Raft node, so the
+// node saves nothing and the damaged files stay untouched.
 extension RaftServer {
-    /// The peers that this peer waits for before it may vote.
+    /// The peers whose replies this peer needs before it may vote.
     var awaitedPeers: [NodeID] {
         if let repair { return repair.waits(of: node, memory.memory).keys.sorted() }
         guard !node.isMember, node.record?[node.id]?.votes == true else { return node.awaitedPeers }
         return node.others.filter { peers.lastContact(of: $0) == nil }
     }
 
-    /// Replaces the damaged log as soon as the others' replies allow it.
+    /// Replaces a damaged log as soon as the replies of the other peers show that this is safe.
     mutating func advanceRepair(_ turn: inout Turn) {
         guard let repair,
             let (change, newest) = node.replaceDamagedLog(after: repair, memory.memory)
@@ -20,9 +21,10 @@ extension RaftServer {
         turn.note(.logReplaced(newest))
     }
 
-    /// Asks the others about their logs, and reports for which of them this peer waits.
+    /// Asks the other peers how far their logs go, and logs which peers the repair of the damaged
+    /// log is still waiting for.
     mutating func askForLogs(_ turn: inout Turn) {
-        for question in repair?.beginRound(of: node, at: turn.now) ?? [] { send(question, &turn) }
+        for query in repair?.beginRound(of: node, at: turn.now) ?? [] { send(query, &turn) }
         guard let waits = repair?.report(of: node, memory.memory, at: turn.now) else { return }
         turn.note(.repairWaits(waits, isRecorded: node.hasRecord))
     }

@@ -1,12 +1,15 @@
 internal import Raft
 internal import RaftWire
 
-/// The room on a disk that is short of it, in bytes.
+/// The space on a disk that is nearly full.
 @usableFromInline
 package struct DiskRoom: Hashable, Sendable {
+    /// The free space, in bytes.
     package let free: Int
 
-    /// What the file `log` holds; the next file needs room beside it until it replaces it.
+    /// The size of the file `log`, in bytes.
+    ///
+    /// A new log file needs space of its own until it replaces this one.
     package let log: Int
 
     package init(free: Int, log: Int) {
@@ -15,89 +18,113 @@ package struct DiskRoom: Hashable, Sendable {
     }
 }
 
-/// Decides when a snapshot replaces the log: when the log is long, or before the room is gone.
+/// Decides when to compact the log into a snapshot: when the log has grown long, or before the disk
+/// fills up.
 ///
-/// Only taking a snapshot tells its size. So an early snapshot is a trial, which is dropped unless
-/// it fits and frees room.
+/// The size of a snapshot is not known until it has been taken. A snapshot that is taken early,
+/// because space is low, is therefore only a *trial*. It is discarded unless it fits on the disk
+/// and is smaller than the log file that it would replace.
 struct SnapshotSchedule: Hashable, Sendable {
+    /// The space on the disk while it is nearly full.
+    ///
+    /// `nil` if the disk has plenty of space.
     var room: DiskRoom?
 
-    /// The size of the last snapshot if it was too large to send; otherwise 0.
+    /// The size in bytes of the last snapshot if it was too large to send to other peers, and
+    /// otherwise 0.
     var oversize = 0
 
     /// Whether the state machine could not restore its own last snapshot.
     var isRefused = false
 
-    /// The last entry of the trial that is being taken.
+    /// The last entry of the trial snapshot that is being taken.
+    ///
+    /// `nil` if no trial is in progress.
     private var trial: LogPosition?
 
-    /// The last trial, if it was dropped.
+    /// The most recent trial snapshot, if it was discarded.
     private var dropped: Dropped?
 
     private struct Dropped: Hashable {
         let size: Int
 
-        /// How many bytes of entries had been applied since the last snapshot.
+        /// How many bytes of entries had been applied since the last saved snapshot when the trial
+        /// was discarded.
         let applied: Int
 
         let nextTrial: Instant
     }
 
-    /// The bytes that a file may take beyond its contents: spare room, headers and whole blocks.
+    /// How many bytes a log file may need beyond its contents, for spare space, headers and
+    /// rounding up to whole blocks.
     private static let margin = 16 << 10
 
-    /// From this many bytes on, the memory of the log counts for more than the cost of a snapshot.
+    /// The log size in bytes above which the memory that the log uses matters more than the cost of
+    /// taking a snapshot.
     private static let longLog = 48 << 20
 
-    /// The pause after a trial that did not fit, because a full disk may stay full for days.
+    /// The delay after a trial snapshot that did not fit on the disk.
+    ///
+    /// A full disk may stay full for days, so trials must not run back to back.
     private static let pause = Duration.seconds(1)
 
-    /// Whether to take a snapshot now, before the `waiting` bytes of committed entries are applied.
+    /// Returns whether to take a snapshot now, and if so records that the snapshot has begun.
+    ///
+    /// `waiting` is the size in bytes of the committed entries that have not been applied yet.
     mutating func begins(
         _ cursor: inout ApplyCursor, after last: Snapshot?, leastBytes: Int, waiting: Int = 0,
         at now: Instant
     ) -> Bool {
         let lastSize = max(last?.data.count ?? 0, oversize)
-        // So the snapshots cost a fraction of what was written anyway, or at most as much.
+        // With this interval, snapshots normally write only a fraction of what the log has written
+        // anyway, and never more than that.
         let interval = max(leastBytes, lastSize, min(4 * lastSize, Self.longLog))
-        // A snapshot that finds the disk full would hold up the rest of a command that has begun.
-        let patience = cursor.isBetweenCommands ? 0 : Applier.longestCommand
-        // The entries that wait would outdate it soon, but they may never stop coming.
-        if cursor.bytes - patience - 2 * waiting > interval {
+        // Prefer not to take a snapshot in the middle of a command that has several entries. If the
+        // snapshot filled the disk, the rest of the command would be held up.
+        let commandAllowance = cursor.isBetweenCommands ? 0 : Applier.longestCommand
+        // Entries that wait to be applied would soon make the snapshot outdated, so they delay it.
+        // The delay is limited, because entries may never stop coming.
+        if cursor.bytes - commandAllowance - 2 * waiting > interval {
             noteSnapshot(&cursor)
             return true
         }
-        guard let room, trial == nil, now >= dropped?.nextTrial ?? now else { return false }
-        // Each new byte takes room, and may make the snapshot larger too. A trial after a third of
-        // the spare bytes leaves at least another third for the changes that come meanwhile.
+        let nextTrial = dropped?.nextTrial ?? now
+        guard let space = room, trial == nil, now >= nextTrial else { return false }
+        // Each new byte uses up space, and may also make the snapshot larger. Starting a trial when
+        // a third of the spare space is used leaves at least another third for the changes that
+        // arrive during the trial.
         let growth = cursor.bytes - (dropped?.applied ?? 0)
-        guard growth > 0, 2 * growth >= room.free - (dropped?.size ?? lastSize) else {
+        let spareBytes = space.free - (dropped?.size ?? lastSize)
+        guard growth > 0, 2 * growth >= spareBytes else {
             return false
         }
         trial = cursor.snapshotEnd
         return true
     }
 
-    /// Whether to save a snapshot that was taken; the entries after it go into the new file too.
+    /// Returns whether to save a snapshot that has just been taken.
+    ///
+    /// A regular snapshot is always saved. A trial is saved only if the new log file, which also
+    /// holds the entries after the snapshot, fits on the disk and is smaller than the current file.
     mutating func keeps(
         _ snapshot: Snapshot, of cursor: inout ApplyCursor, before log: Log, at now: Instant
     ) -> Bool {
         guard trial == snapshot.last else { return true }
         trial = nil
-        guard let room else { return false }
+        guard let space = room else { return false }
         let tail = log.suffix(after: snapshot.last.index)
         let needed = tail.reduce(snapshot.data.count + Self.margin) { $0 + $1.command.count + 12 }
-        guard needed <= room.free, needed < room.log else {
+        guard needed <= space.free, needed < space.log else {
             dropped = Dropped(
                 size: snapshot.data.count, applied: cursor.bytes,
-                nextTrial: needed <= room.free ? now : now + Self.pause)
+                nextTrial: needed <= space.free ? now : now + Self.pause)
             return false
         }
         noteSnapshot(&cursor)
         return true
     }
 
-    /// Forgets the last trial, because a snapshot of the leader has replaced the log.
+    /// Forgets the last trial snapshot, because a snapshot from the leader has replaced the log.
     mutating func noteInstalled() { dropped = nil }
 
     private mutating func noteSnapshot(_ cursor: inout ApplyCursor) {
@@ -107,7 +134,7 @@ struct SnapshotSchedule: Hashable, Sendable {
 }
 
 extension RaftServer {
-    /// Begins a snapshot if it is time for one.
+    /// Starts taking a snapshot of the state machine if the log is long or the disk is nearly full.
     mutating func planSnapshot(_ turn: inout Turn) {
         guard snapshots.room != nil || turn.appliedBytes > 0, replica?.mayTakeSnapshot == true,
             var cursor = replica?.cursor,
@@ -122,8 +149,11 @@ extension RaftServer {
         turn.output.actions.snapshotJobs.append(.take(Applier(machines[0], at: cursor)))
     }
 
-    /// Replaces the log by a snapshot that was taken, unless it was a trial that failed, or a
-    /// peer that needs it could never receive or restore it.
+    /// Compacts the log with a snapshot that the state machine has finished taking.
+    ///
+    /// The log is kept if the snapshot was a trial that failed, or if another peer could never use
+    /// it: because it is too large to send, or because the state machine cannot restore it
+    /// (`isRefused`).
     mutating func take(_ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout Turn) {
         snapshots.isRefused = isRefused
         if isRefused { turn.note(.snapshotEmpty) }

@@ -2,41 +2,50 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// The saving of the record, which has a file of its own.
+/// The progress of saving the membership record, which is stored in a file of its own.
 struct RecordSaving: Hashable, Sendable {
-    /// The record that is being written.
+    /// The membership record that is being written.
+    ///
+    /// `nil` if no save is in progress.
     var current: MembershipRecord?
 
-    /// When to try again after a save has failed.
+    /// When to try again after a failed save.
+    ///
+    /// `nil` unless the last save failed.
     var retry: Instant?
 
     var deadline: Instant? { current == nil ? retry : nil }
 }
 
-// Passes values between the policy of the members, the node, the addresses and the disk.
+// Connects `MembersPolicy`, which decides on membership changes, to the Raft node, the peer
+// directory and the disk.
 extension RaftServer {
-    /// How far indexes jump in a recovery, to lie above those that only the lost peers knew.
+    /// How far log indexes jump ahead in a recovery, so that they exceed any index that only the
+    /// lost peers knew.
     private static var indexJump: UInt64 { 1_000_000_000 }
 
-    /// This peer's file and standing, as its datagrams show them.
+    /// The digest of this peer's cluster file together with its membership header, as sent in its
+    /// datagrams.
     var introduction: ConfigurationDigest {
-        var introduction = digest
-        introduction.standing = node.standing
-        return introduction
+        var advertised = digest
+        advertised.standing = node.standing
+        return advertised
     }
 
+    /// Collects the server state that the membership policy needs for a decision.
     func circumstances(at now: Instant) -> Circumstances {
-        var circumstances = Circumstances(settings.file, digest, at: now)
-        circumstances.refusal = reloads.refusal
-        circumstances.misplaced = peers.misplaced
-        circumstances.mistimed = mismatches.configurations
-        circumstances.isStateTooLarge = isSnapshotTooLarge
-        circumstances.secondsSince2026 =
+        var context = Circumstances(settings.file, digest, at: now)
+        context.refusal = reloads.refusal
+        context.misplaced = peers.misplaced
+        context.mistimed = mismatches.configurations
+        context.isStateTooLarge = isSnapshotTooLarge
+        context.secondsSince2026 =
             wallClock.seconds + UInt64((now - wallClock.read).milliseconds / 1_000)
-        return circumstances
+        return context
     }
 
-    /// Carries out what the policy decides, and saves the record.
+    /// Runs the membership policy, carries out its decisions, and saves the membership record if it
+    /// has changed.
     mutating func advanceMembers(_ turn: inout Turn) {
         guard node.disk != nil else { return }
         members.watch(node, at: turn.now)
@@ -49,6 +58,7 @@ extension RaftServer {
         saveRecord(&turn)
     }
 
+    /// Passes the Raft node the reconfigurations that bring it in line with the membership policy.
     mutating func followOrders(_ turn: inout Turn) {
         for order in members.orders(for: node, settings.file, at: turn.now) { step(order, &turn) }
     }
@@ -64,11 +74,14 @@ extension RaftServer {
         case .recover(let record):
             use(.take(record), &turn)
             for peer in node.others { sendRecord(to: peer, &turn) }
-        case .report(let news): turn.note(LogLine(news))
+        case .report(let event): turn.note(LogLine(event))
         }
     }
 
-    /// Recovers because the operator says that these members are gone; returns why not, if not.
+    /// Begins a recovery from a lost majority, because the operator says that the members in `gone`
+    /// will not return.
+    ///
+    /// Returns the reason if the request is refused, and otherwise `nil`.
     mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout Turn) -> String? {
         switch members.recover(
             gone: gone, request: request, node, circumstances(at: turn.now), using: &turn.generator)
@@ -80,9 +93,11 @@ extension RaftServer {
         return nil
     }
 
-    /// Replaces this leader's log by a snapshot far ahead, which replaces any log of a lost peer.
+    /// Replaces this leader's log with a snapshot at a much higher index.
     ///
-    /// - Returns: False while the state machine is busy with that snapshot.
+    /// That snapshot then supersedes whatever log a lost peer may still have.
+    ///
+    /// - Returns: `false` while the state machine is still taking the snapshot.
     private mutating func skipAhead(_ turn: inout Turn) -> Bool {
         step(.commitWholeLog, &turn)
         guard let data = wholeState(&turn) else { return !isDetached }
@@ -93,9 +108,10 @@ extension RaftServer {
         return true
     }
 
-    // MARK: The record
+    // MARK: The membership record
 
-    /// Gives the node an order about its record, and follows the record that it then has.
+    /// Applies a reconfiguration to the Raft node, and updates the rest of the server if the
+    /// membership record has changed as a result.
     mutating func use(_ order: Reconfiguration, _ turn: inout Turn) {
         let old = node.record
         step(order, &turn)
@@ -111,7 +127,9 @@ extension RaftServer {
         }
         useNextFile(&turn)
         if record.members != old?.members { updateDirectory(&turn) }
-        // At a name's previous address, the replaced machine would look like a new disk in its turn.
+        // A member with a new disk may be on a new machine, so look its name up again. Otherwise
+        // the replaced machine, still running at the old address, would itself look like a new
+        // disk.
         for member in record.members where member.votes {
             guard let disk = old?[member.id]?.disk, disk != member.disk else { continue }
             peers.lookUpAgain(member.id, at: turn.now)
@@ -120,15 +138,18 @@ extension RaftServer {
     }
 
     private mutating func saveRecord(_ turn: inout Turn) {
-        guard !node.isRecordSaved, saving.current == nil, repair == nil,
-            turn.now >= saving.retry ?? turn.now
+        let retryTime = saving.retry ?? turn.now
+        guard !node.isRecordSaved, saving.current == nil, repair == nil, turn.now >= retryTime
         else { return }
         saving.current = node.record
         turn.output.actions.record = node.record?.bytes
         turn.output.actions.setsLogAside = members.setsLogAside(node)
     }
 
-    /// Notes the end of a save, and tells the leader.
+    /// Handles the end of a save of the membership record.
+    ///
+    /// After a success, a probe lets the leader know. After a failure, the save is retried in one
+    /// second.
     mutating func noteRecordSaved(failure: String?, _ turn: inout Turn) {
         guard let record = saving.current.take() else { return }
         if let failure {
@@ -140,6 +161,8 @@ extension RaftServer {
         if let leader = node.leader, leader != node.id { probe(leader, &turn) }
     }
 
+    /// Rebuilds the peer directory from the cluster file and the membership record, and drops the
+    /// state of peers that are in neither.
     mutating func updateDirectory(_ turn: inout Turn) {
         peers.update(listed: settings.peers, node.record, without: node.id, at: turn.now)
         let ids = peers.ids
@@ -150,7 +173,10 @@ extension RaftServer {
 
     // MARK: For clients
 
-    /// The members that are not where the file says, so that a client with this file finds them.
+    /// Returns the members that were heard at a different address than the cluster file says, with
+    /// the leader first.
+    ///
+    /// The list lets a client that has the same cluster file find those members.
     func movedPeers(at now: Instant) -> [MovedPeer] {
         let moved = settings.peers.compactMap { peer -> MovedPeer? in
             guard let contact = members.contacts[peer.id], contact.source != peer.endpoint,
@@ -164,7 +190,10 @@ extension RaftServer {
         return Array(ordered.prefix(MovedPeer.greatestCount))
     }
 
-    /// The reply to GetMembers; `nil` if the record has no such piece.
+    /// Returns the reply to a client's GetMembers request.
+    ///
+    /// Without an offset, the reply is a summary. With an offset, it is a piece of the membership
+    /// record, or `nil` if no piece begins there.
     func membersPage(from offset: Int?, at now: Instant) -> MembersPage? {
         guard let offset else {
             let refusal = reloads.refusal.map { "peer \(node.id) has refused its new file: \($0)" }

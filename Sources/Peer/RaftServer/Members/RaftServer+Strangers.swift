@@ -2,21 +2,28 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-// The datagrams of machines that this peer does not work with.
+// Handles datagrams from foreign peers: machines that use this cluster's name, but that this peer
+// does not work with.
 extension RaftServer {
-    /// Looks at a dropped datagram, in case it has this cluster's name and a history.
+    /// Checks whether a dropped datagram comes from a foreign peer that has this cluster's name and
+    /// a cluster id.
     ///
-    /// An empty peer believes any such datagram. With keys, a member needs a right signature.
+    /// Such a peer is evidence that bootstrapping or recovering here would create a second cluster.
+    /// If the foreign peer has missed a recovery or its own removal, it is sent the current
+    /// membership record.
+    ///
+    /// A peer with an empty disk trusts any such datagram. A member that has keys requires a valid
+    /// signature.
     mutating func overhear(_ datagram: ArrivedDatagram, _ reason: DropReason, _ turn: inout Turn) {
         let hasPassedSession = [.stranger, .otherConfiguration].contains(reason)
-        let mayTell =
-            hasPassedSession || [.misaddressed, .unauthenticated].contains(reason)
-            || node.isEmpty && [.challenged, .replayed].contains(reason)
-        guard mayTell, node.disk != nil, node.isEmpty || node.hasRecord,
+        let isWrongPeerOrKey = [.misaddressed, .unauthenticated].contains(reason)
+        let isAcceptableReplay = node.isEmpty && [.challenged, .replayed].contains(reason)
+        let mayRevealForeignPeer = hasPassedSession || isWrongPeerOrKey || isAcceptableReplay
+        guard mayRevealForeignPeer, node.disk != nil, node.isEmpty || node.hasRecord,
             exchange.budget.spend(at: turn.now),
-            let (from, to, standing) = (try? codec.decode(datagram.bytes))?.origin
+            let (from, to, header) = (try? codec.decode(datagram.bytes))?.origin
         else { return }
-        guard !node.isEmpty else { return sight(from, at: datagram.source, standing, &turn) }
+        guard !node.isEmpty else { return sight(from, at: datagram.source, header, &turn) }
         guard to == node.id else { return }
         var link = exchange.strangers.note(on: from, at: datagram.source, turn.now) ?? .init()
         let isAtOwnAddress = peers.peer(at: datagram.source) == from
@@ -33,26 +40,32 @@ extension RaftServer {
             link.session = session
             isFresh = false
         }
-        if MembersPolicy.isLeftBehind(from, standing, by: node) {
+        if MembersPolicy.isLeftBehind(from, header, by: node) {
             link.credit = min(link.credit + datagram.bytes.count, 1 << 20)
             if isFresh || confirm(datagram, over: &link, &turn) {
                 offerRecord(to: from, at: datagram.source, over: &link, &turn)
             }
         }
         exchange.strangers.keep(link, on: from, at: datagram.source, turn.now)
-        sight(from, at: datagram.source, standing, &turn)
+        sight(from, at: datagram.source, header, &turn)
     }
 
-    /// Tells the policy that a machine was just heard, and logs what that means.
+    /// Reports to the membership policy that a foreign peer was just heard, and logs any resulting
+    /// warning.
+    ///
+    /// `isAnswer` is true if the peer replied to a query that was sent to an address in the cluster
+    /// file.
     mutating func sight(
-        _ id: NodeID, at source: SocketAddress, _ standing: Standing?, isAnswer: Bool = false,
+        _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
         _ turn: inout Turn
     ) {
-        let news = members.sight(id, at: source, standing, isAnswer: isAnswer, node, turn.now)
-        turn.note(news.map(LogLine.init))
+        let event = members.sight(id, at: source, header, isAnswer: isAnswer, node, turn.now)
+        turn.note(event.map(LogLine.init))
     }
 
-    /// Whether a signed datagram is fresh; if it may be a replay, its sender gets a challenge.
+    /// Returns whether a signed datagram from a foreign peer is fresh.
+    ///
+    /// If the datagram could be a replay, its sender is sent a challenge.
     private mutating func confirm(
         _ datagram: ArrivedDatagram, over link: inout RecordExchange.Link, _ turn: inout Turn
     ) -> Bool {
@@ -65,7 +78,10 @@ extension RaftServer {
         return reception?.verdict == .accepted
     }
 
-    /// Sends the record, but never more bytes than have arrived, because the address may be forged.
+    /// Sends the membership record to a foreign peer.
+    ///
+    /// The source address may be forged, so this peer never sends more bytes to it than it has
+    /// received from it.
     private mutating func offerRecord(
         to id: NodeID, at source: SocketAddress, over link: inout RecordExchange.Link,
         _ turn: inout Turn
@@ -89,7 +105,9 @@ extension RaftServer {
 }
 
 extension Datagram {
-    /// The sender, the receiver and the sender's standing; `nil` unless the sender has a history.
+    /// The sender, the receiver and the sender's membership header.
+    ///
+    /// `nil` unless the datagram comes from a peer that has a cluster id.
     fileprivate var origin: (from: NodeID, to: NodeID, standing: Standing)? {
         switch self {
         case .peer(let from, let to, _, _, let file?), .record(_, let from, let to, let file):

@@ -2,48 +2,57 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// The records that are on their way between this peer and other machines.
+/// The state for sending membership records to other machines, and for receiving theirs.
 struct RecordExchange: Hashable, Sendable {
-    /// A peer of the file or of the record, since its disk last changed.
+    /// The exchange of membership records with one known peer.
+    ///
+    /// It starts over whenever that peer's disk changes.
     struct Partner: Hashable {
-        /// When it may be sent this peer's record, or asked for its own, again.
+        /// The earliest time to send this peer's membership record to the other peer again, or to
+        /// ask for the other peer's record.
         var nextOffer = Instant.zero
         var incoming: Incoming?
     }
 
-    /// A record that arrives piece by piece.
+    /// A membership record of which only some pieces have arrived.
     struct Incoming: Hashable {
         let history: UInt64?
         let version: MembershipRecord.Version?
         var pieces: JoinedPieces
     }
 
-    /// The way to a stranger.
+    /// The state for talking to a foreign peer, which is a machine that uses this cluster's name
+    /// but is not in the peer directory.
     struct Link: Hashable, Sendable {
-        /// How many more bytes have come from its address than were sent there.
+        /// How many bytes may still be sent to the foreign peer: those received from its address,
+        /// minus those sent to it.
         var credit = 0
 
-        /// When it may be sent the record again.
+        /// The earliest time to send the membership record to the foreign peer again.
         var nextOffer = Instant.zero
 
-        /// `nil` without keys.
+        /// The signing session with the foreign peer.
+        ///
+        /// `nil` if datagrams are not signed.
         var session: StrangerSession?
     }
 
     var partners: [NodeID: Partner] = [:]
     var strangers = Sightings<Link>()
 
-    /// Limits how many dropped datagrams are examined.
+    /// Limits how many dropped datagrams are checked for signs of a foreign peer.
     var budget: StrangerBudget
 
     init(at now: Instant) { budget = StrangerBudget(at: now) }
 }
 
-// Tells the node and the policy who speaks, and passes the newest record on.
+// Tells the Raft node and the membership policy which disk each message comes from, and spreads the
+// newest membership record.
 extension RaftServer {
-    /// Notes what a peer says about itself.
+    /// Records the disk id and the configuration that a peer advertises in a datagram.
     ///
-    /// - Throws: if it is a twin: another disk under the id of a member that answers elsewhere.
+    /// - Throws: `DropReason.stranger` if the sender is a duplicate: it uses the id of a member
+    ///   that still answers at another address, but has a different disk.
     mutating func meet(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ turn: inout Turn
@@ -61,7 +70,11 @@ extension RaftServer {
         if file?.standing != nil { recordSoleMembership(&turn) }
     }
 
-    /// Gives a history to a directory of an earlier version whose peer was alone.
+    /// Writes the first membership record of a single-peer cluster whose data directory comes from
+    /// an earlier release.
+    ///
+    /// The cluster needs a cluster id before it meets new peers, which may have bootstrapped a
+    /// cluster of their own.
     mutating func recordSoleMembership(_ turn: inout Turn) {
         guard members.needsSoleRecord(node, remembered: memory.memory.members) else { return }
         let record = members.soleRecord(
@@ -69,7 +82,10 @@ extension RaftServer {
         use(node.isLeader ? .write(record) : .take(record), &turn)
     }
 
-    /// Whether the node admits a message; if either peer lacks the other's record, it gets it.
+    /// Returns whether the Raft node may process a message, given the sender's membership header.
+    ///
+    /// If either peer has an outdated membership record, this also starts the exchange that updates
+    /// it.
     mutating func admits(
         _ message: Message, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn
     ) throws(DropReason) -> Bool {
@@ -90,26 +106,32 @@ extension RaftServer {
             guard isAdmitted else { throw .otherConfiguration }
             return true
         }
-        if standing.history != node.record?.history || standing.version ?? version < version {
+        let peerVersion = standing.version ?? version
+        if standing.history != node.record?.history || peerVersion < version {
             offerRecord(to: peer, &turn)
-        } else if standing.version ?? version > version {
+        } else if peerVersion > version {
             askForRecord(of: peer, &turn)
         }
         return isAdmitted
     }
 
-    /// Sends a peer this one's record, but not for each of its datagrams.
+    /// Sends this peer's membership record to another peer, at most once every 20 ms.
     private mutating func offerRecord(
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn
     ) {
         if mayOffer(to: peer, at: turn.now) { sendRecord(to: peer, at: endpoint, &turn) }
     }
 
-    /// Sends a probe, which makes a peer with a newer record send that.
+    /// Requests another peer's membership record by sending it a probe.
+    ///
+    /// The probe shows this peer's version of the record, and a peer with a newer version responds
+    /// by sending its record.
     private mutating func askForRecord(of peer: NodeID, _ turn: inout Turn) {
         if mayOffer(to: peer, at: turn.now) { probe(peer, &turn) }
     }
 
+    /// Returns whether 20 ms have passed since the last offer or request of a membership record for
+    /// this peer, and if so starts the next interval.
     private mutating func mayOffer(to peer: NodeID, at now: Instant) -> Bool {
         guard let next = exchange.partners[peer]?.nextOffer, now >= next else { return false }
         exchange.partners[peer]?.nextOffer = now + .milliseconds(20)
@@ -124,7 +146,7 @@ extension RaftServer {
         }
     }
 
-    /// The pieces of this peer's record, without signatures.
+    /// Encodes this peer's membership record as unsigned datagrams, one for each piece.
     mutating func recordDatagrams(to peer: NodeID) -> [[UInt8]] {
         guard let bytes = node.record?.bytes else { return [] }
         return Piece.offsets(of: bytes.count, in: MembershipRecord.pieceBytes).compactMap {
@@ -138,7 +160,8 @@ extension RaftServer {
         }
     }
 
-    /// Takes a piece of a peer's record, and the record when it is whole.
+    /// Adds a piece of another peer's membership record, and processes the record once all pieces
+    /// have arrived.
     mutating func take(_ piece: Piece, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn)
     {
         guard let standing, exchange.partners[peer] != nil else { return }
@@ -158,6 +181,8 @@ extension RaftServer {
         if let record = MembershipRecord(bytes: bytes) { consider(record, of: peer, &turn) }
     }
 
+    /// Compares another peer's membership record with this peer's record, and adopts or spreads the
+    /// one that takes precedence.
     private mutating func consider(_ theirs: MembershipRecord, of peer: NodeID, _ turn: inout Turn)
     {
         switch node.precedence(of: theirs, at: peer) {

@@ -1,51 +1,67 @@
 internal import Raft
 internal import RaftWire
 
-/// How the files on the disk differ from those in use, as the last reload has shown.
+/// The result of the last configuration reload: what was refused, and what has not taken effect
+/// yet.
 struct Reloads: Hashable, Sendable {
     fileprivate var fileRefusal: String?
     var areKeysRefused = false
 
-    /// The keys of the file that take effect only after a restart.
+    /// The changed keys of the cluster file that take effect only after a restart.
     fileprivate(set) var restartKeys: [String] = []
 
-    /// Whether this peer has to restart to run a new service; until then, `preempt` is suspended.
+    /// Whether the configured service has changed, so that this peer must restart to run the new
+    /// one.
     ///
-    /// Suppose that one update changes the service and prefers peer 2. If leader 1 handed over at
-    /// once, peer 2 would start the old service, and move it twice more for its own restart. Instead
-    /// the leader restarts last, and then hands over to the highest priority anyway.
+    /// Until the restart, the `preempt` setting is ignored.
+    ///
+    /// Suppose that one update changes the service and also gives peer 2 the highest priority. If
+    /// leader 1 handed over at once, peer 2 would start the old service, and its own restart would
+    /// move the service twice more. Instead, the leader restarts last, and then hands over to the
+    /// peer with the highest priority anyway.
     var isServiceOutdated: Bool { restartKeys.contains("service") }
 
-    /// A reloaded file with other ids, which takes effect when this peer has a record.
+    /// A reloaded cluster file with different peer ids, which cannot take effect until this peer
+    /// has a membership record.
     fileprivate var nextFile: ClusterFile?
 
-    /// A reload that gives a member's address away, and when it shows whether that member still runs.
+    /// A reload that gives a member's address to another id, and that waits until probes have shown
+    /// whether the member is still running.
     fileprivate(set) var held: Held?
 
-    /// The machines of a refused file that keeps no member; they must learn that this cluster exists.
+    /// The machines listed in a cluster file that was refused because it keeps none of the members.
+    ///
+    /// This peer probes them, so that they learn that the cluster exists and do not bootstrap a
+    /// second one.
     var unwanted: PeerDirectory?
 
-    /// Until when the machines of a file that keeps no address are greeted at a quick pace.
+    /// Until when new machines are probed every 20 ms instead of every 100 ms.
+    ///
+    /// This applies after a reload that replaces every address, because those machines could elect
+    /// a leader of their own at once.
     fileprivate(set) var hurriesUntil = Instant.zero
 
     struct Held: Hashable {
         let change: ConfigurationChange
 
-        /// The members whose addresses the file gives to other ids.
+        /// The members whose addresses the new cluster file gives to other ids.
         let displaced: [NodeID]
         let until: Instant
     }
 
-    /// Why the reload was refused, short enough for a reply; `nil` if it was not.
+    /// Why the last reload was refused, shortened to fit into a reply.
     ///
-    /// Anybody may ask for this, so it says nothing about the content of the key file.
+    /// `nil` if the reload was accepted.
+    ///
+    /// Anybody can query this text, so it reveals nothing about the contents of the key file.
     var refusal: String? {
         fileRefusal?.cut(to: 240) ?? (areKeysRefused ? "the key file is bad; see its log" : nil)
     }
 }
 
 extension RaftServer {
-    /// Applies a reloaded file, unless it cannot be right.
+    /// Handles a reloaded configuration by applying it, postponing it, or refusing it if the
+    /// cluster file cannot be right.
     mutating func reload(_ change: ConfigurationChange, _ turn: inout Turn) {
         turn.output.actions.logLevel = change.logLevel
         guard let file = change.file else { return accept(change, &turn) }
@@ -58,12 +74,15 @@ extension RaftServer {
         guard !displaced.isEmpty, !displaced.contains(node.id) else {
             return apply(file, of: change, &turn)
         }
-        // Only probes show whether they run: a follower is silent, and another may just have stopped.
+        // Wait for probes to show whether the displaced members are running. Past traffic does not
+        // show that: followers do not talk to each other, and a member that was heard recently may
+        // just have stopped.
         reloads.held = .init(
             change: change, displaced: displaced, until: turn.now + node.patience * 3 / 2)
     }
 
-    /// Applies or refuses a reload that has waited for a member to fall silent.
+    /// Applies or refuses a held reload, once it has waited long enough to tell whether the members
+    /// that it displaces are still running.
     mutating func endHeldReload(_ turn: inout Turn) {
         guard let held = reloads.held, let file = held.change.file, turn.now >= held.until
         else { return }
@@ -90,18 +109,19 @@ extension RaftServer {
             change.file = nil
             if !change.restartKeys.contains("peers") { change.restartKeys.append("peers") }
             settings.mayBootstrap = file.mayBootstrap
-        case .refused(let mistake, let keepsNoMember):
+        case .refused(let reason, let keepsNoMember):
             if keepsNoMember {
                 let unknown = file.peers.filter { !peers.ids.contains($0.id) && $0.id != node.id }
                 reloads.unwanted = PeerDirectory(unknown, family: peers.family, at: turn.now)
             }
-            return refuseReload(because: mistake, &turn)
+            return refuseReload(because: reason, &turn)
         }
         followOrders(&turn)
         accept(change, &turn)
     }
 
-    /// Where this peer looks for a member at present, itself included.
+    /// Returns the address that this peer currently uses for a member, which may be this peer
+    /// itself.
     private func address(of id: NodeID) -> String? {
         id == node.id ? settings.address(of: id) : peers.address(of: id)
     }
@@ -117,7 +137,10 @@ extension RaftServer {
         turn.note(.configurationRefused(reason))
     }
 
-    /// Applies a file that has waited for the first record, and so needs no restart after all.
+    /// Applies a cluster file that was postponed until this peer had a membership record.
+    ///
+    /// The changed list of peers then no longer requires a restart, unless this peer's own address
+    /// has changed.
     mutating func useNextFile(_ turn: inout Turn) {
         guard let file = reloads.nextFile.take() else { return }
         let own = file.peers.first { $0.id == node.id }?.address

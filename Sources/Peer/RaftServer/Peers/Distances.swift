@@ -1,13 +1,15 @@
 internal import Raft
 internal import RaftWire
 
-/// Finds the followers that always answer too late to keep a lease alive.
+/// Finds *distant* followers, whose replies always arrive too late to renew the leader's lease.
 ///
-/// A late reply counts only if its request left after the last counted reply came. So a pause
-/// counts once, however many replies it delays.
+/// A late reply counts only if its request was sent after the previous late reply arrived. A single
+/// stall therefore counts once, however many replies it delays.
 struct Distances: Hashable, Sendable {
     private struct Distance: Hashable {
-        /// The follower is distant at zero; a late reply subtracts one, and a timely one resets it.
+        /// How many more late replies it takes until the follower counts as distant.
+        ///
+        /// Each late reply subtracts one, and a timely reply resets the number.
         var credit = 1
         var counted = Instant.zero
         var roundTrip = Duration.zero
@@ -15,7 +17,8 @@ struct Distances: Hashable, Sendable {
 
     private var followers: [NodeID: Distance] = [:]
 
-    /// Measures a follower's reply, even one that is too late for the algorithm.
+    /// Measures the round trip of a follower's AppendEntries reply, even if the reply is too old
+    /// for the Raft node to use.
     mutating func note(
         _ message: Message, from peer: NodeID, sequence: UInt64, _ node: RaftNode, at now: Instant
     ) {
@@ -31,7 +34,10 @@ struct Distances: Hashable, Sendable {
         }
     }
 
-    /// Reports a leader's distant followers, except those that have fallen silent.
+    /// Adds the leader's distant followers to a state report, along with an election timeout that
+    /// would suit them.
+    ///
+    /// Followers that have stopped replying are left out.
     func add(to report: inout StateReport, _ node: RaftNode, at now: Instant) {
         report.distant = node.others.filter {
             guard node.isLeader, let last = followers[$0], last.credit <= 0 else { return false }

@@ -1,23 +1,25 @@
 internal import Raft
 
-/// Finds news about the peers that an operator wants to read.
+/// Logs changes in the health of the cluster, such as a follower that stops answering or a long
+/// time without a leader.
 struct ClusterHealth: Hashable, Sendable {
     private var silent: [NodeID] = []
     private var leads: Instant?
     private var leaderless: Leaderless?
-    /// When the log last said that a peer contradicts the others.
+    /// For each peer, when it was last logged that the peer contradicts the other peers.
     private var contradictions: [NodeID: Instant] = [:]
     private var isUsedUp = false
 
-    /// Whether the last ``ChangeNotice`` has named a leader.
+    /// Whether the most recent ``LeaderChangeEvent`` named a leader.
     var hasNamedLeader = false
 
+    /// How often to log a reminder while the cluster has no leader.
     static let reminder = Duration.seconds(10)
 
-    /// The shortest pause between two lines about the contradictions of a peer.
+    /// The minimum time between two log lines about contradictions from the same peer.
     static let interval = Duration.seconds(60)
 
-    /// The shortest time without a reply after which a peer is considered silent.
+    /// The minimum time without a reply before a peer is reported as not answering.
     static let leastSilence = Duration.seconds(1)
 
     private struct Leaderless: Hashable, Sendable {
@@ -27,7 +29,10 @@ struct ClusterHealth: Hashable, Sendable {
 
     var deadline: Instant? { leaderless?.next }
 
-    /// Whether to write an observation into the log.
+    /// Returns whether to log an observation of the Raft node.
+    ///
+    /// Every observation is logged, except that contradictions are limited to one per minute for
+    /// each peer.
     mutating func isNews(_ observation: Observation, at now: Instant) -> Bool {
         guard case .contradicted(let peer, _) = observation else { return true }
         if let last = contradictions[peer], now - last < Self.interval { return false }
@@ -35,12 +40,13 @@ struct ClusterHealth: Hashable, Sendable {
         return true
     }
 
-    /// Logs the news, and returns whether it has logged that there is no leader.
+    /// Logs any changes in the health of the cluster, and returns whether it has just logged that
+    /// there is no leader.
     mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ turn: inout Turn) -> Bool {
-        let patience = max(Self.leastSilence, node.timing.electionTimeout.upperBound)
-        updateFollowers(of: node, peers, patience, &turn)
+        let silenceTimeout = max(Self.leastSilence, node.timing.electionTimeout.upperBound)
+        updateFollowers(of: node, peers, silenceTimeout, &turn)
         let isDue = deadline.map { turn.now >= $0 } ?? false
-        updateLeaderless(node, peers, patience, &turn)
+        updateLeaderless(node, peers, silenceTimeout, &turn)
         if node.durable.term == .last, !isUsedUp {
             isUsedUp = true
             turn.note(.termsUsedUp)
@@ -49,15 +55,19 @@ struct ClusterHealth: Hashable, Sendable {
     }
 
     private mutating func updateFollowers(
-        of node: RaftNode, _ peers: PeerDirectory, _ patience: Duration, _ turn: inout Turn
+        of node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration, _ turn: inout Turn
     ) {
-        guard node.isLeader else { return (leads, silent) = (nil, []) }
+        guard node.isLeader else {
+            leads = nil
+            silent = []
+            return
+        }
         let start = leads ?? turn.now
         leads = start
         silent.removeAll { !node.others.contains($0) }
         for peer in node.others {
             let contact = max(peers.lastContact(of: peer) ?? .zero, start)
-            let isSilent = turn.now - contact > patience
+            let isSilent = turn.now - contact > silenceTimeout
             guard isSilent != silent.contains(peer) else { continue }
             if isSilent { silent.append(peer) } else { silent.removeAll { $0 == peer } }
             let left = node.membership.members.count - silent.count
@@ -69,14 +79,17 @@ struct ClusterHealth: Hashable, Sendable {
     }
 
     private mutating func updateLeaderless(
-        _ node: RaftNode, _ peers: PeerDirectory, _ patience: Duration, _ turn: inout Turn
+        _ node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration, _ turn: inout Turn
     ) {
-        guard !node.hearsLeader(at: turn.now), !node.isRemoved else { return leaderless = nil }
+        guard !node.hearsLeader(at: turn.now), !node.isRemoved else {
+            leaderless = nil
+            return
+        }
         let state = leaderless ?? Leaderless(since: turn.now, next: turn.now + Self.reminder)
         leaderless = state
         guard turn.now >= state.next else { return }
         leaderless?.next = turn.now + Self.reminder
-        let answering = peers.heard(since: turn.now - patience).count + 1
+        let answering = peers.heard(since: turn.now - silenceTimeout).count + 1
         turn.note(.leaderless(node, for: turn.now - state.since, answering: answering))
     }
 }

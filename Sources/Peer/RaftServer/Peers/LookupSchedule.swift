@@ -1,38 +1,45 @@
 internal import Raft
 
-/// When the name of a silent peer is looked up next; the first look-up is due at once.
+/// Schedules the DNS lookups for a peer that is not answering, with exponential backoff.
+///
+/// The first lookup is due at once.
 struct LookupSchedule: Hashable, Sendable {
-    /// The start of the pause; `nil` while a look-up is under way.
+    /// When the current backoff began.
+    ///
+    /// `nil` while a lookup is in progress.
     private var pausedAt: Instant?
     private var pause = Duration.zero
 
-    /// The longest pause, while there is a leader.
+    /// The longest backoff between two lookups while the cluster has a leader.
     private static let longestPause = Duration.seconds(5)
 
     init(at now: Instant) { pausedAt = now }
 
-    /// Whether the next look-up has no pause before it.
+    /// Whether the next lookup is due without any backoff.
     var isUrgent: Bool { pause == .zero }
 
-    /// Without a leader, silent peers are needed sooner.
+    /// Returns when the next lookup is due, or `nil` while one is in progress.
+    ///
+    /// Without a leader the backoff is at most one second, because the missing peers are needed for
+    /// an election.
     func deadline(isLed: Bool) -> Instant? {
         pausedAt.map { $0 + (isLed ? pause : min(pause, PeerDirectory.patience)) }
     }
 
     mutating func begin() { pausedAt = nil }
 
-    /// Ends a look-up; each pause is twice as long as the last.
+    /// Records the end of a lookup, and doubles the backoff before the next one.
     mutating func end(at now: Instant) {
         guard pausedAt == nil else { return }
         pausedAt = now
         pause = min(max(pause * 2, PeerDirectory.patience), Self.longestPause)
     }
 
-    /// Replaces the pause, unless a look-up is under way.
-    mutating func pause(for span: Duration, from now: Instant) {
+    /// Schedules the next lookup for `delay` after `now`, unless a lookup is in progress.
+    mutating func pause(for delay: Duration, from now: Instant) {
         if pausedAt != nil {
             pausedAt = now
-            pause = span
+            pause = delay
         }
     }
 }

@@ -1,10 +1,10 @@
 internal import Raft
 
-// A peer that is configured by name has the addresses from the last look-up. While a peer is silent,
-// its name is looked up again and again, because addresses change. If a look-up fails, the peer keeps
-// its addresses until another peer has them.
+// A peer that is configured by host name uses the addresses from the last DNS lookup. While the
+// peer does not answer, its name is looked up repeatedly, because its addresses may have changed.
+// If a lookup fails, the peer keeps its old addresses until they turn up for another peer.
 extension PeerDirectory {
-    /// When the next look-up is due.
+    /// Returns when the next DNS lookup is due, or `nil` if none is scheduled.
     func deadline(isLed: Bool) -> Instant? {
         var deadline: Instant?
         for index in entries.indices {
@@ -13,12 +13,13 @@ extension PeerDirectory {
         return deadline
     }
 
-    /// Looks a name up at once, because the peer may have moved to another machine.
+    /// Makes a lookup of a peer's host name due at once, because the peer may have moved to another
+    /// machine.
     mutating func lookUpAgain(_ id: NodeID, at now: Instant) {
         self[id]?.lookups.pause(for: .zero, from: now)
     }
 
-    /// Orders the look-ups that are due.
+    /// Asks the host process to start the DNS lookups that are due.
     mutating func startLookups(isLed: Bool, _ turn: inout Turn) {
         let now = turn.now
         let due = entries.filter { $0.dueAt(isLed: isLed).map { now >= $0 } ?? false }.map(\.id)
@@ -30,12 +31,14 @@ extension PeerDirectory {
         }
     }
 
-    /// Notes the addresses of a name, and returns whether they are new; an empty list changes
-    /// nothing.
+    /// Stores the result of a DNS lookup, and returns whether the peer's addresses have changed.
     ///
-    /// An address belongs to one peer: the one whose look-up had it last, because a host that is
-    /// gone leaves its address to another one. But a peer that is heard keeps its addresses,
-    /// because a name server may still have them for a host that is gone.
+    /// An empty result changes nothing.
+    ///
+    /// An address belongs to only one peer. Normally that is the peer whose lookup returned it
+    /// last, because the address of a host that is gone may be given to another host. However, a
+    /// peer that was just heard keeps its addresses, because a name server may still return them
+    /// for the host that is gone.
     mutating func resolve(_ id: NodeID, to endpoints: [SocketAddress], at now: Instant) -> Bool {
         guard let index = endLookup(of: id, at: now) else { return false }
         let others = entries.indices.filter { $0 != index }
@@ -58,14 +61,18 @@ extension PeerDirectory {
         return entries[index].endpoints != own
     }
 
-    /// Notes that a look-up has failed, and returns whether the peer has no address at all.
+    /// Records that a DNS lookup has failed, and returns whether that leaves the peer without any
+    /// address.
+    ///
+    /// The result is always `false` for a former member.
     mutating func failLookup(of id: NodeID, at now: Instant) -> Bool {
         endLookup(of: id, at: now).map { entries[$0].endpoints.isEmpty && !entries[$0].isFormer }
             ?? false
     }
 
     private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
-        // A reload or a record may have replaced the name by an address, which no look-up corrects.
+        // During the lookup, a reload or a new membership record may have replaced the host name
+        // with an IP address. The result of the lookup must not overwrite that address.
         guard let index = index(of: id), entries[index].isName else { return nil }
         entries[index].lookups.end(at: now)
         return index
@@ -77,12 +84,15 @@ extension PeerDirectory.Entry {
         if !endpoints.isEmpty { lookups.pause(for: PeerDirectory.patience, from: now) }
     }
 
-    /// Whether its addresses are configured, or it was just heard.
+    /// Returns whether no other peer may take over this peer's addresses, because they are
+    /// configured as IP addresses or the peer was just heard.
     fileprivate func keepsAddresses(at now: Instant) -> Bool {
-        !isName || heard.map { now < $0 + PeerDirectory.patience } ?? false
+        guard isName else { return true }
+        return heard.map { now < $0 + PeerDirectory.patience } ?? false
     }
 
-    /// Turns from the record's address to the file's name or back, because the peer is silent.
+    /// Alternates between the address in the membership record and the host name in the cluster
+    /// file, for a peer that has moved and does not answer.
     fileprivate mutating func tryOtherName() {
         guard let other = outdated, other.endpoint == nil, !lookups.isUrgent else { return }
         outdated = ClusterFile.Peer(id: id, address: address, endpoint: nil)
@@ -90,6 +100,9 @@ extension PeerDirectory.Entry {
     }
 
     fileprivate func dueAt(isLed: Bool) -> Instant? {
-        isName && (!isFormer || lookups.isUrgent) ? lookups.deadline(isLed: isLed) : nil
+        guard isName else { return nil }
+        // The name of a former member is looked up once, and not retried.
+        guard !isFormer || lookups.isUrgent else { return nil }
+        return lookups.deadline(isLed: isLed)
     }
 }

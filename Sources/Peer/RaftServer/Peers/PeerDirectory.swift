@@ -2,14 +2,26 @@ internal import Raft
 internal import RaftWire
 
 /// The addresses of the other peers, and when each of them was last heard.
+///
+/// The server uses the directory to find out where to send a datagram, and which peer a datagram
+/// comes from. There is one entry for each other peer in the cluster file or in the membership
+/// record.
+///
+/// A peer's address is not always the one in the cluster file:
+///
+/// - If the peer is configured by host name, it has the addresses from the last DNS lookup.
+/// - If the peer is moving to another address, it is accepted at both addresses for a while.
+/// - If a NAT router has changed the peer's source port, replies go to that port for as long as the
+///   peer keeps sending from it.
 struct PeerDirectory: Hashable, Sendable {
     var entries: [Entry]
     var family: SocketAddress.Family
 
-    /// How long a peer must have been silent before its name is looked up again.
+    /// How long a peer must be silent before its host name is looked up again.
     static let patience = Duration.seconds(1)
 
-    /// How long the directory remembers a refusal, and a port that a router has changed.
+    /// How long the directory remembers that a peer's host refused a datagram, or that a NAT router
+    /// changed a peer's port.
     static let memory = Duration.seconds(3)
 
     struct Entry: Hashable, Sendable {
@@ -17,29 +29,42 @@ struct PeerDirectory: Hashable, Sendable {
         var address: String
         var isName: Bool
         var endpoints: [SocketAddress]
-        /// Where a peer that moves may still be, or be again; it is believed there too.
+        /// Other addresses where a peer that is moving may still be, or may be again.
+        ///
+        /// Datagrams from these addresses are also accepted.
         var spare: [SocketAddress] = []
-        /// The address of the file, if the record says that the peer has moved away from there.
+        /// The peer's entry in the cluster file, if the membership record says that the peer has
+        /// moved away from that address.
         var outdated: ClusterFile.Peer?
-        /// Its address in the record; behind routers, that differs from the file's.
+        /// The peer's address in the membership record.
+        ///
+        /// Behind a NAT router, it differs from the address in the cluster file.
         var recorded: String?
-        /// Whether it is only a former member, whose name is looked up once.
+        /// Whether the peer is only a former member, in which case its host name is looked up just
+        /// once.
         var isFormer = false
-        /// Whether its name leads to a new address, from which it has not been heard.
+        /// Whether the peer's host name now resolves to a new address, from which the peer has not
+        /// been heard yet.
         var isRenamed = false
         var heard: Instant?
-        /// The disk that was last heard under its id.
+        /// The disk id that the peer advertised in its last datagram.
         var disk: UInt64?
-        /// When the peer's host last refused a datagram, because no process listens there.
+        /// When the peer's host last refused a datagram because no process was listening on the
+        /// port.
         var refused: Instant?
-        /// The last source of the peer's datagrams, if a router has changed its port.
+        /// The source address of the peer's last datagram, if it is not one of `endpoints`.
+        ///
+        /// This happens when a NAT router changes the port, or when the peer is still at its old
+        /// address.
         var detour: SocketAddress?
-        /// When the log last said that a router has changed the port.
+        /// When it was last logged that a NAT router has changed the peer's port.
         var warned: Instant?
         var lookups: LookupSchedule
     }
 
-    /// Creates the directory for a socket of this family; no name has been looked up yet.
+    /// Creates a directory of the given peers for a socket of the given address family.
+    ///
+    /// Peers that are configured by host name have no address until their first lookup.
     init(_ peers: [ClusterFile.Peer], family: SocketAddress.Family, at now: Instant) {
         self.family = family
         entries = peers.map { peer in
@@ -51,31 +76,37 @@ struct PeerDirectory: Hashable, Sendable {
 
     var ids: [NodeID] { entries.map(\.id) }
 
-    /// The address to look up for a peer.
+    /// Returns a peer's configured address as text, which may contain a host name.
     func address(of id: NodeID) -> String? { self[id]?.address }
 
-    /// Whether the address that a file has for a peer is known to lead to this endpoint.
+    /// Returns whether a peer's address in a cluster file is known to resolve to `endpoint`.
     func resolves(_ peer: ClusterFile.Peer, to endpoint: SocketAddress) -> Bool {
         self[peer.id].map { $0.address == peer.address && $0.endpoints.contains(endpoint) } ?? false
     }
 
-    /// The peers that may be at either of two addresses.
+    /// The peers that are moving, and so may be at either their old or their new address.
     var moving: [NodeID] { ids { !$0.spare.isEmpty } }
 
-    /// The peers whose names lead to a new address, from which they have not been heard.
+    /// The peers whose host names now resolve to a new address, from which they have not been heard
+    /// yet.
     var renamed: [NodeID] { ids { $0.isRenamed } }
 
     /// The peers that were last heard at an address that they have moved away from.
     var misplaced: [NodeID] { ids { $0.detour.map($0.spare.contains) ?? false } }
 
-    /// Every turn asks for such lists, so this copies no entry.
-    private func ids(where isMeant: (borrowing Entry) -> Bool) -> [NodeID] {
+    /// Returns the ids of the entries that match a predicate.
+    ///
+    /// Every step of the server calls this, so it avoids copying the entries.
+    private func ids(where isIncluded: (borrowing Entry) -> Bool) -> [NodeID] {
         var ids: [NodeID] = []
-        for index in entries.indices where isMeant(entries[index]) { ids.append(entries[index].id) }
+        for index in entries.indices where isIncluded(entries[index]) {
+            ids.append(entries[index].id)
+        }
         return ids
     }
 
-    /// The present and the spare address of a peer, as far as the socket reaches them.
+    /// Returns a peer's current address and its alternate address, leaving out any that the socket
+    /// cannot reach.
     func everyEndpoint(of id: NodeID) -> [SocketAddress] {
         [self[id]?.endpoints, self[id]?.spare].compactMap { $0?.first(where: reaches) }
     }
@@ -84,35 +115,44 @@ struct PeerDirectory: Hashable, Sendable {
         endpoint.family == family || family == .ipv6
     }
 
-    /// Takes each address from the file, and from the record if the file lacks it or is outdated.
+    /// Rebuilds the entries from the cluster file (`listed`) and the membership record.
+    ///
+    /// A peer's address comes from the cluster file, unless the file omits the peer or the record
+    /// says that the peer has moved.
     mutating func update(
         listed: [ClusterFile.Peer], _ record: MembershipRecord?, without own: NodeID,
         at now: Instant
     ) {
         let members = record?.members ?? []
-        // A member has taken over the address of a former one, which an old file still lists.
+        // Ignore a former member that an old cluster file still lists, if a current member has
+        // taken over its address.
         let listed = listed.filter { peer in
-            record?[peer.id]?.votes != false
-                || !members.contains { member in
-                    member.votes && member.address == peer.address
-                        && !listed.contains { $0.id == member.id }
-                }
+            let isFormerMember = record?[peer.id]?.votes == false
+            guard isFormerMember else { return true }
+            return !members.contains { member in
+                member.votes && member.address == peer.address
+                    && !listed.contains { $0.id == member.id }
+            }
         }
         let unlisted = members.filter { member in
             !listed.contains { $0.id == member.id || $0.address == member.address }
         }
         var next = listed.map { peer in
-            // If the file has given a member's address to another peer, only the file can be followed.
+            // If the cluster file gives a member's recorded address to another peer, ignore the
+            // record and follow the file.
             let member = record?[peer.id]
             let isTaken = listed.contains { $0.id != peer.id && $0.address == member?.address }
             return entry(of: peer, isTaken ? nil : member, at: now)
         }
         for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
-            // Behind routers, an earlier file has the better address, but only if the member was there.
-            let known = self[member.id].flatMap {
-                $0.address == member.formerAddress
-                    || $0.disk != member.disk && $0.address != member.address
-                    || $0.recorded ?? member.address != member.address ? nil : $0
+            // Behind a NAT router, the address from an earlier cluster file works better than the
+            // recorded one. Keep it, unless the member has moved or was never at that address.
+            let known = self[member.id].flatMap { old -> Entry? in
+                let hasMovedAway = old.address == member.formerAddress
+                let isOtherMachine = old.disk != member.disk && old.address != member.address
+                let lastRecordedAddress = old.recorded ?? member.address
+                let hasNewAddress = lastRecordedAddress != member.address
+                return hasMovedAway || isOtherMachine || hasNewAddress ? nil : old
             }
             let peer = ClusterFile.Peer(id: member.id, address: member.address, endpoint: nil)
             var entry = known ?? entry(of: peer, nil, at: now)
@@ -161,7 +201,10 @@ struct PeerDirectory: Hashable, Sendable {
 
     func index(of id: NodeID) -> Int? { entries.indices.first { entries[$0].id == id } }
 
-    /// Where to send datagrams for this peer; an IPv6 socket reaches both versions.
+    /// Returns where to send datagrams for a peer, or `nil` if the peer has no address that the
+    /// socket can reach.
+    ///
+    /// An IPv6 socket reaches both IPv4 and IPv6 addresses.
     func endpoint(of id: NodeID, at now: Instant) -> SocketAddress? {
         guard let index = index(of: id) else { return nil }
         if let detour = entries[index].detour, let heard = entries[index].heard,
@@ -172,9 +215,10 @@ struct PeerDirectory: Hashable, Sendable {
         return entries[index].endpoints.first(where: reaches)
     }
 
-    /// Where to answer a datagram that proves nothing yet.
+    /// Returns where to reply to a datagram whose sender has not been authenticated yet.
     ///
-    /// That is its source, if another machine under the same id may be at the peer's usual address.
+    /// The reply normally goes to the peer's usual address. It goes to the datagram's source
+    /// instead if the usual address may belong to another machine with the same id.
     func endpoint(of id: NodeID, answering source: SocketAddress, at now: Instant) -> SocketAddress
     {
         guard let own = self[id]?.endpoints, own.contains(source),
@@ -183,7 +227,7 @@ struct PeerDirectory: Hashable, Sendable {
         return usual
     }
 
-    /// The peer with exactly this address and port.
+    /// Returns the peer that has exactly this address and port, or `nil` if there is none.
     func peer(at address: SocketAddress) -> NodeID? {
         let index = entries.indices.first {
             entries[$0].endpoints.contains(address) || entries[$0].detour == address
@@ -191,17 +235,19 @@ struct PeerDirectory: Hashable, Sendable {
         return index.map { entries[$0].id } ?? entries.first { $0.spare.contains(address) }?.id
     }
 
-    /// Whether this is a peer's own address, and not a port that a router has given it.
+    /// Returns whether an address is the configured address of a peer, as opposed to a port that a
+    /// NAT router has assigned.
     func isConfigured(_ address: SocketAddress) -> Bool {
         entries.contains { $0.endpoints.contains(address) || $0.spare.contains(address) }
     }
 
-    /// Whether a peer has this host address.
+    /// Returns whether any peer other than a former member has this IP address.
     func hasHost(_ host: SocketAddress.Host) -> Bool {
         entries.contains { !$0.isFormer && $0.endpoints.contains { $0.host == host } }
     }
 
-    /// The silent peers with the same host address, whatever their ports.
+    /// Returns the peers that have the same IP address as `endpoint`, on any port, and that have
+    /// not been heard for a second.
     func silentPeers(onHostOf endpoint: SocketAddress, at now: Instant) -> [NodeID] {
         let host = endpoint.host
         return entries.filter { entry in
@@ -210,39 +256,43 @@ struct PeerDirectory: Hashable, Sendable {
         }.map(\.id)
     }
 
-    /// Whether to log that a router has changed a peer's port: once a minute at most.
+    /// Returns whether to log that a NAT router has changed a peer's port, which is logged at most
+    /// once a minute.
     mutating func isWarningDue(of id: NodeID, at now: Instant) -> Bool {
         if let warned = self[id]?.warned, now - warned < .seconds(60) { return false }
         self[id]?.warned = now
         return true
     }
 
-    /// Notes that a peer's host refused a datagram, because no process listens there.
+    /// Records that a peer's host refused a datagram because no process is listening on the port.
     mutating func noteRefusal(by id: NodeID, at now: Instant) {
         self[id]?.refused = now
         self[id]?.detour = nil
     }
 
-    /// The peers whose hosts refused a datagram recently.
+    /// Returns the peers whose hosts have refused a datagram within the last three seconds.
     func refusing(at now: Instant) -> [NodeID] {
         entries.filter { $0.refused.map { now - $0 < Self.memory } ?? false }.map(\.id)
     }
 
-    /// When a peer was last heard; `nil` if never.
+    /// Returns when a peer was last heard, or `nil` if it has never been heard.
     func lastContact(of id: NodeID) -> Instant? { index(of: id).flatMap { entries[$0].heard } }
 
     func isSilent(_ id: NodeID, for span: Duration, at now: Instant) -> Bool {
         lastContact(of: id).map { now >= $0 + span } ?? true
     }
 
-    /// The peers that were heard since this instant.
+    /// Returns the peers that have been heard since the given time.
     func heard(since instant: Instant) -> [NodeID] {
         entries.filter { $0.heard.map { $0 >= instant } ?? false }.map(\.id)
     }
 
-    /// Notes that a peer was heard, from its address or from another port of its host.
+    /// Records that a datagram has arrived from a peer, either from its own address or from another
+    /// port of its host.
     ///
-    /// Only a member's own disk puts off the next look-up: a machine that was replaced may run on.
+    /// The next DNS lookup is postponed only if the datagram comes from the member's own disk
+    /// (`isMember`). A machine that was replaced may keep running, and must not prevent its
+    /// replacement from being found.
     mutating func hear(
         _ id: NodeID, with disk: UInt64?, from source: SocketAddress, isMember: Bool,
         at now: Instant

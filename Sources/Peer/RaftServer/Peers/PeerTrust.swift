@@ -2,46 +2,54 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// The evidence for who sent a datagram.
+/// What the signature of a datagram, or the lack of one, proves about its sender.
 enum Proof: Hashable, Sendable {
-    /// There are no keys, so no signature is needed.
+    /// This peer has no keys, so datagrams need no signature.
     case notNeeded
-    /// The peer at its source signed it, and it is no replay.
+    /// The peer at the source address signed the datagram, and it is not a replay.
     case signed
-    /// It came from the address of a peer without a signature, and that is accepted.
+    /// The datagram comes from a peer's address without a signature, and the configuration allows
+    /// that.
     case unsignedAccepted
-    /// It has no signature, which is not enough for a peer's message or for a change.
+    /// The datagram has no signature, so it cannot be accepted as a peer's message or as a request
+    /// that changes something.
     case missing
-    /// A client signed it, but it may be old.
+    /// A client signed the datagram, but it may be a replay.
     case client(Asker)
-    /// A client signed it, and it is fresh.
+    /// A client signed the datagram, and it is not a replay.
     case freshClient(Asker)
 
-    /// Whether this is enough to accept a peer's message.
+    /// Whether this proof is enough to accept a message from a peer.
     var isPeers: Bool { self == .notNeeded || self == .signed || self == .unsignedAccepted }
 
-    /// The client with a fresh signature, which is enough for a change.
+    /// The client that signed the datagram, if the signature is fresh and so authorizes a change.
+    ///
+    /// Otherwise `nil`.
     var freshClient: Asker? { if case .freshClient(let asker) = self { asker } else { nil } }
 }
 
 /// Signs outgoing datagrams, and logs problems with the keys of other peers.
 ///
-/// A problem is logged again if the peer was accepted in between, but at most once a minute:
-/// anybody can send datagrams with a peer's address.
+/// A problem is logged again only if a datagram from that peer was accepted in between, and at most
+/// once a minute. Anybody can forge a peer's address, and could otherwise flood the log.
 struct PeerTrust: Hashable, Sendable {
-    /// Signs and verifies datagrams; `nil` if there are no keys.
+    /// Signs and verifies datagrams.
+    ///
+    /// `nil` if this peer has no keys.
     var authenticator: Authenticator?
     let hasKeys: Bool
 
-    /// Whether unsigned datagrams of peers are accepted.
+    /// Whether unsigned datagrams from peers are accepted even though this peer has keys.
     let acceptsUnsigned: Bool
     var repeats = RepeatedCounters()
     private var said: [Said] = []
     private var reminder: Reminder?
 
-    /// The shortest pause between two lines about the same problem.
+    /// The minimum time between two log lines about the same problem.
     static let interval = Duration.seconds(60)
 
+    /// The next reminder that unsigned datagrams are accepted, and how many have been accepted
+    /// since the last reminder.
     private struct Reminder: Hashable, Sendable {
         let due: Instant
         var count: UInt64
@@ -50,19 +58,20 @@ struct PeerTrust: Hashable, Sendable {
     private struct Said: Hashable, Sendable {
         let complaint: Complaint
         let time: Instant
-        /// Whether the peer was accepted since.
+        /// Whether a datagram from the peer has been accepted since the problem was logged.
         var isSettled = false
     }
 
-    /// A problem with the datagrams from a peer's address.
+    /// An authentication problem with the datagrams that come from a peer's address.
     enum Complaint: Hashable, Sendable {
-        /// They are not signed.
+        /// The peer's datagrams are not signed.
         case unsigned(NodeID)
-        /// They are signed with a key that is not in use here.
+        /// The peer signs with a key that this peer does not have.
         case otherKey(NodeID, KeyID)
-        /// Their sender accepts only signed datagrams, but there are no keys here.
+        /// The other peer accepts only signed datagrams, but this peer has no keys.
         case noKeysHere(NodeID)
-        /// They keep repeating used counters.
+        /// The peer keeps signing with counters that it has already used, as happens when its
+        /// machine is reverted to a snapshot.
         case reverted(NodeID)
 
         fileprivate var peer: NodeID {
@@ -73,7 +82,9 @@ struct PeerTrust: Hashable, Sendable {
             }
         }
 
-        /// Whether both are the same problem; a stranger can write any name of a key.
+        /// Returns whether two problems count as the same for logging.
+        ///
+        /// Key ids are ignored, because an attacker could put a new key id into every datagram.
         fileprivate func isLike(_ other: Complaint) -> Bool {
             switch (self, other) {
             case (.otherKey(let peer, _), .otherKey(let otherPeer, _)): peer == otherPeer
@@ -96,7 +107,7 @@ struct PeerTrust: Hashable, Sendable {
             ring: keys.ring, unsigned: keys.unsigned, using: &generator)
     }
 
-    /// The log lines at the start.
+    /// The lines to log at startup about the keys in use.
     var announcement: [LogLine] {
         guard let authenticator else { return [] }
         return [.keysInUse(authenticator.ring)] + (acceptsUnsigned ? [.unsignedAccepted] : [])
@@ -104,18 +115,22 @@ struct PeerTrust: Hashable, Sendable {
 
     var signingKey: KeyID? { authenticator?.signingKey }
 
-    /// Signs a datagram for a peer, if there are keys.
+    /// Signs a datagram for a peer, or returns it unchanged if there are no keys.
     mutating func sign(_ bytes: [UInt8], to peer: NodeID, at now: Instant) -> [UInt8] {
         authenticator?.sign(bytes, to: peer.number, at: now - .zero) ?? bytes
     }
 
-    /// Signs a datagram for later; `nil` if the peer would not accept it.
+    /// Signs a datagram that will be sent at some later time.
+    ///
+    /// Returns `nil` if the receiver would not accept it, because no session with that peer exists
+    /// yet.
     mutating func signAhead(_ bytes: [UInt8], to peer: NodeID) -> [UInt8]? {
         guard hasKeys else { return bytes }
         return authenticator?.signAhead(bytes, to: peer.number)
     }
 
-    /// The state that a datagram signed ahead for this peer depends on; `nil` without keys.
+    /// Returns the key and the session that a datagram signed in advance for a peer depends on, or
+    /// `nil` if there are no keys.
     func basis(with peer: NodeID) -> SigningBasis? {
         authenticator.map {
             SigningBasis(key: $0.signingKey, sessions: $0.sessionCount(with: peer.number))
@@ -129,7 +144,10 @@ struct PeerTrust: Hashable, Sendable {
         return .keysInUse(ring)
     }
 
-    /// Notes the evidence for a message from a peer's own address.
+    /// Records that a message from a peer was accepted with the given proof.
+    ///
+    /// A valid signature resolves the problems that were logged for the peer, and an unsigned
+    /// message is counted for the next reminder.
     mutating func note(_ proof: Proof, of peer: NodeID) {
         switch proof {
         case .signed, .notNeeded:
@@ -141,19 +159,22 @@ struct PeerTrust: Hashable, Sendable {
         }
     }
 
-    /// The log line about a problem, unless that is in the log already.
-    mutating func complain(_ complaint: Complaint, at now: Instant) -> LogLine? {
-        let last = said.first { $0.complaint.isLike(complaint) }
+    /// Returns a log line about a problem, or `nil` if the problem has already been logged.
+    mutating func complain(_ problem: Complaint, at now: Instant) -> LogLine? {
+        let last = said.first { $0.complaint.isLike(problem) }
         if let last, !last.isSettled || now - last.time < Self.interval { return nil }
-        said.removeAll { $0.complaint.isLike(complaint) }
-        said.append(Said(complaint: complaint, time: now))
-        return LogLine(complaint)
+        said.removeAll { $0.complaint.isLike(problem) }
+        said.append(Said(complaint: problem, time: now))
+        return LogLine(problem)
     }
 
-    /// When the next reminder of accepted unsigned datagrams is due.
+    /// When to log the next reminder that unsigned datagrams are accepted.
+    ///
+    /// `nil` if they are not accepted.
     var deadline: Instant? { reminder?.due }
 
-    /// The reminder that unsigned datagrams are accepted, with their number, if it is due.
+    /// Returns the periodic reminder of how many unsigned datagrams were accepted, or `nil` if it
+    /// is not due.
     mutating func takeReminder(at now: Instant) -> LogLine? {
         guard let due = reminder, now >= due.due else { return nil }
         reminder = Reminder(due: now + Self.interval, count: 0)
@@ -161,18 +182,23 @@ struct PeerTrust: Hashable, Sendable {
     }
 }
 
-/// The state that a signature made ahead depends on.
+/// The key and the session with which a datagram was signed in advance.
+///
+/// If either of them changes, the datagram has to be signed again.
 package struct SigningBasis: Hashable, Sendable {
     let key: KeyID
     let sessions: UInt64
 }
 
-/// The generator of a server's shell, lent to a step for the names of sessions.
+/// The host's random number generator, which a server step borrows to create session ids that
+/// cannot be guessed.
 ///
-/// Each name comes straight from the shell: from the system in a real peer, and from the seed in
-/// the simulator.
+/// Each number comes directly from the host: from the operating system in a real peer, and from the
+/// seed in the simulator.
 struct SecretGenerator: RandomNumberGenerator {
-    /// The shell's generator; `nil` without keys, when there are no sessions.
+    /// The host's generator.
+    ///
+    /// `nil` if the peer has no keys, because then there are no sessions.
     var source: (any RandomNumberGenerator)?
 
     mutating func next() -> UInt64 {

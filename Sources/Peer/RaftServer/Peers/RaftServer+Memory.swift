@@ -1,17 +1,23 @@
 internal import Raft
 
-// The peers' memory of each other, and its consequences.
+// Each peer remembers the latest term in which each other peer answered it (see `MemoryKeeper`).
+// This reveals a peer whose disk was restored from an old copy.
 extension RaftServer {
-    /// Asks the others what they remember of this peer, unless the algorithm asks them.
+    /// Probes the other peers at startup, to learn the latest term in which they heard from this
+    /// peer.
+    ///
+    /// Nothing is sent if the Raft node is going to probe them anyway.
     mutating func requestMemory(_ turn: inout Turn) {
         guard !node.timing.isProbing, node.mayVote else { return }
         for peer in node.others { probe(peer, &turn) }
     }
 
-    /// Continues as if the disk were empty, if another peer has shown that the disk went back.
+    /// Makes the Raft node continue as if its disk were empty, if another peer has shown that the
+    /// disk was restored from an old copy.
     ///
-    /// A leader hands over first, so that the next fencing token is a new one. Returns whether the
-    /// algorithm has taken its step for this.
+    /// A leader hands over first, so that the next fencing token is a new one.
+    ///
+    /// - Returns: Whether the node has just been told that it may have forgotten its promises.
     mutating func forgetPromises(_ turn: inout Turn) -> Bool {
         guard memory.isUnsettled else { return false }
         guard !node.isLeader else {
@@ -24,6 +30,6 @@ extension RaftServer {
         return true
     }
 
-    /// Whether this peer has learned that its disk went back to an earlier state.
+    /// Whether this peer has learned that its disk was restored from an old copy.
     package var isRolledBack: Bool { memory.isDisproved }
 }

@@ -1,15 +1,17 @@
 package import Raft
 
 extension RaftServer {
-    /// The other members from which no datagram has come for the shortest election timeout.
+    /// Returns the other members from which no datagram has arrived for the minimum election
+    /// timeout.
     ///
-    /// A leader that was replaced for its silence is among them when its successor's lease begins.
+    /// If the previous leader was replaced because it fell silent, it is in this list when its
+    /// successor's lease begins.
     package func silentMembers(at now: Instant) -> [NodeID] {
         let timeout = node.timing.electionTimeout.lowerBound
         return node.others.filter { peers.isSilent($0, for: timeout, at: now) }
     }
 
-    /// Sends each other member a probe, so that none of them takes this peer for silent.
+    /// Sends a probe to every other member, so that none of them considers this peer silent.
     package mutating func probeOthers(_ turn: inout Turn) {
         for peer in node.others { probe(peer, &turn) }
     }

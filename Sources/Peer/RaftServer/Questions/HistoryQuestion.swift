@@ -1,41 +1,45 @@
 internal import Raft
 internal import RaftWire
 
-// A peer asks a silent address of its file about the history of the machine there.
+// When an address in the cluster file does not answer, this peer asks the machine there for its
+// cluster id.
 //
-// That machine may have another file, and then ignores this peer as a stranger. But every version
-// answers the GetState of a client, so the question is a client's.
+// That machine may have a different cluster file, in which case it ignores this peer's Raft
+// messages. However, every release answers a client's GetState request, so this peer sends its
+// query as a client.
 extension RaftServer {
-    /// Asks these machines for their state.
+    /// Sends a GetState query to each of these machines, to learn whether it belongs to a cluster.
     ///
-    /// An empty peer asks without a signature, because the cluster there may have other keys.
-    mutating func askForHistories(at places: [Place], _ turn: inout Turn) {
-        let pause = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
+    /// A peer with an empty disk does not sign the query, because the other cluster may have
+    /// different keys.
+    mutating func askForHistories(at targets: [Place], _ turn: inout Turn) {
+        let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
         let now = turn.now
         historyQuestions = historyQuestions.filter {
             now < $1.asked + MembersPolicy.sightingSpan
         }
-        for (peer, endpoint) in places {
+        for (peer, endpoint) in targets {
             let last = historyQuestions[endpoint]
-            guard last.map({ now >= $0.asked + pause }) ?? true else { continue }
+            guard last.map({ now >= $0.asked + interval }) ?? true else { continue }
             historyQuestions[endpoint] = askForState(at: (peer, endpoint), after: last, &turn)
         }
     }
 
-    /// Takes a datagram if it answers such a question.
+    /// Handles a datagram if it is the reply to one of the queries of `queryClusterIDs(at:_:)`, and
+    /// returns whether it was.
     mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> Bool {
-        guard !historyQuestions.isEmpty, let question = historyQuestions[datagram.source],
-            turn.now < question.asked + MembersPolicy.sightingSpan,
-            let (peer, report) = question.answer(in: datagram, codec)
+        guard !historyQuestions.isEmpty, let query = historyQuestions[datagram.source],
+            turn.now < query.asked + MembersPolicy.sightingSpan,
+            let (peer, report) = query.answer(in: datagram, codec)
         else { return false }
-        let standing = report.configuration?.standing
+        let header = report.configuration?.standing
         let hasOtherFile = report.configuration.map { digest.difference(of: $0) != nil } ?? false
-        guard standing?.history != nil || node.isEmpty && hasOtherFile && report.term > .zero else {
-            return true
-        }
-        let isTrusted = !trust.hasKeys || question.isSigned
+        // A cluster without a membership record has no cluster id, but its term shows that it exists.
+        let isClusterWithoutID = node.isEmpty && hasOtherFile && report.term > .zero
+        guard header?.history != nil || isClusterWithoutID else { return true }
+        let isTrusted = !trust.hasKeys || query.isSigned
         if isTrusted || node.isEmpty {
-            sight(peer, at: datagram.source, standing, isAnswer: isTrusted, &turn)
+            sight(peer, at: datagram.source, header, isAnswer: isTrusted, &turn)
         }
         return true
     }

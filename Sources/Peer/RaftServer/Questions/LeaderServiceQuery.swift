@@ -1,12 +1,14 @@
 internal import Raft
 internal import RaftWire
 
-/// What the leader does with its service, as far as a follower that shuts down has to know.
+/// The state of the leader's service, as far as a follower needs to know it before shutting down.
 package enum LeaderService: Hashable, Sendable {
     /// The leader has no service.
     case absent
-    /// The service is ending, and is killed if the leader loses its lease before the end.
+    /// The service is stopping, and will be killed if the leader loses its lease before the service
+    /// has exited.
     case stopping
+    /// The leader may have a service, but no stop is in progress that depends on the lease.
     case notStopping
 
     init(_ report: StateReport) {
@@ -14,13 +16,15 @@ package enum LeaderService: Hashable, Sendable {
             self = report.isShortened ? .notStopping : .absent
             return
         }
-        // A run that has survived its kill is reported as stopping, but needs no lease.
+        // A service that has survived being killed is reported as stopping, but it no longer needs
+        // the lease.
         let isStopping = command.state == .stopping && command.failing != .stuck
         self = isStopping && report.role == .leader ? .stopping : .notStopping
     }
 }
 
-/// The latest query for a ``LeaderService``, and its answer until the owner takes it.
+/// The latest query for the leader's ``LeaderServiceState``, and the reply until the caller
+/// collects it.
 struct LeaderServiceQuery: Hashable, Sendable {
     let leader: NodeID
     let query: StateQuery
@@ -28,9 +32,11 @@ struct LeaderServiceQuery: Hashable, Sendable {
 }
 
 extension RaftServer {
-    /// Asks the leader about its service, if this peer follows one.
+    /// Asks the leader for the state of its service, if this peer is a follower and knows the
+    /// leader.
     ///
-    /// The request is a client's, so a leader of an earlier release answers it too.
+    /// The query is sent as a client's GetState request, so a leader that runs an earlier release
+    /// answers it too.
     package mutating func askForLeaderService(_ turn: inout Turn) {
         guard let leader = node.leader, leader != node.id,
             let endpoint = peers.endpoint(of: leader, at: turn.now)
@@ -40,13 +46,16 @@ extension RaftServer {
         leaderServiceQuery = query.map { LeaderServiceQuery(leader: leader, query: $0) }
     }
 
-    /// Returns the answer to ``askForLeaderService(_:)`` once, after it has arrived.
+    /// Removes and returns the reply to ``queryLeaderService(_:)``.
+    ///
+    /// Returns `nil` if no new reply has arrived.
     package mutating func takeLeaderService() -> LeaderService? {
         defer { leaderServiceQuery?.answer = nil }
         return leaderServiceQuery?.answer
     }
 
-    /// Takes a datagram if it is that answer.
+    /// Stores a datagram if it is the leader's reply to ``queryLeaderService(_:)``, and returns
+    /// whether it was.
     mutating func receiveLeaderService(_ datagram: ArrivedDatagram) -> Bool {
         guard let open = leaderServiceQuery, peers.peer(at: datagram.source) == open.leader,
             let (_, report) = open.query.answer(in: datagram, codec)

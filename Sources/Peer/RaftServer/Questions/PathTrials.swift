@@ -1,45 +1,56 @@
 internal import Raft
 
-/// The trials of the paths to silent members, which a client has asked for.
+/// Checks, at a client's request, whether this peer can reach the members that it has not heard
+/// recently.
 ///
-/// Followers do not talk to each other, so a cut between two of them would show only at the next
-/// election. Without a client, no datagram is sent for this.
+/// Followers do not normally talk to each other, so a broken network path between two of them would
+/// go unnoticed until the next election. No probes are sent unless a client asks.
 struct PathTrials: Hashable, Sendable {
     private struct Trial: Hashable {
         let peer: NodeID
 
-        /// When the path counts as cut if the member is still silent.
+        /// When the path counts as broken if the member has still not answered.
         let end: Instant
 
-        /// When a client last asked.
+        /// When a client last asked for the result of this check.
         var asked: Instant
     }
 
-    /// The members that have been silent since their trial began.
+    /// The checks of the members that have not been heard since their check began.
     private var open: [Trial] = []
 
-    /// The pause between two probes: several fit into a trial, so that one loss is no cut.
+    /// The time between two probes.
+    ///
+    /// Each check sends several probes, so that one lost datagram does not look like a broken path.
     static let pause = Duration.milliseconds(50)
 
-    /// How long a result is kept for the next client: longer than the pause between two scrapes.
+    /// How long a result is kept for the next client.
+    ///
+    /// This is longer than the usual interval between two scrapes by a monitoring system.
     private static let memory = Duration.seconds(120)
 
-    /// The members to probe: those whose trials have no result yet, or that a client has just asked for.
+    /// Returns the members to probe now: those whose check has no result yet, or whose result a
+    /// client has just asked for.
     func tried(at now: Instant) -> [NodeID] {
         open.isEmpty ? [] : open.filter { now < max($0.end, $0.asked + Self.pause) }.map(\.peer)
     }
 
+    /// Ends the check of a member, because a datagram from it has arrived.
     mutating func hear(_ peer: NodeID) { if !open.isEmpty { open.removeAll { $0.peer == peer } } }
 
-    /// How long a member may be silent before its path is tried; twice as long, and it is reported.
+    /// Returns how long a member may be silent before its path is checked.
+    ///
+    /// A member is reported only after twice this time.
     private func silence(_ node: RaftNode) -> Duration {
         max(.milliseconds(500), node.timing.heartbeatInterval * 3 / 2)
     }
 
-    /// Begins trials of the silent members, because a client asks whether all paths work.
+    /// Starts a check for each member that has not been heard recently, because a client has asked
+    /// whether all paths work.
     mutating func begin(_ node: RaftNode, _ peers: PeerDirectory, at now: Instant) {
         guard node.storage != .damaged, node.isMember else { return }
-        // The disk that has answered for a member may be gone, and the member's own one cut off.
+        // Also check the members for which a different disk answered last. That disk may be gone by
+        // now, while the member's own disk is unreachable.
         let others = node.others + node.vacancies
         open.removeAll { now >= $0.asked + Self.memory || !others.contains($0.peer) }
         for peer in others where peers.isSilent(peer, for: silence(node), at: now) {
@@ -50,18 +61,20 @@ struct PathTrials: Hashable, Sendable {
         for index in open.indices { open[index].asked = now }
     }
 
-    /// The members that this peer does not hear, and those whose trials have no result yet.
+    /// Returns the members that this peer cannot reach (`unheard`), and those whose check has no
+    /// result yet (`untried`).
     func results(_ node: RaftNode, _ peers: PeerDirectory, at now: Instant) -> (
         unheard: [NodeID], untried: [NodeID]
     ) {
-        let span = silence(node) * 2
+        let threshold = silence(node) * 2
         let trials = open.filter {
-            now < $0.asked + Self.memory && peers.isSilent($0.peer, for: span, at: now)
+            now < $0.asked + Self.memory && peers.isSilent($0.peer, for: threshold, at: now)
         }
         var unheard = Set(trials.filter { now >= $0.end }.map(\.peer))
-        // A follower names its leader until it learns of another one, which a removed peer never does.
+        // A follower keeps naming its leader until it learns of another one, and a removed peer
+        // never does. So report a silent leader even without a check.
         if let leader = node.leader, leader != node.id,
-            peers.isSilent(leader, for: max(span, node.patience), at: now)
+            peers.isSilent(leader, for: max(threshold, node.patience), at: now)
         {
             unheard.insert(leader)
         }

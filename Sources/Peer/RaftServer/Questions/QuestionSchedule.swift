@@ -1,30 +1,32 @@
 internal import Raft
 internal import RaftWire
 
-/// When a peer asks other machines what the algorithm does not ask.
+/// Schedules the repeated queries that a peer sends to other machines outside the Raft algorithm.
 ///
-/// In each turn, the server derives from its state which questions are open. So no step has to
-/// remember to begin or to end one, and a peer without open questions sends and wakes for nothing.
+/// In each step, the server works out from its current state which queries are open. No code
+/// therefore has to remember to start or cancel a query, and a peer without open queries neither
+/// sends anything nor wakes up.
 struct QuestionSchedule: Hashable, Sendable {
+    /// What a query is meant to find out.
     enum Topic: Hashable {
-        /// Whether the others have the entries of this peer's damaged log.
+        /// Whether the other peers have the entries of this peer's damaged log.
         case logs
-        /// Whether the path to a silent member works.
+        /// Whether a member that has not been heard recently is reachable.
         case path(NodeID)
-        /// Which disks and records the peers have.
+        /// Which disk ids and membership records the other peers have.
         case records
-        /// Whether new machines are about to found a second cluster.
+        /// Whether new machines are about to bootstrap a second cluster.
         case founders
-        /// Which of this peer's terms another peer remembers.
+        /// The latest term in which another peer remembers hearing from this peer.
         case memory(NodeID)
     }
 
-    /// An open question, and the pause before it is repeated.
+    /// A query that still needs an answer, and the interval at which it is repeated.
     struct Question {
         let topic: Topic
         let pause: Duration
 
-        /// Whether the pause also comes before the first time.
+        /// Whether to wait for one interval before sending the query for the first time.
         var beginsWithPause = false
     }
 
@@ -37,25 +39,25 @@ struct QuestionSchedule: Hashable, Sendable {
 
     var deadline: Instant? { entries.isEmpty ? nil : entries.lazy.map(\.due).min() }
 
-    /// Replaces the open questions, and returns those to ask now, in their order.
+    /// Replaces the list of open queries, and returns the topics of those that are due now, in the
+    /// given order.
     mutating func takeDue(of open: [Question], at now: Instant) -> [Topic] {
         guard !open.isEmpty || !entries.isEmpty else { return [] }
-        var asked: [Topic] = []
-        entries = open.map { question in
-            let latest = now + question.pause
+        var dueTopics: [Topic] = []
+        entries = open.map { query in
+            let latest = now + query.pause
             let due =
-                entries.first { $0.topic == question.topic }?.due
-                ?? (question.beginsWithPause ? latest : now)
-            guard now >= due else { return Entry(topic: question.topic, due: min(due, latest)) }
-            asked.append(question.topic)
-            return Entry(topic: question.topic, due: latest)
+                entries.first { $0.topic == query.topic }?.due
+                ?? (query.beginsWithPause ? latest : now)
+            guard now >= due else { return Entry(topic: query.topic, due: min(due, latest)) }
+            dueTopics.append(query.topic)
+            return Entry(topic: query.topic, due: latest)
         }
-        return asked
+        return dueTopics
     }
 }
 
 extension RaftServer {
-    /// Asks the questions that are due.
     mutating func ask(_ turn: inout Turn) {
         for topic in schedule.takeDue(of: openQuestions(at: turn.now), at: turn.now) {
             switch topic {
@@ -74,12 +76,12 @@ extension RaftServer {
             open.append(.init(topic: .path(peer), pause: PathTrials.pause))
         }
         if !knowsEveryMachine {
-            // A failover is over before the first round.
-            if let pause = recordsPause(at: now) {
-                open.append(.init(topic: .records, pause: pause, beginsWithPause: true))
+            // Delay the first round, so that an ordinary failover is over before any query is sent.
+            if let interval = recordsPause(at: now) {
+                open.append(.init(topic: .records, pause: interval, beginsWithPause: true))
             }
-            if let pause = greetingPause(at: now) {
-                open.append(.init(topic: .founders, pause: pause))
+            if let interval = greetingPause(at: now) {
+                open.append(.init(topic: .founders, pause: interval))
             }
         }
         for peer in memory.peersToAsk(at: now) where !node.isAsking(peer) {

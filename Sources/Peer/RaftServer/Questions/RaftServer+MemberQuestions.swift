@@ -2,20 +2,24 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-// A peer looks for the records and the disks that may be news.
+// A peer probes other machines to discover membership records and disks that it does not know yet.
 extension RaftServer {
-    /// An address, and the id that a file has there.
+    /// A socket address, together with the id of the peer that the cluster file lists at that
+    /// address.
     typealias Place = (id: NodeID, endpoint: SocketAddress)
 
-    /// Whether no machine is to be asked for its record, or greeted.
+    /// Whether there is no machine to query for its membership record, and none to tell that this
+    /// cluster exists.
     ///
-    /// This is nearly always so, and spares each turn the lists below.
+    /// This is nearly always true. Checking it first saves each step from building the lists of
+    /// machines to contact.
     var knowsEveryMachine: Bool {
         guard case .none = reloads.unwanted, case .none = reloads.held else { return false }
         return members.seeksNobody(node) && peers.moving.isEmpty && peers.renamed.isEmpty
     }
 
-    /// The pause between two rounds of ``askForRecords(_:)``; `nil` if there is nothing to ask.
+    /// Returns the interval between two rounds of `queryRecords(_:)`, or `nil` if there is no
+    /// machine to query.
     func recordsPause(at now: Instant) -> Duration? {
         guard node.disk != nil else { return nil }
         if !soughtPeers(at: now).isEmpty || !peers.moving.isEmpty || !unheardPeers.isEmpty {
@@ -24,6 +28,7 @@ extension RaftServer {
         return lostPeers.isEmpty && unknownPlaces(at: now).isEmpty ? nil : .seconds(1)
     }
 
+    /// Probes or queries every machine that may have a newer membership record or a different disk.
     mutating func askForRecords(_ turn: inout Turn) {
         let moving = peers.moving
         for peer in Set(soughtPeers(at: turn.now) + lostPeers).subtracting(moving).sorted() {
@@ -42,12 +47,14 @@ extension RaftServer {
 
     private var lostPeers: [NodeID] { members.lostPeers(node) + node.vacancies }
 
-    /// The members whose names lead to a new address, at which they have not answered yet.
+    /// The members whose host names now resolve to a new address, at which they have not answered
+    /// yet.
     private var renamedMembers: [NodeID] {
         peers.renamed.filter { node.isMember && node.others.contains($0) }
     }
 
-    /// The peers of a fixed cluster that have never answered this one.
+    /// The peers that have never answered this peer, in a cluster that has no membership record
+    /// yet.
     private var unheardPeers: [NodeID] {
         guard !node.hasRecord else { return [] }
         return node.others.filter { peer in
@@ -55,7 +62,10 @@ extension RaftServer {
         }
     }
 
-    /// Where a founder may find a cluster, a member a second one, or a removed peer its own.
+    /// Returns the addresses at which an unknown cluster may be running.
+    ///
+    /// A new peer may find an existing cluster there, a member may find a second cluster, and a
+    /// removed peer may find the cluster that it belonged to.
     private func unknownPlaces(at now: Instant) -> [Place] {
         guard node.hasRecord else { return peers.places(of: unheardPeers) }
         guard node.isLeader else {
@@ -69,12 +79,15 @@ extension RaftServer {
     private var unwantedPlaces: [Place] { reloads.unwanted.map { $0.places(of: $0.ids) } ?? [] }
 }
 
-// A member shows its history to the new machines of its file, before they found a cluster.
+// A member announces its cluster to the new machines in its cluster file, so that they do not
+// bootstrap a second cluster.
 extension RaftServer {
-    /// The pause between two greetings; `nil` if no machine may found a second cluster.
+    /// Returns the interval at which to announce this cluster to new machines, or `nil` if no
+    /// machine could bootstrap a second cluster.
     ///
-    /// Founders that miss a peer wait for an election timeout. But if all machines of a file are new,
-    /// they elect a leader at once.
+    /// New machines that cannot reach one of their peers wait for an election timeout before they
+    /// bootstrap. If every machine in a cluster file is new, however, they elect a leader at once,
+    /// so the interval is shorter in that case.
     func greetingPause(at now: Instant) -> Duration? {
         guard node.hasRecord, node.isMember,
             !placesToGreet(at: now).isEmpty
@@ -85,28 +98,32 @@ extension RaftServer {
 
     mutating func greetFounders(_ turn: inout Turn) {
         for peer in members.possibleFounders(node, settings.file) { probe(peer, &turn) }
-        for place in placesToGreet(at: turn.now) { greet(place, &turn) }
+        for target in placesToGreet(at: turn.now) { greet(target, &turn) }
     }
 
     private func placesToGreet(at now: Instant) -> [Place] {
         unwantedPlaces + (now < reloads.hurriesUntil ? peers.places(of: peers.moving) : [])
     }
 
-    /// Probes a machine outside any session, because another machine may have its id.
-    private mutating func greet(_ place: Place, _ turn: inout Turn) {
+    /// Sends a probe to a new machine, which shows it that this cluster exists.
+    ///
+    /// The probe is signed outside the regular session for that id, because another machine may be
+    /// using the same id.
+    private mutating func greet(_ target: Place, _ turn: inout Turn) {
         let probe = Datagram.peer(
-            from: node.id, to: place.id, sequence: node.sequence(at: turn.now),
-            complete(.probe(Probe(term: node.durable.term)), to: place.id, at: turn.now),
+            from: node.id, to: target.id, sequence: node.sequence(at: turn.now),
+            complete(.probe(Probe(term: node.durable.term)), to: target.id, at: turn.now),
             configuration: introduction)
         guard let bytes = try? codec.encode(probe, maximumBytes: messageBytes) else { return }
         var session = trust.authenticator?.session(
-            withStranger: place.id.number, using: &turn.secrets)
-        postAtOnce(session?.sign(bytes, at: turn.now - .zero) ?? bytes, to: place.endpoint, &turn)
+            withStranger: target.id.number, using: &turn.secrets)
+        postAtOnce(session?.sign(bytes, at: turn.now - .zero) ?? bytes, to: target.endpoint, &turn)
     }
 }
 
 extension PeerDirectory {
-    /// The configured addresses of these peers, as far as they are known.
+    /// Returns a reachable address for each of the given peers, leaving out the peers that have
+    /// none.
     func places(of ids: [NodeID]) -> [(id: NodeID, endpoint: SocketAddress)] {
         ids.compactMap { id in everyEndpoint(of: id).first.map { (id, $0) } }
     }

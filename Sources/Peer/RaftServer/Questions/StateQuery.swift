@@ -2,21 +2,28 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// A GetState that this peer has sent as a client; every release answers it.
+/// A GetState request that this peer has sent to another machine, acting as a client.
+///
+/// Every release answers such a request.
 struct StateQuery: Hashable, Sendable {
     fileprivate let sequence: UInt64
     let asked: Instant
 
+    /// The session in which the query was signed.
+    ///
     /// `nil` if the query is not signed.
     fileprivate var session: ClientSession?
 
     var isSigned: Bool { session != nil }
 
-    /// The sender and the report in a datagram; `nil` unless it answers this query.
+    /// Returns the sender and the state report in a datagram, or `nil` if the datagram is not the
+    /// reply to this query.
     func answer(in datagram: ArrivedDatagram, _ codec: DatagramCodec) -> (NodeID, StateReport)? {
         var session = session
-        guard DatagramCodec.isForClient(datagram.bytes),
-            session?.receive(datagram.bytes) ?? .reply == .reply,
+        guard DatagramCodec.isForClient(datagram.bytes) else { return nil }
+        // The reply to an unsigned query needs no signature.
+        let reception = session?.receive(datagram.bytes) ?? .reply
+        guard reception == .reply,
             case .reply(.state(let report), let peer, sequence)? = try? codec.decode(datagram.bytes)
         else { return nil }
         return (peer, report)
@@ -24,8 +31,11 @@ struct StateQuery: Hashable, Sendable {
 }
 
 extension RaftServer {
-    /// Asks a machine for its state, in the session of the last query to that machine.
-    mutating func askForState(at place: Place, after last: StateQuery?, _ turn: inout Turn)
+    /// Sends a GetState request to a machine, and returns the query.
+    ///
+    /// If `last` is an earlier query to the same machine, its session and sequence number are
+    /// reused.
+    mutating func askForState(at target: Place, after last: StateQuery?, _ turn: inout Turn)
         -> StateQuery?
     {
         let sequence = last?.sequence ?? node.sequence(at: turn.now)
@@ -35,13 +45,13 @@ extension RaftServer {
             var session =
                 last?.session
                 ?? ClientSession(
-                    with: place.id.number, cluster: settings.cluster, ring: ring,
+                    with: target.id.number, cluster: settings.cluster, ring: ring,
                     using: &turn.secrets)
             bytes += repeatElement(UInt8(ascii: " "), count: Authenticator.signatureBytes)
             bytes = session.sign(bytes)
             query.session = session
         }
-        postAtOnce(bytes, to: place.endpoint, &turn)
+        postAtOnce(bytes, to: target.endpoint, &turn)
         return query
     }
 }

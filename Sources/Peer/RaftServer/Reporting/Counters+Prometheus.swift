@@ -2,7 +2,7 @@ package import Raft
 internal import RaftWire
 
 extension RaftServer {
-    /// All counters and gauges in the Prometheus text format.
+    /// Returns all of the server's counters and gauges in the Prometheus text format.
     package func prometheus(at now: Instant) -> PrometheusText {
         var text = PrometheusText(labels: "cluster=\"\(settings.cluster)\",peer=\"\(node.id)\"")
         addState(to: &text, at: now)
@@ -87,9 +87,10 @@ extension RaftServer {
     }
 }
 
-/// Metrics as text: for each of them a description, its kind, and its samples.
+/// Builds a list of metrics in the Prometheus text format, each with its help text, its type and
+/// its samples.
 package struct PrometheusText {
-    /// The labels at the beginning of every sample.
+    /// The labels that every sample starts with, already formatted.
     let labels: String
 
     private(set) var lines: [String] = []
@@ -100,6 +101,8 @@ package struct PrometheusText {
         add(name, "gauge", help, [("", value)])
     }
 
+    /// Adds a gauge with one sample for each state, which is 1 for the current state and 0 for the
+    /// others.
     package mutating func states<State: Equatable & RawRepresentable<String>>(
         _ name: String, _ help: String, _ label: String, _ all: [State], _ current: State
     ) {
@@ -115,7 +118,9 @@ package struct PrometheusText {
         add(name, "counter", help, [("", span.inSeconds)])
     }
 
-    /// A counter for each of a few labels, which all have a sample from the start.
+    /// Adds a counter with one sample for each value of a label.
+    ///
+    /// Values that have not been counted yet get a sample of 0.
     package mutating func counters<Label: Hashable & CaseIterable & RawRepresentable<String>>(
         _ name: String, _ help: String, _ label: String, _ counts: [Label: UInt64]
     ) {
@@ -134,7 +139,7 @@ package struct PrometheusText {
 }
 
 extension Duration {
-    /// The span in seconds, as a decimal number with microseconds.
+    /// The duration in seconds, formatted as a decimal number with six fractional digits.
     package var inSeconds: String {
         let fraction = String(1_000_000 + microseconds % 1_000_000).dropFirst()
         return "\(microseconds / 1_000_000).\(fraction)"

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// The server's counters since its start, for `raftctl metrics`.
+/// What the server has counted since it started, as shown by `raftctl metrics`.
 struct Counters: Hashable, Sendable {
     var elections: [Observation.ElectionOutcome: UInt64] = [:]
     var leaderChanges: [ChangeCause: UInt64] = [:]
@@ -45,25 +45,31 @@ struct Counters: Hashable, Sendable {
     }
 }
 
-/// Measures how late a leader sends its heartbeats because its process does not get a processor.
+/// Measures how late a leader sends its heartbeats because its process does not get CPU time.
 ///
-/// Its followers only see that a heartbeat is late, and suspect the network.
+/// Only the leader can tell. Its followers just see late heartbeats, which look like a network
+/// problem.
 struct HeartbeatDelay: Hashable, Sendable {
-    /// The total of all delays since the start.
+    /// The sum of all heartbeat delays since the server started.
     private(set) var total = Duration.zero
 
     private var recent = Duration.zero
     private var recentSince = Instant.zero
     private var silentUntil = Instant.zero
 
-    /// A delay that is normal on a busy machine.
+    /// Delays shorter than this are normal on a busy machine, and are not counted.
     private static let harmless = Duration.milliseconds(10)
 
-    /// This much delay within the window is logged, but at most once a minute.
-    private static let (limit, window) = (Duration.seconds(1), Duration.seconds(10))
+    /// A warning is logged if the delays within one `window` add up to this much.
+    private static let limit = Duration.seconds(1)
+    private static let window = Duration.seconds(10)
+
+    /// The minimum time between two warnings.
     private static let pause = Duration.seconds(60)
 
-    /// Notes that a heartbeat is late, and returns a line for the log if the delays add up.
+    /// Records that a heartbeat which was due at `due` is only sent now.
+    ///
+    /// Returns a warning if the recent delays add up to too much.
     mutating func note(due: Instant, at now: Instant) -> LogLine? {
         let delay = now - due
         guard delay >= Self.harmless else { return nil }

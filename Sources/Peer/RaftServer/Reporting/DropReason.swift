@@ -2,37 +2,44 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// Why an incoming datagram was dropped; the raw values are the labels of a metric.
+/// Why an incoming datagram was dropped.
+///
+/// The raw values are used as labels of a metric.
 package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
-    /// It has more bytes than allowed, and was not even parsed.
+    /// The datagram is longer than allowed, and was not parsed.
     case tooLong = "too_long"
-    /// It is not a JSON object in UTF-8.
+    /// The datagram is not a JSON object in UTF-8.
     case notJSON = "not_json"
-    /// It has another version of the protocol.
+    /// The datagram uses a different version of the protocol.
     case otherVersion = "other_version"
-    /// It belongs to another cluster.
+    /// The datagram carries the name of a different cluster.
     case otherCluster = "other_cluster"
-    /// Its RPC is not known here.
+    /// The datagram names an RPC that this peer does not know.
     case unknownRPC = "unknown_rpc"
     /// A field is missing, or has a value that is not allowed.
     case malformed
-    /// It is meant for another peer.
+    /// The datagram is addressed to a different peer.
     case misaddressed
-    /// It does not come from the configured address of the peer that it names.
+    /// The datagram does not come from the configured address of the peer that it names as its
+    /// sender.
     case stranger
-    /// Its sender has another cluster.json.
+    /// The sender has an incompatible `cluster.json`.
     case otherConfiguration = "other_configuration"
-    /// It answers a question that was never asked.
+    /// The datagram is a reply to a query that this peer never sent.
     case unasked
-    /// It is so short that the reply would be longer.
+    /// The query is shorter than its reply would be.
+    ///
+    /// Answering it would let an attacker amplify traffic.
     case shortQuery = "short_question"
-    /// It is not signed with a key that is in use here.
+    /// The datagram is not signed with a key that this peer has.
     case unauthenticated
-    /// It is signed, but was accepted before, or belongs to a session that is over.
+    /// The datagram is signed, but has been accepted before or belongs to a session that has ended.
     case replayed
-    /// It is signed in an unknown session, and its peer is asked to open another one.
+    /// The datagram is signed in an unknown session, so its sender has been challenged to open a
+    /// new session.
     case challenged
-    /// It comes from a stranger, and there are too many datagrams from strangers.
+    /// The datagram does not come from a peer, and the rate limit for such datagrams has been
+    /// reached.
     case tooMany = "too_many"
 
     init(_ error: WireError) {
@@ -56,40 +63,45 @@ package enum DropReason: String, Error, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// Why a datagram was not sent, or came back; the raw values are the labels of a metric.
+/// Why a datagram could not be sent or delivered.
+///
+/// The raw values are used as labels of a metric.
 @usableFromInline
 package enum SendFailure: String, Hashable, Sendable, CaseIterable {
-    /// The name of its receiver has no address yet, or none that this socket can reach.
+    /// The receiver's host name has not resolved to an address that this socket can reach.
     case unknownAddress = "unknown_address"
-    /// It has a number or a length that no receiver would accept.
+    /// The message contains a number or a length that no receiver would accept.
     case unencodable
     /// The socket's buffer was full.
     case bufferFull = "buffer_full"
-    /// No route leads to the destination, or a rule forbids it.
+    /// There is no route to the destination, or a firewall rule forbids sending there.
     case unreachable
-    /// It is too long for the network.
+    /// The datagram is too large for the network.
     case tooLong = "too_long"
-    /// No process listens there.
+    /// No process is listening at the destination.
     case refused
-    /// The system gave another reason.
+    /// The operating system reported some other error.
     case other
 }
 
-/// Counts dropped datagrams by source and reason, for one log line a minute at most.
+/// Counts dropped datagrams by source and reason, so that they cause at most one log line per
+/// minute.
 struct DropSummary: Hashable, Sendable {
     private var groups: [Group] = []
     private var others: UInt64 = 0
 
     /// When the next summary is due.
+    ///
+    /// `nil` if nothing has been dropped since the last summary.
     private(set) var deadline: Instant?
 
-    /// How often a summary is written.
+    /// How long drops are collected before a summary is logged.
     static let interval = Duration.seconds(60)
 
-    /// The maximum number of groups, so that a flood from many addresses does not fill the memory.
+    /// The maximum number of groups, so that a flood from many addresses cannot fill the memory.
     static let capacity = 8
 
-    /// Datagrams of one source that were dropped for the same reason.
+    /// The datagrams from one IP address that were dropped for the same reason.
     struct Group: Hashable, Sendable {
         let source: String
         let reason: DropReason
@@ -108,7 +120,7 @@ struct DropSummary: Hashable, Sendable {
         }
     }
 
-    /// The summary, if it is due.
+    /// Returns the summary and starts counting from zero, or returns `nil` if no summary is due.
     mutating func take(at now: Instant) -> LogLine? {
         guard let deadline, now >= deadline else { return nil }
         defer { self = DropSummary() }

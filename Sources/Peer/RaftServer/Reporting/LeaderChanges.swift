@@ -1,18 +1,22 @@
 internal import Raft
 internal import RaftWire
 
-/// The last changes of leader that this peer learned of, oldest first.
+/// The most recent leader changes that this peer has learned of, oldest first, as shown by `raftctl
+/// history`.
 struct LeaderChanges: Hashable, Sendable {
-    /// How many changes are kept.
+    /// The maximum number of leader changes that are kept.
     static let capacity = 256
 
-    /// How many gaps in the service are kept for one leadership, which must fit into a datagram.
+    /// The maximum number of service outages that are kept for one leader change, which must fit
+    /// into a single datagram.
     static let gapCapacity = 8
 
     private var changes: [Change] = []
     private var count: UInt64 = 0
 
-    /// Whether this peer has seen an election; if not, its first leader led before its start.
+    /// Whether this peer has taken part in an election.
+    ///
+    /// If it has not, the first leader that it hears was elected before this peer started.
     private var hasSeenElection = false
 
     private struct Change: Hashable, Sendable {
@@ -21,13 +25,18 @@ struct LeaderChanges: Hashable, Sendable {
         var commandAt: Instant?
     }
 
-    /// Why there is no leader, as long as there is none.
+    /// Why the cluster currently has no leader.
+    ///
+    /// `nil` if it has a leader, or if the cause is unknown.
     private(set) var loss: String?
 
-    /// When this peer last heard from a leader, which the node forgets when its term ends.
+    /// When this peer last heard from a leader.
+    ///
+    /// The Raft node forgets this time when the term ends, so it is kept here.
     private var lastLeaderContact = Instant.zero
 
-    /// The last election that another peer began on the leader's order, and when its request came.
+    /// The last election that another peer started because the leader ordered it to (TimeoutNow),
+    /// and when that peer's vote request arrived.
     private var orderedElection: OrderedElection?
 
     private struct OrderedElection: Hashable, Sendable {
@@ -35,11 +44,14 @@ struct LeaderChanges: Hashable, Sendable {
         let requestedAt: Instant
     }
 
-    /// Records an observation if it is about the leader; `node` is the state after the step.
+    /// Records an observation of the Raft node if it concerns the leader.
     ///
-    /// If the leader or its guard orders an election, a follower dates the leader's end by that
-    /// order, and records it with the new term. Otherwise it knows only the leader's last sign of
-    /// life, and records that with the old term. Clients tell the two apart by the term.
+    /// `node` is the state after the step that made the observation.
+    ///
+    /// If the leader orders an election, or its guard process does after the leader has died, a
+    /// follower takes the time of that order as the end of the leadership, and records the end
+    /// under the new term. Otherwise the follower knows only when it last heard the leader, and
+    /// records that time under the old term. Clients use the term to tell the two cases apart.
     mutating func record(
         _ observation: Observation, after event: Event?, of node: RaftNode, at now: Instant
     ) {
@@ -68,7 +80,8 @@ struct LeaderChanges: Hashable, Sendable {
             hasSeenElection = true
             guard let last = changes.last?.change, last.leader != nil, last.leader != node.id
             else { return }
-            // After an order, or without probing, no suspicion has ended the leadership yet.
+            // If the leader ordered this election, or if probing is off, the leader was never
+            // suspected. The end of its leadership has then not been recorded yet.
             if cause.mayFollowTimeoutNow, hasJustHeardLeader(node.timing, at: now) {
                 add(nil, in: term, because: cause.rawValue, at: now)
             } else {
@@ -78,24 +91,27 @@ struct LeaderChanges: Hashable, Sendable {
         }
     }
 
-    /// Whether the leader worked until now.
+    /// Returns whether the leader was heard within the last two heartbeat intervals.
     ///
-    /// If not, an order is too late to date its end: it may have hung before it was killed.
+    /// If it was not, an order to start an election does not show when the leader stopped working,
+    /// because the leader may have hung for a while before it was killed.
     private func hasJustHeardLeader(_ timing: Timing, at now: Instant) -> Bool {
         now - lastLeaderContact <= timing.heartbeatInterval * 2
     }
 
-    /// Records the end of the last leadership, if this peer hears a new leader without having
-    /// suspected the old one.
+    /// Records the end of the previous leadership when this peer hears a new leader without ever
+    /// having suspected the old one.
     ///
-    /// Suppose that peer 1 is killed, and its guard orders peer 2 to take over. Peer 3 only votes.
-    /// Without its record, the time without a leader would be forgotten when peer 2 restarts.
+    /// Suppose that leader 1 is killed, and its guard process orders peer 2 to take over. Peer 3
+    /// only votes. If peer 3 did not record the time without a leader, only peer 2 would know of
+    /// it, and it would be forgotten when peer 2 restarts.
     private mutating func addMissingLoss(before term: Term, cause: ElectionCause?, at now: Instant)
     {
         guard let last = changes.last?.change, let leader = last.leader, last.term < term
         else { return }
         let text = "peer \(leader) no longer leads term \(last.term)"
-        // A peer that was paused reads old and new datagrams at once, and has measured nothing.
+        // A peer that was suspended reads old and new datagrams in the same step, so their arrival
+        // times measure nothing. The comparisons with `now` exclude that case.
         if let election = orderedElection, election.term == term, election.requestedAt < now {
             let reason = cause == .refused ? ElectionCause.refused : .leadershipTransfer
             add(nil, in: term, because: reason.rawValue, text, at: election.requestedAt)
@@ -117,8 +133,10 @@ struct LeaderChanges: Hashable, Sendable {
         changes.append(Change(change: change, at: max(instant, changes.last?.at ?? .zero)))
     }
 
-    /// Keeps the leader's last sign of life after a step, and adds the cause of the last election,
-    /// which a restarted peer learns a little later.
+    /// Copies the time of the last contact with the leader from the Raft node.
+    ///
+    /// This also fills in the cause of the last election, which a restarted peer learns shortly
+    /// after it first hears the leader.
     mutating func update(from node: RaftNode) {
         if let contact = node.lastLeaderContact { lastLeaderContact = contact }
         guard let cause = node.cause, let last = changes.indices.last,
@@ -127,7 +145,8 @@ struct LeaderChanges: Hashable, Sendable {
         changes[last].change.cause = cause.rawValue
     }
 
-    /// Notes that this peer's command was started in a term.
+    /// Records that the leader's work has started in the given term, which also ends any current
+    /// outage.
     mutating func noteCommand(of id: NodeID, in term: Term, at now: Instant) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
@@ -138,7 +157,8 @@ struct LeaderChanges: Hashable, Sendable {
         }
     }
 
-    /// Notes that this peer's command of a term has ended, or could not start.
+    /// Records the start of an outage, because the leader's work has ended or could not start in
+    /// the given term.
     mutating func noteGap(_ cause: ServiceGap.Cause, of id: NodeID, in term: Term, at end: Instant)
     {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
@@ -154,10 +174,11 @@ struct LeaderChanges: Hashable, Sendable {
         changes[index].change.gaps = gaps.suffix(Self.gapCapacity - 1) + [.init(cause, from: from)]
     }
 
-    /// The changes after the one with this number, each with its age.
+    /// Returns the leader changes that follow the change with the given number, each with its
+    /// current age.
     ///
-    /// Instants are rounded before they are subtracted, so that two ages differ by the same number
-    /// of milliseconds in every reply.
+    /// Times are rounded to milliseconds before they are subtracted, so that the ages of two
+    /// changes differ by exactly the same amount in every reply.
     func changes(after number: UInt64, at now: Instant) -> [LeaderChange] {
         func age(of instant: Instant) -> Duration {
             .milliseconds((now - .zero).milliseconds - (instant - .zero).milliseconds)

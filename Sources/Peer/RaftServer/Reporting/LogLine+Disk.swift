@@ -1,8 +1,8 @@
 internal import Raft
 
-// Messages about the disk and the files on it.
+// Log lines about the disk and the data directory.
 extension LogLine {
-    /// The peer cannot write new entries of the log.
+    /// Reports that the disk is full, so the peer cannot save new log entries.
     static func diskFull(_ reason: String) -> LogLine {
         LogLine(
             .error, "diskFull", [.detail(reason)],
@@ -64,15 +64,17 @@ extension LogLine {
             let group = peers.filter { waits[$0] == wait }
             return group.isEmpty ? nil : "\(group.asPeers) (\(wait.rawValue))"
         }.joined(separator: " and ")
-        let step =
+        let advice =
             ". If that does not end, stop this peer, move its data files away and start it. If "
             + "there is no leader then, run raftctl recover; the last changes may be lost"
         return LogLine(
             .warning, "repairWaits", [.text("others", peers.listed)],
-            "cannot replace its damaged log yet: waits for \(reasons)\(isRecorded ? step : "")")
+            "cannot replace its damaged log yet: waits for \(reasons)\(isRecorded ? advice : "")")
     }
 
-    /// A later history replaces the log, which may be the last copy of a confirmed change.
+    /// Reports that a recovery is replacing this peer's log, and that a copy was kept at `path`.
+    ///
+    /// The old log may hold the last copy of a confirmed change.
     package static func logSetAside(at path: String) -> LogLine {
         LogLine(
             .warning, "logSetAside", [.text("file", path)],

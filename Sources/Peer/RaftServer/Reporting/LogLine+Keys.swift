@@ -2,8 +2,8 @@ internal import RaftAuthentication
 internal import Raft
 
 extension LogLine {
-    init(_ complaint: PeerTrust.Complaint) {
-        switch complaint {
+    init(_ problem: PeerTrust.Complaint) {
+        switch problem {
         case .unsigned(let peer):
             self.init(
                 .warning, "peerUnsigned", [.other(peer)],

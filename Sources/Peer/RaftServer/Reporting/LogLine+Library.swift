@@ -1,6 +1,6 @@
 internal import Raft
 
-// The work and the state machine of a RaftPeer.
+// Log lines about the leader's work and the state machine of a `RaftPeer`.
 extension LogLine {
     static var workLingers: LogLine {
         LogLine(

@@ -1,11 +1,11 @@
 internal import Raft
 internal import RaftWire
 
-// Messages about the members and their history.
+// Log lines about the members of the cluster, and about other clusters with the same name.
 extension LogLine {
-    init(_ news: News) {
+    init(_ event: News) {
         self =
-            switch news {
+            switch event {
             case .wait(let reason): .membersWait(reason)
             case .awaitsCluster: .awaitsCluster
             case .awaitsRecover: .awaitsRecover
@@ -14,7 +14,8 @@ extension LogLine {
             }
     }
 
-    /// The line about a new record, as the peer with this id and disk sees it.
+    /// Returns the log line about a new membership record, from the point of view of the peer with
+    /// the given id and disk.
     static func members(
         _ record: MembershipRecord, after old: MembershipRecord?, at id: NodeID, disk: UInt64?
     ) -> LogLine {
@@ -24,7 +25,8 @@ extension LogLine {
         return record.phase == .joint ? .membersChange(record) : .members(record)
     }
 
-    /// The line about a former member; `nil` for any other peer.
+    /// Returns the log line saying that this peer was removed from the cluster, or `nil` if it was
+    /// not.
     static func removal(of node: RaftNode) -> LogLine? {
         node.isRemoved ? node.record.map(removed(from:)) : nil
     }
@@ -68,10 +70,13 @@ extension LogLine {
         let hasJumped =
             record.version.term.number >= old.version.term.number + MembershipRecord.leastTermJump
         let loss =
-            record.phase != .regrouping
-            ? "changes that only the lost disks had are gone"
-            : hasJumped
-                ? "if a silent member went on alone, its changes are not here" : "nothing is lost"
+            if record.phase != .regrouping {
+                "changes that only the lost disks had are gone"
+            } else if hasJumped {
+                "if a silent member went on alone, its changes are not here"
+            } else {
+                "nothing is lost"
+            }
         return LogLine(
             .warning, "recovered", [.text("members", ids), .term(record.version.term)],
             "the majority was lost, and the cluster goes on with the members \(ids); \(loss)")
@@ -85,19 +90,19 @@ extension LogLine {
                 + "; raftctl state says how to keep either")
     }
 
-    static func heard(_ stranger: Stranger) -> LogLine {
-        switch stranger.kind {
-        case .elder: .foundingHeld(by: stranger)
-        case .member: .recoveryHeld(by: stranger)
-        case .foreign: .secondCluster(stranger)
+    static func heard(_ peer: Stranger) -> LogLine {
+        switch peer.kind {
+        case .elder: .foundingHeld(by: peer)
+        case .member: .recoveryHeld(by: peer)
+        case .foreign: .secondCluster(peer)
         }
     }
 
-    private static func foundingHeld(by elder: Stranger) -> LogLine {
+    private static func foundingHeld(by peer: Stranger) -> LogLine {
         LogLine(
-            .warning, "foundingHeld", [.other(elder.id), .text("address", elder.address)],
-            "founds no cluster, because peer \(elder.id) at \(elder.address) already belongs to one; "
-                + "\(elder.kind.remedy)")
+            .warning, "foundingHeld", [.other(peer.id), .text("address", peer.address)],
+            "founds no cluster, because peer \(peer.id) at \(peer.address) already belongs to one; "
+                + "\(peer.kind.remedy)")
     }
 
     private static func recoveryHeld(by member: Stranger) -> LogLine {

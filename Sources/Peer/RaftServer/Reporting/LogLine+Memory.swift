@@ -1,15 +1,16 @@
 internal import Raft
 
-// Messages about old files and old disks.
+// Log lines about outdated cluster files, and about disks that were restored from an old copy.
 extension LogLine {
-    /// The peer does not vote, because its `cluster.json` may be outdated.
+    /// Reports that the peer may not vote yet, because its `cluster.json` lists different members
+    /// than it last knew and may be outdated.
     static func otherMembers(
-        _ known: [NodeID], _ node: RaftNode, _ doubt: MembersDoubt
+        _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembersDoubt
     ) -> LogLine {
         let configured = node.membership.members.listed
         let vouching = "\"raftctl vouch \(node.id) --current-file\""
         let remedy =
-            switch doubt {
+            switch uncertainty {
             case .settledByAll: "when all of them have answered, or after \(vouching)"
             case .settledByLeader: "or after \(vouching)"
             }
@@ -29,7 +30,8 @@ extension LogLine {
         }
     }
 
-    /// Another peer remembers a later answer of this peer than this peer's disk does.
+    /// Reports that this peer's disk was restored from an old copy: another peer remembers a reply
+    /// from this peer in a later term than the disk shows.
     static func rolledBack(
         to restored: Term, _ peer: NodeID, remembers remembered: Term
     ) -> LogLine {
@@ -41,9 +43,12 @@ extension LogLine {
                 + "goes on as if the directory were empty, and votes when all others have answered")
     }
 
-    /// The peer waits until a promise of this span has run out; `nil` if it assumes the longest.
+    /// Reports that the peer will not vote until its earlier promises to a leader have expired.
+    ///
+    /// `saved` is the election timeout under which it made them. If `saved` is `nil`, the peer
+    /// assumes the longest possible timeout.
     static func earlierPromise(_ saved: Duration?) -> LogLine {
-        let span = (saved ?? Timing.longestPromise).milliseconds
+        let milliseconds = (saved ?? Timing.longestPromise).milliseconds
         let reason =
             saved == nil
             ? "an earlier version wrote the data directory. It votes sooner if it hears a leader, "
@@ -51,11 +56,11 @@ extension LogLine {
             : "its configuration had that timeout before"
         return LogLine(
             .info, "earlierPromise", [],
-            "does not vote for \(span) ms, because a leader may rely on a longer election timeout: "
+            "does not vote for \(milliseconds) ms, because a leader may rely on a longer election timeout: "
                 + "\(reason)")
     }
 
-    /// Two leaderships had the same fencing token.
+    /// Reports that two leaders had the same term, and therefore the same fencing token.
     static func termLedTwice(_ term: Term, by first: NodeID, and second: NodeID) -> LogLine {
         LogLine(
             .error, "termLedTwice", [.term(term), .leader(second), .other(first)],
@@ -64,7 +69,8 @@ extension LogLine {
                 + "\(term) was given out twice; run \"raftctl transfer\" for a new one")
     }
 
-    /// No peer remembers anything, so the first term is term 1.
+    /// Warns that terms, and therefore fencing tokens, start at 1 because no peer remembers an
+    /// earlier term.
     static var tokenBegins: LogLine {
         LogLine(
             .warning, "tokenBegins", [],
@@ -73,7 +79,8 @@ extension LogLine {
                 + "checks the token refuses every write")
     }
 
-    /// The peer cannot write its memory of the others.
+    /// Reports that the peer cannot save what it remembers about the other peers (its
+    /// `ClusterMemory`).
     package static func memoryUnsaved(_ reason: String) -> LogLine {
         LogLine(
             .warning, "memoryUnsaved", [.detail(reason)],

@@ -1,7 +1,9 @@
 internal import Raft
 
 extension RaftNode {
-    /// Why this peer does not stand for election, and the remedy; `nil` if it does stand.
+    /// Why this peer does not start elections, and what the operator can do about it.
+    ///
+    /// `nil` if the peer does start elections.
     fileprivate var unwillingness: (reason: String, remedy: String)? {
         if !membership.contains(id) { return ("is no member", "see raftctl members") }
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
@@ -26,7 +28,8 @@ extension LogLine {
             "peer \(peer) at \(address) has the address \(hosts)")
     }
 
-    /// A peer sends from another port than its configured one.
+    /// Reports that a peer's datagrams come from a different port than the configured one, usually
+    /// because of NAT.
     static func portChanged(
         of peer: NodeID, _ settings: ServerSettings, to source: SocketAddress, _ hasKeys: Bool
     ) -> LogLine {
@@ -55,7 +58,10 @@ extension LogLine {
             "peer \(peer) has the same cluster.json again")
     }
 
-    /// The other cluster's name is given only if it differs from this one's in letter case alone.
+    /// Reports that a peer uses a different cluster name.
+    ///
+    /// The caller passes `name` only if it differs from this cluster's name just in letter case,
+    /// because anybody can forge it.
     static func otherCluster(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
         let consequence = "neither accepts the other until both have the same name in cluster.json"
         return LogLine(
@@ -88,7 +94,7 @@ extension LogLine {
             "peer \(peer) answers again: \(left) of \(peers); \(outlook(left, of: cluster))")
     }
 
-    /// How many more peers the cluster can lose.
+    /// Describes how many more peers the cluster can lose, given that `left` peers still answer.
     private static func outlook(_ left: Int, of cluster: Membership) -> String {
         switch left - cluster.quorum {
         case ..<0: "that is no majority"
@@ -98,17 +104,23 @@ extension LogLine {
         }
     }
 
-    /// A peer that does not stand for election asks nobody, and may hear nobody because of that.
+    /// Reports that the cluster has had no leader for some time.
+    ///
+    /// A peer that does not start elections sends no requests, and may hear nobody for that reason
+    /// alone. The message then says so, instead of claiming that the other peers are down.
     static func leaderless(_ node: RaftNode, for span: Duration, answering: Int) -> LogLine {
         let peers = node.membership.members.count
-        let outcome =
-            node.unwillingness.map { reason, remedy in
+        let outcome: String
+        if let (reason, remedy) = node.unwillingness {
+            outcome =
                 "this peer \(reason) and asks nobody; it recently heard \(answering - 1) of "
-                    + "\(peers - 1) others; \(remedy)"
-            }
-            ?? "\(answering) of \(peers) peers answer, this one included; "
-            + (answering < node.membership.quorum
-                ? "a majority of \(node.membership.quorum) is needed" : "an election is under way")
+                + "\(peers - 1) others; \(remedy)"
+        } else {
+            let status =
+                answering < node.membership.quorum
+                ? "a majority of \(node.membership.quorum) is needed" : "an election is under way"
+            outcome = "\(answering) of \(peers) peers answer, this one included; " + status
+        }
         return LogLine(
             .warning, "leaderless",
             [

@@ -1,16 +1,19 @@
 package import Raft
 internal import RaftWire
 
-/// A line of the log: a name and fields for programs, and a sentence for people.
+/// One line of a peer's diagnostic log, with an event name and fields for programs, and a sentence
+/// for people.
 ///
-/// Each kind of event has one static function or property, with everything about it.
+/// Each kind of event has one static function or property, which defines its level, its fields and
+/// its message.
 @usableFromInline
 package struct LogLine: Hashable, Sendable {
     package let level: LogLevel
 
     private let content: Content
 
-    /// An observation becomes words only on demand: few logs show every commit.
+    /// An observation of the Raft node is formatted only on demand, because every commit produces
+    /// one and most log levels discard it.
     private enum Content: Hashable {
         case observed(Observation)
         case words(event: String, fields: [LogField], message: String)
@@ -21,9 +24,11 @@ package struct LogLine: Hashable, Sendable {
         content = .observed(observation)
     }
 
-    /// Adds the reasons for which the public enums have no case.
+    /// Creates a line for an observation, adding reasons that the public `Observation` enum cannot
+    /// express.
     ///
-    /// `isOrdered` says that the step was an order about the members, and no event.
+    /// `isReconfiguration` is true if the observation was caused by a change of the membership
+    /// instead of an `Event`.
     init(_ observation: Observation, of node: borrowing RaftNode, isOrdered: Bool) {
         let message: String? =
             switch observation {
@@ -44,7 +49,7 @@ package struct LogLine: Hashable, Sendable {
         content = .words(event: event, fields: fields, message: message)
     }
 
-    /// The kind of event, in one word.
+    /// The name of the event, such as `diskFull`, for programs that read the log.
     package var event: String {
         switch content {
         case .observed(let observation): observation.name
@@ -59,7 +64,7 @@ package struct LogLine: Hashable, Sendable {
         }
     }
 
-    /// The event in plain words.
+    /// A description of the event for people.
     package var message: String {
         switch content {
         case .observed(let observation): observation.description
@@ -72,38 +77,41 @@ extension LogLine {
     static func listening(
         _ startup: Startup, _ settings: ServerSettings, saved: DurableState
     ) -> LogLine {
-        let memory =
+        let savedState =
             saved.isEmpty ? "data directory is empty" : "saved state is at term \(saved.term)"
         let peers = settings.peers.count
-        let places = ([startup.endpoint] + startup.otherEndpoints).map(\.description)
+        let addresses = ([startup.endpoint] + startup.otherEndpoints).map(\.description)
         return LogLine(
             .info, "listening",
             [
                 .text("address", "\(startup.endpoint)"), .number("peers", UInt64(peers)),
                 .term(saved.term),
             ] + (settings.version.map { [.text("version", $0)] } ?? []),
-            "listens at \(places.joined(separator: " and ")), one of \(peers) peers of "
-                + "cluster \(settings.cluster); \(memory)"
+            "listens at \(addresses.joined(separator: " and ")), one of \(peers) peers of "
+                + "cluster \(settings.cluster); \(savedState)"
                 + (settings.version.map { "; version \($0)" } ?? ""))
     }
 
-    /// The machine has another address.
+    /// Reports that this machine's address has changed, and that the peer now listens at the new
+    /// one.
     package static func addressChanged(to endpoints: [SocketAddress]) -> LogLine {
-        let places = endpoints.map(\.description).joined(separator: " and ")
+        let addresses = endpoints.map(\.description).joined(separator: " and ")
         return LogLine(
-            .warning, "addressChanged", [.text("address", places)],
-            "hears no other peer, and this machine has another address: listens at \(places)")
+            .warning, "addressChanged", [.text("address", addresses)],
+            "hears no other peer, and this machine has another address: listens at \(addresses)")
     }
 
-    /// New peers reach this one at another address of its machine.
+    /// Reports that the peer listens at an additional address of its machine, so that new peers can
+    /// reach it.
     package static func addressAdded(to endpoints: [SocketAddress]) -> LogLine {
-        let places = endpoints.map(\.description).joined(separator: " and ")
+        let addresses = endpoints.map(\.description).joined(separator: " and ")
         return LogLine(
-            .info, "addressAdded", [.text("address", places)],
-            "the other peers have changed: listens at \(places)")
+            .info, "addressAdded", [.text("address", addresses)],
+            "the other peers have changed: listens at \(addresses)")
     }
 
-    /// The path to a peer drops datagrams that leave as segments of one packet.
+    /// Reports that the network path to a peer drops datagrams that are sent with UDP segmentation
+    /// offload.
     package static func segmentsDropped(to peer: NodeID) -> LogLine {
         LogLine(
             .warning, "segmentsDropped", [.other(peer)],
@@ -111,7 +119,7 @@ extension LogLine {
                 + "sends them one by one from now on. Check the network's drivers and filters")
     }
 
-    /// The machine no longer has the address where the peer listens.
+    /// Reports that this machine no longer has the address at which the peer listens.
     package static func addressLost(_ endpoint: SocketAddress) -> LogLine {
         LogLine(
             .error, "addressLost", [.text("address", "\(endpoint)")],
@@ -126,7 +134,7 @@ extension LogLine {
         Self(.warning, "misconfigured", [], text)
     }
 
-    /// The snapshot comes from a later version of the state machine.
+    /// Reports that the state machine cannot read a snapshot, because a later version wrote it.
     static var snapshotUnreadable: LogLine {
         LogLine(
             .error, "snapshotUnreadable", [],
@@ -164,13 +172,13 @@ extension LogLine {
             "configuration refused, the old one stays: \(reason)")
     }
 
-    /// The reader of the log is too slow.
+    /// Reports that log lines were discarded, because whatever reads the log was too slow.
     package static func linesLost(_ count: UInt64) -> LogLine {
         LogLine(
             .warning, "linesLost", [.number("lines", count)], "lost \(count) lines of this log")
     }
 
-    /// The daemon cannot run, or cannot continue.
+    /// Reports an error that keeps the daemon from starting or from continuing.
     package static func fatal(_ reason: String) -> Self { Self(.error, "fatal", [], reason) }
 
     static var drained: LogLine {

@@ -1,7 +1,8 @@
 package import Raft
 
+/// The server's response to a client's command or read.
 package struct ClientAnswer: Hashable, Sendable {
-    /// The client's number for its request.
+    /// The number that the client chose to identify its request.
     package let ticket: UInt64
 
     package let outcome: Outcome
@@ -12,33 +13,45 @@ package struct ClientAnswer: Hashable, Sendable {
     }
 
     package enum Outcome: Hashable, Sendable {
-        /// The command was applied at this position, with this response of the state machine.
+        /// The command was applied at this log position, and the state machine returned this
+        /// response.
         case applied(LogPosition, response: [UInt8])
-        /// The state machine has every change that was acknowledged before the request.
+        /// The client may now read the state machine, which has every change that was acknowledged
+        /// before the read was requested.
         case readable
-        /// The request has no effect, and never will have.
+        /// The request was refused.
+        ///
+        /// It has had no effect and never will.
         case refused(ProposalRefusal)
-        /// The command has no effect, because too many others wait for the disks.
+        /// The command was refused because too many other commands are waiting to be saved.
+        ///
+        /// It has had no effect.
         case busy
-        /// The leadership ended in the meantime: the command may take effect, or not.
+        /// This peer lost its leadership while the command was pending, so the command may or may
+        /// not take effect.
         case unknown
     }
 }
 
-/// The clients that wait for this leader, in the order of their requests.
+/// The commands and reads that are waiting for this leader to respond, in the order in which they
+/// arrived.
 struct ClientRequests: Hashable, Sendable {
     private var commands: [Command] = []
     private var reads: [Read] = []
     private var term = Term.zero
 
-    /// How many commands were applied, and their total time from the request to the answer.
+    /// How many commands have been applied and acknowledged.
     private(set) var commits: UInt64 = 0
+    /// The total time from request to response of all acknowledged commands.
     private(set) var commitTime = Duration.zero
 
-    /// The size of all commands that wait.
+    /// The total size of the pending commands, in bytes.
     private(set) var bytes = 0
 
-    /// When answers were last looked for; a lease that had expired by then is no longer a deadline.
+    /// When `takeResponses(of:_:at:)` last ran.
+    ///
+    /// `deadline(of:)` ignores a lease that had already expired by then, or the event loop would
+    /// spin.
     private var lookedAt = Instant.zero
 
     private struct Command: Hashable {
@@ -53,13 +66,13 @@ struct ClientRequests: Hashable, Sendable {
         let ticket: UInt64
         let askedAt: Instant
 
-        /// The leader's term and its commit index at that time.
+        /// The leader's term and commit index at the time of the request.
         let committed: LogPosition
     }
 
     var hasCommands: Bool { !commands.isEmpty }
 
-    /// Adds a command whose last entry is at this position in the log.
+    /// Adds a command whose last log entry is at `position`.
     mutating func add(_ ticket: UInt64, of bytes: Int, at position: LogPosition, _ now: Instant) {
         term = position.term
         self.bytes += bytes
@@ -71,7 +84,9 @@ struct ClientRequests: Hashable, Sendable {
         reads.append(Read(ticket: ticket, askedAt: now, committed: committed))
     }
 
-    /// Notes that a command was applied; no two clients wait for the same one.
+    /// Marks the pending command at this log position as applied, if there is one.
+    ///
+    /// At most one client waits for each position.
     mutating func note(_ applied: AppliedCommand) {
         guard applied.position.term == term,
             let command = commands.firstIndex(where: { $0.index == applied.position.index })
@@ -79,17 +94,30 @@ struct ClientRequests: Hashable, Sendable {
         commands[command].applied = applied
     }
 
-    /// When there may be an answer without any event, because every earlier lease has expired.
+    /// Returns when the last lease of an earlier leader expires, which may allow responses without
+    /// any new input.
+    ///
+    /// Returns `nil` if no request is pending, or if that time has already been handled.
     func deadline(of node: RaftNode) -> Instant? {
         guard !commands.isEmpty || !reads.isEmpty else { return nil }
         return node.leaseFreeFrom.flatMap { $0 > lookedAt ? $0 : nil }
     }
 
-    /// The answers that are possible now.
+    /// Removes the requests that can be answered now, and returns their responses.
     ///
-    /// While an earlier leader may hold a lease, it answers reads at once, and these reads would
-    /// miss a change that was acknowledged here. So this leader waits until that lease has expired.
-    /// A read also waits until the state machine has the entries that were committed before it.
+    /// No request is answered while an earlier leader may still hold a lease, because that leader
+    /// answers reads without asking anybody. A read also waits until the state machine has every
+    /// entry that was committed before the read arrived. Together, these rules make reads
+    /// linearizable.
+    ///
+    /// Suppose that leader 1 is cut off from the others while `x` is 1, with a lease that lasts
+    /// until 300 ms. Peer 2 is elected at 200 ms, and commits `x = 2` at 210 ms. If peer 2
+    /// acknowledged that write at once, the client could read from peer 1 at 250 ms and get 1,
+    /// although its own write had succeeded. So peer 2 holds the response until 300 ms, when peer 1
+    /// has stopped answering reads.
+    ///
+    /// If this peer no longer leads the term of the requests, all commands end as `unknown`, and
+    /// all reads are refused.
     mutating func answers(of node: RaftNode, _ replica: Replica?, at now: Instant) -> [ClientAnswer]
     {
         lookedAt = now
@@ -103,9 +131,8 @@ struct ClientRequests: Hashable, Sendable {
             return commands.map { answer($0, .unknown, at: now) }
                 + reads.map { ClientAnswer(ticket: $0.ticket, outcome: refusal) }
         }
-        guard now >= leaseFreeFrom, commands.first?.applied != nil || !reads.isEmpty else {
-            return []
-        }
+        let mayHaveResponse = commands.first?.applied != nil || !reads.isEmpty
+        guard now >= leaseFreeFrom, mayHaveResponse else { return [] }
         let done = commands.prefix { $0.applied != nil }
         let readable = reads.prefix {
             replica?.serves($0.committed) != false && node.mayRead(askedAt: $0.askedAt, at: now)

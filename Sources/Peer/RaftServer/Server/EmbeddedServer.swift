@@ -1,28 +1,47 @@
 package import Raft
 internal import RaftWire
 
-/// The server of the library and of `raftlab`: a peer whose clients and whose work are in its own
-/// process.
+/// The server behind the `RaftPeer` library and `raftlab`, where the clients and the leader's work
+/// are in the same process as the peer.
+///
+/// It wraps a ``RaftServer`` and adds what the library needs:
+///
+/// - Commands and reads arrive as inputs, and their responses leave as actions.
+/// - `LeaderWorkController` starts the leader's work (the closure given to `lead`) when the peer
+///   holds the lease, and cancels it before the lease ends.
+/// - `WorkAttempts` and `StateMachineHealth` determine the peer's fitness, which is how well it
+///   could serve as leader. A peer whose work fails or whose state machine lags hands over to a
+///   fitter one.
+///
+/// `raftd` uses `ServiceServer` instead, which runs the leader's work as a separate process.
 package struct EmbeddedServer<Machine: StateMachine>: Server {
     package enum Input: Hashable, Sendable {
         case peer(ServerInput)
         case command([UInt8], ticket: UInt64)
         case read(ticket: UInt64)
-        /// A ``DetachedMachine`` has come to this ``MachineJob/report(_:)``.
+        /// The thread of a ``DetachedStateMachine`` has reached this ``StateMachineJob/report(_:)``
+        /// in its queue.
         case reached(MachineProgress)
-        /// A sample of its thread, several times a second; `nil` if it is idle.
+        /// What the state machine's thread is doing, sampled several times a second.
+        ///
+        /// `nil` means that the thread is idle.
         case sampled(MachineActivity?)
-        /// It has taken this snapshot, and cannot restore it.
+        /// The state machine has taken this snapshot, but would not be able to restore it.
         case snapshotRefused(Snapshot)
-        /// The work should run in each leadership, and tells of its ends with ``workFinished(error:)``.
+        /// The application wants work to run whenever this peer leads, and will report the end of
+        /// each run with ``workFinished(error:)``.
         case workExpected
-        /// The work has returned or thrown before it saw a cancellation.
+        /// The leader's work has returned or thrown an error before it noticed any cancellation.
         case workFinished(error: String?)
-        /// Work waits for the lease, until ``LeaseOrder/start(_:cancelAt:)``.
+        /// The application has work that is waiting for the lease.
+        ///
+        /// The work must not run before ``LeaderWorkOrder/start(_:cancelAt:)``.
         case workWaits
-        /// The work has returned, or no longer waits.
+        /// The leader's work has returned, or is no longer waiting for the lease.
         case workEnded
-        /// The peer hands over, and then stops (``Actions/hasStopped``).
+        /// Asks the peer to hand over its leadership and then stop.
+        ///
+        /// ``Actions/hasStopped`` reports when it has.
         case stop
     }
 
@@ -30,7 +49,9 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         package internal(set) var orders: [LeaseOrder] = []
         package var peer = ServerActions()
 
-        /// The jobs for a ``DetachedMachine``; the answers count as given after these jobs.
+        /// The jobs for the thread of a ``DetachedStateMachine``.
+        ///
+        /// The responses to clients take effect only after these jobs have run.
         package internal(set) var jobs: [MachineJob] = []
         package internal(set) var answers: [ClientAnswer] = []
         package internal(set) var hasStopped = false
@@ -74,6 +95,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         return end(&turn, with: order)
     }
 
+    /// Handles the inputs of a step, and returns the order for the leader's work that follows from
+    /// them, if any.
     @_specialize(where Machine == DetachedMachine)
     private mutating func begin(with inputs: [Input], _ turn: inout Turn) -> LeaseOrder? {
         let now = turn.now
@@ -84,7 +107,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         }
         reportWork(at: now)
         peer.plan(&turn)
-        let mayStart = peer.hasAllConfirmed && now >= attempts?.failures.pauseEnd ?? now
+        let backoffEnd = attempts?.failures.pauseEnd ?? now
+        let mayStart = peer.hasAllConfirmed && now >= backoffEnd
         let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
         if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
         attempts?.follow(work, peer.node, at: now)
@@ -105,24 +129,28 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private mutating func reportWork(at now: Instant) {
         peer.work = work.state
         var fitness = Fitness(isWarming ? .warming : .cold, failure: attempts?.failures.last)
-        fitness.hasFailedLately = now < attempts?.failures.unpreferredUntil ?? now
+        let unpreferredUntil = attempts?.failures.unpreferredUntil ?? now
+        fitness.hasFailedLately = now < unpreferredUntil
         peer.fitness = work.state == .stuck ? .unable(.stuck) : fitness
     }
 
-    /// Whether the work would have to wait for the state machine.
+    /// Whether the leader's work could not start at once on this peer, because the state machine is
+    /// not up to date.
     ///
-    /// Once a leader has served, a slow state machine costs it no leadership.
+    /// A leader that has already caught up never counts as warming, so a slow state machine does
+    /// not cost it the leadership.
     private var isWarming: Bool {
         let isSlow = health.isLagging || health.isBlocked
         guard !peer.node.isLeader else { return isSlow && !peer.hasAllConfirmed && !peer.isSealed }
-        return isSlow || !peer.hasCaughtUp && peer.isDetached && peer.node.log.last != .zero
+        let isCatchingUp = !peer.hasCaughtUp && peer.isDetached && peer.node.log.last != .zero
+        return isSlow || isCatchingUp
     }
 
     private mutating func finishWork(error: String?, _ turn: inout Turn) {
-        // A proposal can fail for a lost leadership before the cancellation reaches the work.
-        guard error == nil || work.runs(at: turn.now) && peer.wantsWork, peer.node.isLeader else {
-            return
-        }
+        // Ignore an error from work that was about to be cancelled. A proposal can fail because the
+        // leadership was lost, before the cancellation has reached the work.
+        let isWorkStillWanted = work.runs(at: turn.now) && peer.wantsWork
+        guard error == nil || isWorkStillWanted, peer.node.isLeader else { return }
         attempts?.finish(in: peer.node.durable.term, error: error, &turn)
         if error != nil { peer.resign() }
     }
@@ -148,7 +176,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case .state(let asksForLease, let client):
             var state = peer.state(at: turn.now)
             state.command = attempts?.report(peer.fitness, at: turn.now)
-            state.stateMachine = health.isBlocked ? .blocked : isWarming ? .warming : nil
+            if health.isBlocked {
+                state.stateMachine = .blocked
+            } else {
+                state.stateMachine = isWarming ? .warming : nil
+            }
             if peer.snapshots.isRefused || peer.isSnapshotTooLarge {
                 state.stateMachine = state.stateMachine ?? .snapshotFails
             }

@@ -1,6 +1,8 @@
 public import Raft
 
-/// A peer, and the values beside it that follow its lease.
+/// A ``RaftServer`` combined with the logic that runs the leader's work under its lease.
+///
+/// An ``EventLoop`` drives the server.
 @usableFromInline
 package protocol Server: Sendable {
     associatedtype Machine: StateMachine
@@ -9,47 +11,66 @@ package protocol Server: Sendable {
 
     var peer: RaftServer<Machine> { get set }
 
-    /// When the server next needs ``ServerInput/tick``, if nothing else happens before.
+    /// When the server next needs a ``ServerInput/tick``, unless another input arrives first.
     var deadline: Instant { get }
 
-    /// An input for the peer, as an input for the whole server.
+    /// Wraps an input for the ``RaftServer`` as an input for this server.
     static func input(_ input: ServerInput) -> Input
 
-    /// Takes one step with these inputs in order; `now` is never earlier than in the previous step.
+    /// Takes one step, in which the inputs are handled in order.
+    ///
+    /// `now` must not be earlier than in the previous step.
     mutating func handle(
         _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput<Actions>
 }
 
-/// How a write has ended.
+/// The result of writing a change to the disk.
 @usableFromInline
 package enum WriteOutcome: Hashable, Sendable {
-    /// The change is on the disk after this time.
+    /// The whole change is on the disk.
+    ///
+    /// The value is how long the write took.
     case saved(Duration)
-    /// The disk has no room for the log, for this reason; the rest of the change is saved.
+    /// The disk had no space for the log, for the given reason.
+    ///
+    /// The rest of the change was saved.
     case full(String)
 }
 
-/// The order of a server's steps and their effects, which every program with a peer runs.
+/// Decides the order of a server's steps, disk writes and actions, for every program that runs a
+/// peer.
 ///
-/// In each turn, the shell adds the end of a write and all inputs that have come. Then it carries
-/// out one effect after the other, and adds the inputs that result at once. When there is no effect
-/// left, it waits for an input or for the ``deadline``.
+/// The event loop makes no system calls. A *host* (`raftd`, the library or the simulator) drives
+/// it, and does the following in each iteration:
 ///
-/// The loop is inlinable, so that each program gets its own copy. Generic code would spend an eighth
-/// of a change on looking up types.
+/// 1. It reports a finished write with ``endWrite(_:at:)``, and adds all inputs that have arrived.
+/// 2. It calls ``next(at:using:)`` repeatedly, and carries out each ``Effect``. If an effect
+///    produces an input at once, such as a failure to send, the host adds that input too.
+/// 3. When there are no more effects, it waits for an input or for the ``deadline``.
+///
+/// The loop's main job is to keep a reply from leaving before the term or vote that it depends on
+/// is on the disk (see `GroupCommit`). The overview of ``RaftServer`` follows a vote request
+/// through the loop.
+///
+/// The methods are inlinable, so that each program gets a specialized copy. Generic code would
+/// spend an eighth of the time for each change on looking up type metadata.
 @usableFromInline
 package struct EventLoop<Composition: Server>: Sendable {
     @usableFromInline package typealias Input = Composition.Input
     @usableFromInline package typealias Actions = Composition.Actions
 
+    /// Something that the host must do for the event loop.
     @usableFromInline
     package enum Effect: Sendable {
-        /// The server took a step with these inputs: send its requests, and write its log.
+        /// The server has taken a step with these inputs.
+        ///
+        /// The host sends the output's requests, and writes its log lines.
         case step([Input], ServerOutput<Actions>)
-        /// Perform these actions, which no longer wait for the disk.
+        /// The host performs these actions, which no longer have to wait for the disk.
         case perform(Actions)
-        /// Start to save this change, and call ``EventLoop/endWrite(_:at:)`` in a later turn.
+        /// The host starts saving this change, and calls ``EventLoop/endWrite(_:at:)`` in a later
+        /// iteration.
         case save(DurableChange)
     }
 
@@ -57,9 +78,14 @@ package struct EventLoop<Composition: Server>: Sendable {
     @usableFromInline var commit = GroupCommit<Actions>()
     @usableFromInline var inputs: [Input] = []
     @usableFromInline var released: [Actions] = []
+    /// Whether the last step was a tick that the loop added itself.
+    ///
+    /// This keeps one iteration from ticking forever if the deadline stays in the past.
     @usableFromInline var hasTicked = false
 
-    /// When to try again to save the log, because the disk was full.
+    /// When to try again to save the log after the disk was full.
+    ///
+    /// `nil` if no retry is scheduled.
     @usableFromInline var nextAttempt: Instant?
 
     package init(_ server: Composition) { self.server = server }
@@ -72,6 +98,8 @@ package struct EventLoop<Composition: Server>: Sendable {
     @inlinable
     package mutating func add(_ more: [Input]) { if !more.isEmpty { inputs += more } }
 
+    /// Handles the end of a write: releases the actions that waited for it, and tells the Raft node
+    /// what has been saved.
     @inlinable
     package mutating func endWrite(_ outcome: WriteOutcome, at now: Instant) {
         let wasFull = server.peer.endWrite(outcome)
@@ -89,17 +117,18 @@ package struct EventLoop<Composition: Server>: Sendable {
         add(.event(.persisted(end.persisted)))
     }
 
-    /// The next effect; `nil` ends the turn.
+    /// Returns the next effect for the host to carry out, or `nil` if this iteration is over.
     ///
-    /// The inputs come before the clock: a peer that was suspended hears its leader before it acts
-    /// on its election timer.
+    /// Inputs are handled before timers. A peer that was suspended therefore reads its leader's
+    /// heartbeats before it acts on its expired election timer.
     @inlinable
     package mutating func next(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Effect? {
         if !released.isEmpty { return .perform(released.remove(at: 0)) }
         if inputs.isEmpty {
-            if let change = commit.beginWrite(isRetrying: now >= nextAttempt ?? now) {
+            let retryTime = nextAttempt ?? now
+            if let change = commit.beginWrite(isRetrying: now >= retryTime) {
                 nextAttempt = nil
                 server.peer.beginWrite(at: now)
                 return .save(change)
@@ -111,7 +140,7 @@ package struct EventLoop<Composition: Server>: Sendable {
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
         if let actions = commit.take(output) { released.append(actions) }
-        // The exit must not wait for a save that may never end.
+        // If the disk is unwritable, the save may never finish, so the exit must not wait for it.
         if let exit = output.actions.exit, !server.peer.isDiskWritable { released.append(exit) }
         return .step(inputs, output)
     }
@@ -123,7 +152,8 @@ extension RaftServer {
     @usableFromInline
     mutating func beginWrite(at now: Instant) { disk.writingSince = now }
 
-    /// Counts a write that has ended, and returns whether the disk was full before.
+    /// Updates the metrics after a write has ended, and returns whether the disk was full before
+    /// that write.
     @usableFromInline
     mutating func endWrite(_ outcome: WriteOutcome) -> Bool {
         disk.writingSince = nil

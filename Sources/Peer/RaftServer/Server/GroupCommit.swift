@@ -1,34 +1,49 @@
 public import Raft
 
-/// Writes to the disk one change at a time, and holds back the actions that depend on a write.
+/// Batches changes into one disk write at a time, and holds back the actions that depend on a write
+/// until it has finished.
 ///
-/// Each write includes all changes that have come in the meantime (group commit).
+/// Each write includes all changes that have accumulated since the previous write began.
 ///
-/// Only changes of the file `state`, such as a term or a vote, hold actions back: those of their
-/// own step and of all later steps. For everything that depends on the log, the algorithm itself
-/// waits for `Event.persisted(_:)`. So a disk that stalls while it saves entries costs no
-/// heartbeat.
+/// Only a change to the file `state`, such as a new term or a vote, holds actions back. It holds
+/// those of its own step and of all later steps. Log entries hold nothing back, because the Raft
+/// node itself waits for `Event.persisted(_:)` before it relies on them. A disk that stalls while
+/// saving entries therefore delays no heartbeat. Urgent actions depend only on a lease, so they
+/// never wait.
 ///
-/// Urgent actions depend on a lease, and on nothing that is saved, so they never wait.
+/// Suppose that peer 2 is saving entries 11 to 20 when peer 1 asks for its vote in term 5:
+///
+/// 1. Peer 2 grants the vote. The vote goes into `pendingChange`, and the reply into `heldOutputs`.
+/// 2. The write of the entries ends. It did not include the vote, so the reply stays.
+/// 3. The next write saves the term and the vote. When it ends, the reply is released.
+///
+/// If the reply left any earlier, peer 2 could crash, restart without its vote, and vote for peer 3
+/// in term 5. Peers 1 and 3 would each have two of three votes, and both would lead term 5.
 @usableFromInline
 struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
-    /// The changes for the next write, and those that are being written.
+    /// The changes that have accumulated for the next write, merged into one.
     @usableFromInline var gathered: DurableChange?
+    /// The change that is being written.
+    ///
+    /// `nil` if no write is in progress.
     @usableFromInline var written: DurableChange?
 
-    /// The changes of the log for which the disk had no room.
+    /// The changes to the log that could not be saved because the disk was full.
     @usableFromInline var postponed: DurableChange?
 
-    /// The steps whose actions wait, in order.
+    /// The outputs of the steps whose actions are being held back, oldest first.
     @usableFromInline var waiting: [ServerOutput<Actions>] = []
 
-    /// How many of them wait for the current write, and not for the next one.
+    /// How many of the held outputs wait for the write in progress, as opposed to a later write.
     @usableFromInline var covered = 0
 
-    /// Further steps lose their replies, as on a network, because a disk may hang for days.
+    /// The number of held outputs beyond which further steps drop their replies, as a network
+    /// might.
+    ///
+    /// A disk can hang for days, and the replies would otherwise fill the memory.
     private static var mostWaiting: Int { 1_024 }
 
-    /// Adds the output of a step, and returns the actions to do at once, if any.
+    /// Adds the output of a step, and returns the actions that may be performed at once, if any.
     @inlinable
     mutating func take(_ output: ServerOutput<Actions>) -> Actions? {
         if let change = output.durableChange { gather(change) }
@@ -40,7 +55,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         gathered = gathered.take()?.followed(by: change) ?? change
     }
 
-    /// Holds the actions of a step back, and returns the urgent ones.
+    /// Holds back the actions of a step, except for the urgent ones, which it returns.
     @usableFromInline
     mutating func hold(_ output: ServerOutput<Actions>) -> Actions? {
         var output = output
@@ -50,13 +65,15 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         return urgent
     }
 
-    /// Begins the next write of a change; `nil` if there is none, or while a write is under way.
+    /// Begins the next write, and returns the change to save.
     ///
-    /// After a write that found the disk full, only a term or a vote is worth the next one, unless
-    /// `isRetrying`.
+    /// Returns `nil` if there is nothing to save, or if a write is already in progress.
+    ///
+    /// After a write has found the disk full, only a change to the file `state`, such as a term or
+    /// a vote, starts another write, unless `isRetrying` is true.
     @inlinable
     mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
-        // A comparison with `nil` would copy each change.
+        // Pattern matching avoids the copy of each change that a comparison with `nil` would make.
         guard case .none = written else { return nil }
         if case .none = gathered, case .none = postponed { return nil }
         return takeChange(isRetrying)
@@ -74,7 +91,10 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         return change
     }
 
-    /// Ends a write, and returns the actions to do before `Event.persisted(_:)`, in order.
+    /// Ends the current write, and returns the actions that it releases along with the saved
+    /// change.
+    ///
+    /// The caller must perform the actions in order, before it delivers `Event.persisted(_:)`.
     @inlinable
     mutating func endWrite() -> (actions: [Actions], persisted: DurableChange) {
         guard let change = written else { preconditionFailure("a write is under way") }
@@ -85,7 +105,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         return (waiting.isEmpty ? [] : release(), change)
     }
 
-    /// Takes the actions that wait for no later write.
+    /// Removes and returns the held actions that do not depend on a later write.
     @usableFromInline
     mutating func release() -> [Actions] {
         let next = waiting.dropFirst(covered).firstIndex { $0.holdsActions }
@@ -94,9 +114,10 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
         return released.map { $0.actions }
     }
 
-    /// Ends a write like ``endWrite()``, although the disk had no room for the log.
+    /// Ends the current write like ``endWrite()``, for the case that the disk had no space for the
+    /// log.
     ///
-    /// The next write includes the log again.
+    /// The changes to the log are kept, and included in the next write.
     @usableFromInline
     mutating func endWriteWithoutLog() -> (actions: [Actions], persisted: DurableChange) {
         let (actions, change) = endWrite()
@@ -106,7 +127,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
 }
 
 extension ServerOutput {
-    /// Whether its actions depend on the change that it saves.
+    /// Whether the actions of this step must wait until its change has been saved.
     @inlinable var holdsActions: Bool { durableChange?.holdsActions == true }
 }
 

@@ -1,17 +1,19 @@
 internal import Raft
 
-/// Finds out whether another peer has run the work and then handed over without failing.
+/// Finds out whether another peer has run the leader's work and then handed over without a failure.
 ///
-/// A follower sees who hands over, but not why. It learns that when it leads, because a peer whose
-/// work has failed says so in its replies to the leader.
+/// A follower sees which peer hands over, but not why. It learns the reason only when it leads
+/// itself, because a peer whose work has failed says so in its replies to the leader.
 struct HandOvers: Hashable, Sendable {
     private var leader: NodeID?
     private var term = Term.zero
 
-    /// The other peers that have handed over, and are not known to have failed.
+    /// The other peers that have handed over their leadership, and whose work is not known to have
+    /// failed.
     private var formerLeaders: [NodeID] = []
 
-    /// Records the present leader, and returns whether another peer has just handed over to it.
+    /// Records the current leader, and returns whether it has just taken over from a peer other
+    /// than this one in a hand-over.
     mutating func observe(_ node: RaftNode) -> Bool {
         guard let newLeader = node.leader, node.durable.term != term else { return false }
         let isHandOver = node.cause == .leadershipTransfer && node.durable.term == term.next
@@ -19,16 +21,20 @@ struct HandOvers: Hashable, Sendable {
         leader = newLeader
         term = node.durable.term
         guard isHandOver, let previous, previous != node.id else { return false }
-        // A witness leads only to pass its entries on, and runs nothing.
+        // A witness (a peer with priority 0) leads only to pass on its entries, and never runs the
+        // work.
         guard node.membership.priority(of: previous) > 0 else { return false }
         if !formerLeaders.contains(previous) { formerLeaders.append(previous) }
         return true
     }
 
-    /// Returns whether one of the former leaders has not failed, which only a leader can tell.
+    /// Returns whether any former leader handed over without a failure.
     ///
-    /// A peer that does not reply counts, because a `raftd` that is stopped hands over and exits. One
-    /// that is warming does not count yet, because it may have handed over without running anything.
+    /// Only a leader can tell.
+    ///
+    /// A peer that does not reply counts as a success, because a `raftd` that is being stopped
+    /// hands over and exits. A peer that is still warming up does not count yet, because it may
+    /// have handed over without running anything.
     mutating func findSuccess(_ node: RaftNode, at now: Instant) -> Bool {
         guard !formerLeaders.isEmpty, !node.awaitsFirstReplies(at: now) else { return false }
         formerLeaders.removeAll { node.fitness(of: $0).failure != nil }

@@ -2,22 +2,30 @@ internal import RaftAuthentication
 internal import Raft
 internal import RaftWire
 
-/// Requests of the leader that arrive in one turn, and whose entries continue each other.
+/// Consecutive AppendEntries requests from the leader that arrive in the same server step, merged
+/// into one request.
 ///
-/// The algorithm takes them in one step, because a large value has 150 of them. To the follower, it
-/// is as if the leader had sent all entries with its last request.
+/// A large value is split over as many as 150 requests, and merging them lets the Raft node handle
+/// all of them at once. To the follower, it is as if the leader had sent all the entries in its
+/// last request.
 struct JoinedRequests {
     private let previous: LogPosition
     private var entries: [LogEntry]
     let standing: Standing?
 
-    /// The last request, its sequence number, and the position of its datagram among the inputs.
+    /// The most recent request that was fully decoded.
     private var last: AppendEntries
+    /// The sequence number of the most recent request that was fully decoded.
     private(set) var sequence: UInt64
+    /// The index, among the inputs of the step, of the last datagram in the batch.
     private(set) var input: Int
 
-    /// The datagram of the last request that the codec has read, and its frame once that is needed.
+    /// The datagram of the most recent request that was fully decoded, with the proof of its
+    /// sender.
     private var origin: (datagram: ArrivedDatagram, proof: Proof)?
+    /// The parts of `template` that further datagrams must repeat.
+    ///
+    /// It is computed when first needed.
     private var frame: BurstFrame?
 
     init(_ request: AppendEntries, _ standing: Standing?, sequence: UInt64, input: Int) {
@@ -29,7 +37,9 @@ struct JoinedRequests {
         self.input = input
     }
 
-    /// Adds a request of the same leader and term; false if it does not continue the others.
+    /// Appends a request from the same leader and term.
+    ///
+    /// Returns `false` if its entries do not directly follow those in the batch.
     mutating func add(_ request: AppendEntries, sequence: UInt64, input: Int) -> Bool {
         guard request.previous == entries.last?.position else { return false }
         entries += request.entries
@@ -44,9 +54,11 @@ struct JoinedRequests {
         frame = nil
     }
 
-    /// Adds a datagram that differs from the last one only in its entries, which continue the others.
+    /// Appends the entries of a datagram without fully decoding it, and returns whether that was
+    /// possible.
     ///
-    /// Everything else that it says has just been checked.
+    /// The datagram must differ from `template` only in its entries, which must directly follow
+    /// those in the batch. Everything else in it has then already been checked.
     mutating func add(_ datagram: ArrivedDatagram, _ proof: Proof, input: Int) -> Bool {
         guard origin?.datagram.source == datagram.source, origin?.proof == proof else {
             return false
@@ -73,9 +85,11 @@ struct JoinedRequests {
 }
 
 extension RaftServer {
-    /// Hands a peer's message to the algorithm, or keeps it to join it with the next ones.
+    /// Passes a peer's message to the Raft node, or adds it to the current batch of AppendEntries
+    /// requests.
     ///
-    /// Only entries of the known leader wait, so neither a term nor a role changes late.
+    /// Only entries from the known leader of the current term are batched, so batching never delays
+    /// a change of term or role.
     mutating func deliver(
         _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
         in datagram: ArrivedDatagram,
@@ -94,8 +108,10 @@ extension RaftServer {
         turn.joined?.noteOrigin(datagram, proof)
     }
 
-    /// Takes the step for the requests that wait; that comes before any other step, or else
-    /// after the last input of the turn.
+    /// Passes the current batch of AppendEntries requests to the Raft node, if there is one.
+    ///
+    /// This happens before the node handles anything else, and at the latest after the last input
+    /// of the server step.
     mutating func deliverJoinedRequests(_ turn: inout Turn) {
         guard let joined = turn.joined.take() else { return }
         let input = turn.input

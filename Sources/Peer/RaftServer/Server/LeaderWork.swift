@@ -1,37 +1,49 @@
 package import Raft
 
-/// An order for work that runs under the lease, in the peer's own process.
+/// An order to start or cancel the leader's work, which runs under the lease in the peer's own
+/// process.
 package enum LeaseOrder: Hashable, Sendable {
-    /// Start the work, and cancel it at this instant unless another order comes first.
+    /// Start the work, and cancel it at `cancelAt` unless a later order changes that time.
     case start(Term, cancelAt: Instant)
-    /// Cancel the work at this instant instead, which may have passed.
+    /// Cancel the work at this time instead of the time that was ordered before.
+    ///
+    /// The time may already have passed.
     case cancel(at: Instant)
 }
 
-/// Decides when the leader's work starts, when it is cancelled, and how long a hand-over waits.
+/// Decides when the leader's work starts, when it is cancelled, and how long a hand-over waits for
+/// it to end.
+///
+/// The work may run only while the peer holds the lease, which is the time during which no other
+/// peer can act as leader. The work is therefore always scheduled to be cancelled shortly before
+/// the lease ends, and each renewal of the lease moves that time further out.
 struct LeaderWork: Hashable, Sendable {
     private enum Phase: Hashable {
         case idle
         case waiting
         case running(Term, cancelAt: Instant)
         case cancelled(giveUpAt: Instant)
-        /// The work ignores its cancellation.
+        /// The work has ignored its cancellation for longer than `cancellationTimeout`.
         case stuck
     }
 
     private var phase = Phase.idle
 
-    /// When the peer last checked for a start; one that was due before is no deadline.
+    /// When `update` last checked whether the work can start.
+    ///
+    /// `deadline(of:)` ignores earlier times, or the event loop would spin.
     private var lookedAt = Instant.zero
 
-    /// How long a hand-over waits for cancelled work.
+    /// How long a hand-over waits for cancelled work to end.
     static let patience = Duration.seconds(10)
 
-    /// The work starts only if it may run for at least this long without a renewal.
+    /// The work starts only if the lease lets it run for at least this long without a renewal.
     private static let leastRun = Duration.milliseconds(40)
 
-    /// A lease counts as longer only if it is longer by this span: without other peers, the lease
-    /// is longer at every instant.
+    /// How much the lease must have grown before the cancellation is rescheduled.
+    ///
+    /// The lease of a peer without other members grows continuously, which would otherwise cause a
+    /// new order in every step.
     private static let leastExtension = Duration.milliseconds(10)
 
     var state: Work {
@@ -42,7 +54,7 @@ struct LeaderWork: Hashable, Sendable {
         }
     }
 
-    /// Whether the work has started, and is not cancelled.
+    /// Returns whether the work has started and has not been cancelled.
     func runs(at now: Instant) -> Bool {
         if case .running(_, let cancelAt) = phase { now < cancelAt } else { false }
     }
@@ -59,7 +71,8 @@ struct LeaderWork: Hashable, Sendable {
 
     mutating func end() { phase = .idle }
 
-    /// Keeps the work in step with the lease, and returns the order that this takes, if any.
+    /// Brings the work in line with the lease, and returns the order to start it, cancel it or
+    /// postpone its cancellation, if one is needed.
     mutating func follow(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout Turn)
         -> LeaseOrder?
     {

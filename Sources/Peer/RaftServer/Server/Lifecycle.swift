@@ -1,46 +1,77 @@
 package import Raft
 internal import RaftWire
 
-/// The state of the work that runs under a peer's lease, such as a command.
+/// The state of the leader's work, which is whatever runs under the peer's lease, such as the
+/// user's service.
 package enum Work: Hashable, Sendable {
+    /// No work is running.
     case ended
-    /// The work runs or is ending; a hand-over waits for it.
+    /// The work is running or still stopping.
+    ///
+    /// A hand-over waits until it has ended.
     case running
-    /// Nothing can end the work. A hand-over does not wait, and the next leader waits as after a
-    /// death.
+    /// The work cannot be stopped.
+    ///
+    /// A hand-over does not wait for it, and the next leader waits for the lease to expire, as if
+    /// this peer had died.
     case stuck
 }
 
-/// The plans of a peer: to run on, to hand over, or to stop.
+/// Whether a peer intends to keep running, to hand over its leadership, or to stop.
+///
+/// A hand-over has two phases, because the leader's work must never run on two peers at once.
+/// Suppose that peer 1 leads term 7, its service takes 2 s to stop, and an operator asks it to hand
+/// over to peer 2:
+///
+/// 1. The lifecycle becomes `.transferring(to: 2)`. That makes `wantsWork` false, so the caller
+///    starts to stop the service.
+/// 2. For 2 s, `workState` stays `.running`. Peer 1 keeps leading and renewing its lease, and the
+///    Raft node knows nothing of the hand-over.
+/// 3. The service exits. `advanceLifecycle(_:)` now tells the node to transfer the leadership, and
+///    peer 2 wins term 8 and starts its service.
+///
+/// If peer 1 transferred the leadership right away, its lease would no longer be renewed, and would
+/// run out long before the service had finished its orderly stop.
 enum Lifecycle: Hashable, Sendable {
     case running
-    /// The peer hands over to this peer as soon as its work has ended.
+    /// The peer hands over to the given peer as soon as its work has ended.
+    ///
+    /// `nil` lets the Raft node choose the successor.
     case transferring(to: NodeID?)
-    /// The peer hands over to a better leader, which by then may be another one or none.
+    /// The peer hands over to a preferred leader as soon as its work has ended.
+    ///
+    /// The successor is chosen again at that point, and may be a different peer or none.
     case givingWay(to: NodeID)
-    /// The peer hands over to a fitter one, if there is any, as soon as its work has ended.
+    /// The peer's work has failed.
+    ///
+    /// As soon as the work has ended, the peer hands over to a fitter peer, if there is one.
     case resigning
     case stopping(Stage)
 
-    /// What a stopping peer waits for.
+    /// What a peer that is shutting down is still waiting for.
     enum Stage: Hashable {
-        /// The work ends first, while this peer still leads.
+        /// The peer waits for its work to end, and keeps leading in the meantime.
         case work
         case successor
         case nothing
     }
 
-    /// How long a stopping peer does not stand for election: it stops long before that.
+    /// How long a peer that is shutting down refrains from starting elections.
+    ///
+    /// The value is far longer than any shutdown takes.
     static let longestShutdown = Duration.seconds(86_400)
 }
 
 extension RaftServer {
-    /// Whether work may run under the lease; if not, the owner ends the work.
+    /// Whether the leader's work may run.
+    ///
+    /// When this becomes false, the caller must end the work.
     package var wantsWork: Bool { lifecycle == .running }
 
     package var isStopping: Bool { if case .stopping = lifecycle { true } else { false } }
 
-    /// Whether the peer may stop: it does not lead, or no other peer can take over.
+    /// Whether a shutdown has gone far enough for the process to exit, because the peer does not
+    /// lead or no other peer can take over.
     package var hasLeft: Bool { lifecycle == .stopping(.nothing) }
 
     mutating func start(_ startup: Startup, _ turn: inout Turn) {
@@ -52,9 +83,9 @@ extension RaftServer {
         turn.note(trust.announcement)
         turn.note(.removal(of: node))
         if node.abstains(because: .outdatedFile),
-            let doubt = settings.memory.doubt(about: node.membership)
+            let uncertainty = settings.memory.doubt(about: node.membership)
         {
-            turn.note(.otherMembers(settings.memory.members, node, doubt))
+            turn.note(.otherMembers(settings.memory.members, node, uncertainty))
         }
         if node.abstains(because: .earlierPromise) {
             turn.note(.earlierPromise(settings.promiseSpan))
@@ -71,16 +102,22 @@ extension RaftServer {
         }
     }
 
-    /// Begins to stop: the work ends first, while this peer still leads.
+    /// Begins a shutdown.
+    ///
+    /// A leader keeps leading until its work has ended, and then hands over.
     package mutating func leave(_ turn: inout Turn) {
         lifecycle = .stopping(.work)
         step(.electionCooldown(for: Lifecycle.longestShutdown), &turn)
     }
 
-    /// Plans to hand over, because the work has failed; ``fitness`` must say so.
+    /// Plans a hand-over because the leader's work has failed.
+    ///
+    /// The caller must also record the failure in ``fitness``.
     package mutating func resign() { lifecycle = .resigning }
 
-    /// Plans to hand over to a better leader, if there is one, as soon as the work has ended.
+    /// Plans a hand-over if another peer would be a better leader.
+    ///
+    /// The hand-over takes place once the leader's work has ended.
     mutating func planHandOver(_ turn: inout Turn) {
         guard lifecycle == .running else { return }
         guard let succession = preferredSuccession(at: turn.now) else {
@@ -91,7 +128,8 @@ extension RaftServer {
     }
 
     private func preferredSuccession(at now: Instant) -> Succession? {
-        // As an argument, this would copy the node in every turn.
+        // Compute this first. As an argument of the call below, it would copy the node in every
+        // step.
         let isPreempting = settings.isPreempting && !isPaused && !reloads.isServiceOutdated
         return node.preferredSuccession(at: now, isPreempting: isPreempting)
     }
@@ -100,7 +138,7 @@ extension RaftServer {
         node.transferRefusal(to: nil, at: now) == nil
     }
 
-    /// Advances the shutdown or transfer as far as it can go.
+    /// Carries a planned hand-over or shutdown forward, unless the leader's work is still running.
     mutating func advanceLifecycle(_ turn: inout Turn) {
         guard work != .running else { return }
         switch lifecycle {
@@ -110,8 +148,9 @@ extension RaftServer {
             step(.transferRequested(to: target), &turn)
         case .givingWay:
             lifecycle = .running
-            // The work's last writes may make every follower lag. If the work started again for
-            // that reason, the followers would catch up, and it would be stopped over and over.
+            // The last writes of the work may leave every follower lagging behind. If that
+            // cancelled the hand-over, the work would restart, the followers would catch up, and
+            // the work would be stopped again, over and over.
             let fallback = node.mustHandOver ? node.successors(at: turn.now).first : nil
             let successor = preferredSuccession(at: turn.now)?.successor ?? fallback
             if let successor { step(.transferRequested(to: successor), &turn) }
@@ -121,12 +160,14 @@ extension RaftServer {
             advanceLifecycle(&turn)
         case .stopping(.successor): if !node.isLeader { lifecycle = .stopping(.nothing) }
         case .stopping(.nothing):
-            // While the owner finishes, a peer may appear that can take over.
+            // While the caller finishes its own shutdown, a peer may appear that can take over.
             if canHandOver(at: turn.now) { step(.transferRequested(to: nil), &turn) }
         }
     }
 
-    /// Begins to hand over before the exit; false if this peer does not lead, or if no other can.
+    /// Starts the hand-over that precedes an exit.
+    ///
+    /// Returns `false` if this peer does not lead, or if no other peer can take over.
     private mutating func beginTransfer(_ turn: inout Turn) -> Bool {
         guard node.isLeader else { return false }
         switch node.transferRefusal(to: nil, at: turn.now) {
@@ -137,12 +178,16 @@ extension RaftServer {
         }
     }
 
-    /// Hands over to the fittest peer; this peer's failure is the newest, so failing peers take turns.
+    /// Hands over to the fittest follower after this peer's work has failed.
+    ///
+    /// This peer's failure is the most recent and so ranks last, which means that the peers take
+    /// turns if the work fails everywhere.
     private mutating func resign(_ turn: inout Turn) {
         let successor = node.fittestSuccessor(at: turn.now) { $1.rank < fitness.rank }
         guard successor != nil || !node.awaitsFirstReplies(at: turn.now) else { return }
         lifecycle = .running
-        // If no follower could take over, the node logs why.
+        // If no follower could take over at all, request the transfer anyway, so that the node logs
+        // why it is impossible.
         guard successor != nil || !canHandOver(at: turn.now) else { return }
         step(.transferRequested(to: successor), &turn)
     }

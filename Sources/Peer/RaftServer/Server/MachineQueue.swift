@@ -1,10 +1,13 @@
 package import Raft
 
-/// Stands in for a state machine that has a thread of its own, because it may be slow.
+/// A placeholder for a state machine that runs on a thread of its own, because it may be slow.
 ///
-/// A server with this state machine hands out ``MachineJob``s, and its answers have no responses.
+/// A server with this placeholder does not apply commands itself. It produces ``StateMachineJob``
+/// values for that thread, and the responses that it gives to clients contain no result of the
+/// state machine.
 package struct DetachedMachine: StateMachine {
-    /// The thread sanitizer crashes now and then on an empty value that generic code passes on.
+    /// Keeps the type from being empty, because the thread sanitizer occasionally crashes when
+    /// generic code passes an empty value around.
     private var nothing = false
 
     package init() {}
@@ -16,75 +19,95 @@ package struct DetachedMachine: StateMachine {
     package func snapshot() -> [UInt8] { [] }
 }
 
-/// Work for the thread of a state machine, which begins with the snapshot of the data directory.
+/// A job for the thread that runs a state machine.
+///
+/// The thread starts out from the snapshot in the data directory, and runs the jobs in order.
 package enum MachineJob: Hashable, Sendable {
     case apply([UInt8], at: LogPosition)
     case restore(Snapshot)
-    /// Take a snapshot, which ends at this entry, and answer with `Event.snapshotTaken(_:)`.
+    /// Take a snapshot that ends at this entry, and deliver it as `Event.snapshotTaken(_:)`.
     case takeSnapshot(LogPosition)
-    /// Give this value back to the server, because all earlier jobs are done.
+    /// Send this value back to the server, to show that all earlier jobs are done.
     case report(MachineProgress)
 }
 
-/// A place in the queue of a state machine.
+/// A position in the queue of jobs for the state machine's thread.
 package struct MachineProgress: Hashable, Sendable {
-    /// The last entry before this place.
+    /// The last log entry that was queued before this position.
     package internal(set) var position = LogPosition.zero
 
-    /// The size of all entries and snapshots before this place.
+    /// The total size in bytes of all entries and snapshots that were queued before this position.
     var bytes = 0
 }
 
-/// What a server knows of the jobs that it has given to the thread of its state machine.
+/// The server's bookkeeping for the jobs that it has given to the state machine's thread.
+///
+/// The thread holds the jobs themselves. This type only tracks how much has been queued and how
+/// much is known to be done, so that the server can limit the size of the queue and tell when the
+/// state machine has caught up. It learns of progress by queuing an occasional
+/// ``StateMachineJob/report(_:)``, which the thread sends back.
 struct MachineQueue: Hashable, Sendable {
-    /// The end of the queue, the last report that was asked for, and the last one that has come.
+    /// The position after the last job that was queued.
     private var end = MachineProgress()
+    /// The position of the last progress report that was queued.
     private var asked = MachineProgress()
+    /// The position of the last progress report that the thread has sent back.
     private var done = MachineProgress()
 
-    /// The size of the committed entries that wait for room in the queue.
+    /// The size in bytes of the committed entries that are waiting for space in the queue.
     var waitingBytes = 0
 
-    /// The state machine has caught up when it has come this far; `nil` until a leader is known.
+    /// The log position that the state machine must reach to count as caught up.
+    ///
+    /// `nil` until a leader is known.
     var goal: LogPosition?
 
-    /// The purpose of the snapshot that is being taken.
+    /// Why the snapshot that is in progress is being taken.
+    ///
+    /// `nil` if no snapshot is in progress.
     private var snapshot: Purpose?
     private var seal: Seal?
 
     enum Purpose { case compaction, wholeState }
 
-    /// A leader's wait for the state after its whole log, which must not grow meanwhile.
+    /// A leader's request for a snapshot that covers its whole log.
+    ///
+    /// The log is *sealed*, which means that nothing may be appended, until that snapshot arrives.
     private struct Seal: Hashable {
         let term: Term
         var isAsked = false
         var state: [UInt8]?
     }
 
-    /// The most bytes in the queue; a leader's further proposals wait for room.
+    /// The maximum size of the queue in bytes.
+    ///
+    /// A leader's further proposals wait until there is space.
     static let capacity = 1 << 18
 
-    /// The most ``waitingBytes`` with which a follower acknowledges new entries.
+    /// The limit on `waitingBytes` above which a follower stops acknowledging new entries.
     ///
-    /// Only a heartbeat tells the leader to go on, so this lasts a heartbeat interval at 40 MB/s.
+    /// The leader resumes sending only after the next heartbeat, so the limit is large enough to
+    /// keep the state machine busy for one heartbeat interval at 40 MB/s.
     static let mostWaiting = 1 << 22
 
     var hasRoom: Bool { end.bytes - done.bytes < Self.capacity }
 
-    /// The last entry that the state machine is known to have.
+    /// The last entry that the state machine is known to have applied.
     var lastApplied: LogPosition { done.position }
 
-    /// Moves the end of the queue, and returns a request for a report if the server needs one there.
+    /// Moves the end of the queue past newly queued work, and returns a job for a progress report
+    /// if the server needs one at that point.
     ///
-    /// A report wakes the peer's thread, so most commands get none. The server waits only for room,
-    /// for the first entry of a term, and for the goal.
+    /// Each report wakes the peer's thread, so most commands do not get one. The server needs a
+    /// report only to learn that the queue has space, that the first entry of a term has been
+    /// applied, or that `catchUpTarget` has been reached.
     mutating func advance(to position: LogPosition, by bytes: Int) -> MachineJob? {
-        (end.position, end.bytes) = (position, end.bytes + bytes)
-        let isGoal = goal.map { asked.position < $0 && $0 <= position } ?? false
-        guard
-            end.bytes - asked.bytes >= Self.capacity / 4 || position.term != asked.position.term
-                || isGoal
-        else { return nil }
+        end.position = position
+        end.bytes += bytes
+        let reachesTarget = goal.map { asked.position < $0 && $0 <= position } ?? false
+        let hasQueuedMuch = end.bytes - asked.bytes >= Self.capacity / 4
+        let beginsTerm = position.term != asked.position.term
+        guard hasQueuedMuch || beginsTerm || reachesTarget else { return nil }
         asked = end
         return .report(end)
     }
@@ -100,24 +123,32 @@ struct MachineQueue: Hashable, Sendable {
         return .takeSnapshot(last)
     }
 
-    /// Notes that a snapshot was taken, and returns what for.
+    /// Records that the state machine has finished a snapshot, and returns why that snapshot was
+    /// requested.
     mutating func endSnapshot(with data: [UInt8]) -> Purpose? {
         if snapshot == .wholeState, seal?.isAsked == true { seal?.state = data }
         return snapshot.take()
     }
 
-    // MARK: The whole state
+    // MARK: A snapshot of the whole log
 
-    /// The term in which this peer, as the leader, waits for the whole state.
+    /// The term in which this leader has sealed its log to wait for a snapshot of the whole log.
+    ///
+    /// `nil` if the log is not sealed.
     var sealedTerm: Term? { seal?.term }
 
-    /// Takes the whole state if it has come; otherwise, seals the log until it has.
+    /// Returns the snapshot of the whole log and unseals the log, if that snapshot has arrived.
+    ///
+    /// Otherwise, seals the log and returns `nil`.
     mutating func takeWholeState(in term: Term) -> [UInt8]? {
         if seal?.term != term { seal = Seal(term: term) }
         return seal?.state == nil ? nil : seal.take()?.state
     }
 
-    /// The job for the whole state, if it is due; call this when the whole log is queued.
+    /// Returns the job that takes a snapshot of the whole log, if one is wanted and no other
+    /// snapshot is in progress.
+    ///
+    /// Call this only when every entry of the log has been queued.
     mutating func beginWholeState() -> MachineJob? {
         guard seal?.isAsked == false, snapshot == nil else { return nil }
         seal?.isAsked = true

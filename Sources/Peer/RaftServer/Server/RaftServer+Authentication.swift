@@ -3,49 +3,56 @@ internal import Raft
 internal import RaftWire
 
 extension RaftServer {
-    /// The evidence for a datagram; `nil` if it was a challenge or an expected replay.
+    /// Checks the signature of a datagram, and returns what it proves about the sender.
+    ///
+    /// `peer` is the peer at the datagram's source address, or `nil` for a client. The result is
+    /// `nil` if the datagram needs no further handling, because it was a challenge or an expected
+    /// replay.
     mutating func prove(
-        _ datagram: ArrivedDatagram, from speaker: NodeID?, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, from peer: NodeID?, _ turn: inout Turn
     ) throws(DropReason) -> Proof? {
         let claimed = ClaimedSignature(endOf: datagram.bytes)
         guard trust.hasKeys else {
-            try proveNothing(claimed, from: speaker, &turn)
+            try proveNothing(claimed, from: peer, &turn)
             return .notNeeded
         }
-        guard let speaker else { return try proveClient(datagram, at: turn.now) }
+        guard let peer else { return try proveClient(datagram, at: turn.now) }
         guard let claimed else {
             guard !trust.acceptsUnsigned else { return .unsignedAccepted }
-            // Only the peer itself sends from this address, because a client has a port of its own.
-            turn.note(trust.complain(.unsigned(speaker), at: turn.now))
+            // The sender must be the peer itself, because a client on the same machine uses a
+            // different port.
+            turn.note(trust.complain(.unsigned(peer), at: turn.now))
             throw .unauthenticated
         }
-        return try provePeer(datagram, claimed, from: speaker, &turn)
+        return try provePeer(datagram, claimed, from: peer, &turn)
     }
 
-    /// Without keys, rejects a peer that accepts only signed datagrams, so that both sides notice.
+    /// Drops the datagram of a peer that accepts only signed datagrams, when this peer has no keys.
+    ///
+    /// That way, both peers notice the mismatch.
     private mutating func proveNothing(
-        _ claimed: ClaimedSignature?, from speaker: NodeID?, _ turn: inout Turn
+        _ claimed: ClaimedSignature?, from peer: NodeID?, _ turn: inout Turn
     ) throws(DropReason) {
-        guard let speaker, claimed?.refusesUnsigned == true else { return }
-        turn.note(trust.complain(.noKeysHere(speaker), at: turn.now))
+        guard let peer, claimed?.refusesUnsigned == true else { return }
+        turn.note(trust.complain(.noKeysHere(peer), at: turn.now))
         throw .unauthenticated
     }
 
     private mutating func provePeer(
-        _ datagram: ArrivedDatagram, _ claimed: ClaimedSignature, from speaker: NodeID,
+        _ datagram: ArrivedDatagram, _ claimed: ClaimedSignature, from peer: NodeID,
         _ turn: inout Turn
     ) throws(DropReason) -> Proof? {
         guard
             let reception = trust.authenticator?.receive(
-                datagram.bytes, from: speaker.number, at: turn.now - .zero, using: &turn.secrets)
+                datagram.bytes, from: peer.number, at: turn.now - .zero, using: &turn.secrets)
         else { return nil }
         for reply in reception.replies {
-            let endpoint = peers.endpoint(of: speaker, answering: datagram.source, at: turn.now)
+            let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: turn.now)
             post(reply, to: endpoint, &turn)
         }
         switch reception.verdict {
         case .accepted:
-            trust.repeats.reset(speaker)
+            trust.repeats.reset(peer)
             return .signed
         case .acceptedUnsigned: return .unsignedAccepted
         case .answeredChallenge: return nil
@@ -56,22 +63,23 @@ extension RaftServer {
             return nil
         case .dropped(let reason):
             if trust.authenticator?.knows(claimed.key) == false {
-                turn.note(trust.complain(.otherKey(speaker, claimed.key), at: turn.now))
+                turn.note(trust.complain(.otherKey(peer, claimed.key), at: turn.now))
             }
-            if reason == .replayed { checkForRevert(datagram, from: speaker, &turn) }
+            if reason == .replayed { checkForRevert(datagram, from: peer, &turn) }
             throw DropReason(reason)
         }
     }
 
-    /// Counts a replay that suggests a reverted machine, and warns if there are several.
+    /// Counts a replayed datagram that suggests that the sender's machine was reverted to a
+    /// snapshot, and logs a warning after several of them.
     private mutating func checkForRevert(
-        _ datagram: ArrivedDatagram, from speaker: NodeID, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, from peer: NodeID, _ turn: inout Turn
     ) {
-        guard peers.isSilent(speaker, for: RepeatedCounters.silence, at: turn.now),
-            trust.authenticator?.repeatsCounter(datagram.bytes, from: speaker.number) == true,
-            trust.repeats.count(speaker, at: turn.now)
+        guard peers.isSilent(peer, for: RepeatedCounters.silence, at: turn.now),
+            trust.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
+            trust.repeats.count(peer, at: turn.now)
         else { return }
-        turn.note(trust.complain(.reverted(speaker), at: turn.now))
+        turn.note(trust.complain(.reverted(peer), at: turn.now))
     }
 
     private mutating func proveClient(
@@ -85,15 +93,18 @@ extension RaftServer {
         }
     }
 
-    /// The client that sent a query; `nil` if it has to answer a challenge first.
+    /// Checks that a client is sufficiently authenticated for its query, and returns where to send
+    /// the reply.
+    ///
+    /// Returns `nil` if the client has to answer a challenge first.
     mutating func admit(
         _ query: Query, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
         _ turn: inout Turn
     ) throws(DropReason) -> Correspondent? {
-        let asker: Asker?
+        let signer: Asker?
         switch proof {
         case .missing where query.changesSomething && !trust.acceptsUnsigned: throw .unauthenticated
-        case .notNeeded, .signed, .unsignedAccepted, .missing: asker = nil
+        case .notNeeded, .signed, .unsignedAccepted, .missing: signer = nil
         case .client(let client) where query.changesSomething:
             guard
                 let challenge = trust.authenticator?.challenge(
@@ -106,23 +117,24 @@ extension RaftServer {
             }
             post(challenge, to: datagram.source, &turn)
             return nil
-        case .client(let client), .freshClient(let client): asker = client
+        case .client(let client), .freshClient(let client): signer = client
         }
-        // A signature leaves less room for the reply.
-        let room = datagram.bytes.count - (asker == nil ? 0 : Authenticator.signatureBytes)
+        // The reply may not be longer than the query, and its signature counts towards that limit.
+        let room = datagram.bytes.count - (signer == nil ? 0 : Authenticator.signatureBytes)
         return Correspondent(
-            endpoint: datagram.source, sequence: sequence, asker: asker, room: room)
+            endpoint: datagram.source, sequence: sequence, asker: signer, room: room)
     }
 
-    /// Admits a datagram for the store, or replies that its sender may not use the store.
+    /// Admits a client's datagram for the key-value store, or replies that the client may not use
+    /// the store.
     ///
-    /// With keys, even reading needs a fresh signature. Otherwise, an attacker could send a recorded
-    /// question again, and read the present data.
+    /// With keys, even a read needs a fresh signature. Otherwise an attacker could replay a
+    /// recorded request and read the current data.
     mutating func admit(
-        _ inquiry: StoreDatagram, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
+        _ request: StoreDatagram, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
         _ turn: inout Turn
     ) throws(DropReason) -> ClientQuery? {
-        guard let client = try admit(.store(inquiry), sequence, in: datagram, proof, &turn) else {
+        guard let client = try admit(.store(request), sequence, in: datagram, proof, &turn) else {
             return nil
         }
         guard client.asker != nil || isFromPeersMachine(datagram) else {
@@ -130,10 +142,13 @@ extension RaftServer {
             return nil
         }
         strangerBudget.giveBack()
-        return .store(inquiry, client)
+        return .store(request, client)
     }
 
-    /// Whether a datagram comes from a peer's host, where a program can speak for the peer.
+    /// Returns whether a datagram comes from the machine of any peer.
+    ///
+    /// Such a sender is trusted without a signature, because a program on that machine could
+    /// impersonate the peer anyway.
     private func isFromPeersMachine(_ datagram: ArrivedDatagram) -> Bool {
         let host = datagram.source.host
         return datagram.isLocal || peers.hasHost(host)

@@ -3,9 +3,11 @@ internal import Raft
 internal import RaftWire
 
 extension RaftServer {
-    /// Handles a peer's message or a client's query, or counts a dropped datagram.
+    /// Handles an incoming datagram, which holds a peer's message or a client's query.
     ///
-    /// - Returns: The query, if the owner has to answer it.
+    /// A datagram that fails a check is dropped and counted.
+    ///
+    /// - Returns: The client's query, if the caller has to answer it.
     mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> ClientQuery? {
         counters.datagramsReceived += 1
         do throws(DropReason) {
@@ -20,34 +22,38 @@ extension RaftServer {
 
     mutating func noteDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
         counters.dropped[reason, default: 0] += 1
-        // A challenge is normal after a peer has started, and no news for an operator.
+        // Challenges are normal after a peer has started, so they are not worth logging.
         if reason != .challenged { drops.note(reason, from: source, at: now) }
     }
 
-    /// Counts a replay in the metric, but not in the log, because healthy clusters cause it too.
+    /// Counts a replayed datagram in the metrics without logging it, for replays that also occur in
+    /// a healthy cluster.
     mutating func countExpectedReplay() { counters.dropped[.replayed, default: 0] += 1 }
 
-    /// The cheap checks come first, and a signature is verified before anything is decoded.
+    /// Authenticates, decodes and dispatches a datagram, or throws the reason for dropping it.
+    ///
+    /// The cheap checks come first, and the signature is verified before the message is decoded.
     private mutating func take(
         _ datagram: ArrivedDatagram, _ turn: inout Turn
     ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
-        // A peer that asks about a history does that as a client, from its own address.
-        var speaker = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
-        guard speaker != nil || strangerBudget.spend(at: turn.now) else { throw .tooMany }
+        // A query counts as a client's even if it comes from a peer's address, because peers ask
+        // for each other's cluster id as clients.
+        var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
+        guard sender != nil || strangerBudget.spend(at: turn.now) else { throw .tooMany }
         if receiveLeaderService(datagram) || takeAnswer(datagram, &turn) { return nil }
-        speaker = speaker ?? speakerBehindRouter(datagram, &turn)
-        guard let proof = try prove(datagram, from: speaker, &turn) else { return nil }
+        sender = sender ?? speakerBehindRouter(datagram, &turn)
+        guard let proof = try prove(datagram, from: sender, &turn) else { return nil }
         let input = turn.input
-        if let speaker, datagram.bytes.count <= settings.datagramBytes,
+        if let sender, datagram.bytes.count <= settings.datagramBytes,
             turn.joined?.add(datagram, proof, input: input) == true
         {
-            trust.note(proof, of: speaker)
+            trust.note(proof, of: sender)
             return nil
         }
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
-            try verify(from, to: to, in: datagram, of: speaker, proof)
+            try verify(from, to: to, in: datagram, of: sender, proof)
             try compare(configuration, of: from, &turn)
             try hear(from, with: configuration, at: datagram.source, &turn)
             noteCommand(of: from, in: message)
@@ -63,7 +69,7 @@ extension RaftServer {
                 at: turn.now)
             turn.note(rollback.map(LogLine.init))
             guard !forgetPromises(&turn) else { return nil }
-            // A follower that could not save its own vote does not offer to take over.
+            // A follower whose disk could not save its own vote must not offer to take over.
             if case .appendEntries = message, disk.isHung || !disk.isWritable {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
@@ -73,46 +79,50 @@ extension RaftServer {
             noteCatchUp(after: message)
             return nil
         case .record(let piece, let from, let to, let configuration):
-            // A copy of a data directory, at another port, must not depose the real cluster.
+            // A peer that runs on another port with a copy of a data directory must not be able to
+            // depose the real cluster.
             guard peers.isConfigured(datagram.source) || peers.peer(at: datagram.source) == from
             else { throw .stranger }
-            try verify(from, to: to, in: datagram, of: speaker, proof)
-            // A machine that was left behind must learn that, even if the timing has changed since.
+            try verify(from, to: to, in: datagram, of: sender, proof)
+            // A machine that missed a membership change must learn of it, even if the timing
+            // settings have changed since.
             if !node.hasRecord { try compare(configuration, of: from, &turn) }
             try hear(from, with: configuration, at: datagram.source, &turn)
             take(piece, from: from, configuration.standing, &turn)
             return nil
-        case .query(.store(let inquiry), let sequence):
-            return try admit(inquiry, sequence, in: datagram, proof, &turn)
+        case .query(.store(let request), let sequence):
+            return try admit(request, sequence, in: datagram, proof, &turn)
         case .query(let query, let sequence):
-            // A client at a peer's address has not been charged for this datagram yet.
-            let look = speaker == nil ? 0 : 1
-            let page = query.asksForPage ? StrangerBudget.page : 0
-            guard strangerBudget.spend(look + page, at: turn.now) else { throw .tooMany }
+            // A query from a peer's address has not been charged to the rate limiter yet.
+            let baseCost = sender == nil ? 0 : 1
+            let pageCost = query.asksForPage ? StrangerBudget.page : 0
+            guard strangerBudget.spend(baseCost + pageCost, at: turn.now) else { throw .tooMany }
             guard let client = try admit(query, sequence, in: datagram, proof, &turn) else {
                 return nil
             }
-            // Without keys, that includes every user of this machine: a datagram names no user.
+            // Without keys, this allows every user of this machine, because a datagram does not
+            // identify a user.
             let isAllowed = proof.freshClient != nil || datagram.isLocal
             return answer(query, of: client, isAllowed: isAllowed, &turn)
         case .reply: throw .unasked
         }
     }
 
-    /// Checks that a datagram is for this peer, and comes from the peer that it names.
+    /// Checks that a datagram is addressed to this peer, and really comes from the peer that it
+    /// names as its sender.
     private mutating func verify(
-        _ from: NodeID, to: NodeID, in datagram: ArrivedDatagram, of speaker: NodeID?,
+        _ from: NodeID, to: NodeID, in datagram: ArrivedDatagram, of sender: NodeID?,
         _ proof: Proof
     ) throws(DropReason) {
         guard to == node.id else { throw .misaddressed }
-        guard speaker == from, proof == .signed || peers.isConfigured(datagram.source) else {
+        guard sender == from, proof == .signed || peers.isConfigured(datagram.source) else {
             throw .stranger
         }
         trust.note(proof, of: from)
         guard proof.isPeers else { throw .unauthenticated }
     }
 
-    /// Notes that a peer answers.
+    /// Records that a peer is alive, along with its source address, disk id and configuration.
     private mutating func hear(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ turn: inout Turn
@@ -124,11 +134,15 @@ extension RaftServer {
         if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
     }
 
-    /// The silent peer that sends from another port of its host, if its signature can prove that.
+    /// Identifies a peer whose source port a NAT router has changed, so that its signature can be
+    /// checked.
     ///
-    /// In that case, a router has changed the port. It still leads the peer's own port to a
-    /// container that was replaced, because the heartbeats keep that mapping alive. Without keys,
-    /// any process on that host could claim the same, so it is only logged.
+    /// Returns `nil` unless the datagram names a silent peer, comes from that peer's host, and this
+    /// peer has keys.
+    ///
+    /// This happens when a container is replaced. The router still maps the peer's own port to the
+    /// old container, because the heartbeats keep that mapping alive. Without keys, any process on
+    /// that host could claim to be the peer, so the change is only logged.
     private mutating func speakerBehindRouter(
         _ datagram: ArrivedDatagram, _ turn: inout Turn
     ) -> NodeID? {
@@ -151,9 +165,12 @@ extension RaftServer {
         }
     }
 
-    /// Rejects a peer with another timing, and in a fixed cluster one with another majority.
+    /// Compares a peer's configuration with this peer's, and throws if the two cannot safely work
+    /// together.
     ///
-    /// A peer of an earlier version does not tell its configuration.
+    /// That is the case if the timing differs, or if the peer ids differ while there is no
+    /// membership record to settle who the members are. `other` is `nil` for a peer that runs an
+    /// earlier release, which does not send its configuration.
     private mutating func compare(
         _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
     ) throws(DropReason) {
@@ -176,23 +193,28 @@ extension RaftServer {
         }
     }
 
-    /// Logs once that a peer is not heard because its cluster, and so its signature, has another
-    /// name.
+    /// Logs, once for each peer, that a dropped datagram carries a different cluster name.
+    ///
+    /// The name is part of the signature, so such a peer fails authentication too.
     private mutating func suspectOtherCluster(_ datagram: ArrivedDatagram, _ turn: inout Turn) {
         guard let peer = peers.peer(at: datagram.source), !mismatches.clusters.contains(peer),
             let name = codec.otherCluster(claimedBy: datagram.bytes)
         else { return }
         mismatches.clusters.insert(peer)
-        // Anybody can write such a datagram, so no other name gets into the log.
+        // Anybody can forge such a datagram, so the name is logged only if it differs from this
+        // cluster's name just in letter case.
         let isSameWord = name.lowercased() == settings.cluster.lowercased()
         turn.note(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
     }
 
-    /// Notes that a host refused a datagram: a hint about the peer with this exact address.
+    /// Handles a host's report that no process is listening at `endpoint`.
+    ///
+    /// If a peer has exactly this address, the Raft node takes the report as a hint that the peer
+    /// has died.
     mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout Turn) {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
-        // A peer that moves may answer at its other address.
+        // A peer that is moving may still answer at its other address.
         guard !peers.moving.contains(peer) || peers.endpoint(of: peer, at: turn.now) == endpoint
         else { return }
         peers.noteRefusal(by: peer, at: turn.now)
@@ -200,36 +222,45 @@ extension RaftServer {
     }
 }
 
-/// The peers that were last heard with other settings; each mismatch is logged once.
+/// The peers whose last datagram showed settings that differ from this peer's, so that each
+/// mismatch is logged only once.
 struct Mismatches: Hashable, Sendable {
-    /// Their majority is another one, so they are ignored.
+    /// The peers that are ignored because their timing or their peer ids differ from this peer's.
     var configurations: Set<NodeID> = []
+    /// The peers whose cluster file differs only in ways that do not affect safety, such as
+    /// addresses or priorities.
     var layouts: Set<NodeID> = []
+    /// The peers that use a different cluster name.
     var clusters: Set<NodeID> = []
+    /// The peers that run a release too old to support membership records.
     var versions: Set<NodeID> = []
 
     var isEmpty: Bool { configurations.isEmpty && layouts.isEmpty && clusters.isEmpty }
 }
 
-/// Limits how many datagrams from strangers are examined, so that heartbeats do not have to wait.
+/// A token bucket that limits how many datagrams from unknown senders are examined, so that a flood
+/// cannot delay heartbeats.
 ///
-/// It allows a burst, and then a fixed rate.
+/// It allows an initial burst, and then a fixed rate.
 struct StrangerBudget: Hashable, Sendable {
     private var left = StrangerBudget.burst
     private var refilled: Instant
 
-    /// The size of the burst.
+    /// The maximum number of tokens, which is how many datagrams a burst may have.
     static let burst = 256
 
-    /// The cost of a page of the leader changes or of the metrics, on top of that of the query.
+    /// The extra tokens that a query costs if it asks for a page of the leader changes or of the
+    /// metrics.
     static let page = 3
 
-    /// The time until one more datagram is allowed: 2,000 a second.
+    /// The time it takes to earn one token, which allows 2,000 datagrams per second.
     static let interval = Duration.microseconds(500)
 
     init(at now: Instant) { refilled = now }
 
-    /// Spends the cost of one datagram, or more; false if too little is left.
+    /// Spends `cost` tokens, and returns `false` without spending any if too few are left.
+    ///
+    /// One datagram costs one token.
     mutating func spend(_ cost: Int = 1, at now: Instant) -> Bool {
         let earned = (now - refilled).microseconds / Self.interval.microseconds
         if earned > 0 {
@@ -241,6 +272,6 @@ struct StrangerBudget: Hashable, Sendable {
         return true
     }
 
-    /// Returns the cost of a datagram, because its sender is not a stranger.
+    /// Refunds the token for a datagram whose sender turned out to be trusted.
     mutating func giveBack() { left = min(Self.burst, left + 1) }
 }

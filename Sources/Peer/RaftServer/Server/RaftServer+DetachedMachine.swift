@@ -1,44 +1,58 @@
 internal import Raft
 
-// Feeds a state machine that has a thread of its own, and keeps the log from outrunning it.
+// Feeds a state machine that runs on a thread of its own, and keeps the log from getting too far
+// ahead of it.
 extension RaftServer {
+    /// Whether the state machine runs on a thread of its own (see ``DetachedStateMachine``).
     var isDetached: Bool { if case .some = replica?.queue { true } else { false } }
 
-    /// Whether this leader must append nothing, because it waits for the state after its whole log.
+    /// Whether this leader must not append to its log, because it is waiting for a snapshot that
+    /// covers the whole log.
     var isSealed: Bool { node.isLeader && replica?.queue?.sealedTerm == node.durable.term }
 
-    /// Whether this peer leads, and its state machine has every command that any leader confirmed.
+    /// Whether this peer leads, and its state machine has applied every command that any leader has
+    /// acknowledged to a client.
     ///
-    /// A command of this term is confirmed only after it is applied here.
+    /// Only earlier terms need checking, because a command of the current term is acknowledged only
+    /// after this peer has applied it.
     var hasAllConfirmed: Bool {
         guard node.leadsWithAllCommitted, !isSealed else { return false }
         guard let queue = replica?.queue else { return replica?.isCurrent ?? true }
         return node.log.last == .zero || queue.lastApplied.term == node.durable.term
     }
 
-    /// Queues as much of the backlog as there is room for.
+    /// Queues as many committed entries for the state machine's thread as the queue has space for.
     ///
-    /// Call this just before the answers of a turn, so that a command and its answer leave together.
+    /// Call this just before collecting the responses of a step, so that a command and its response
+    /// leave in the same step.
     mutating func queueBacklog(_ turn: inout Turn) {
         noteCatchUp()
         if !isSealed { replica?.queue?.unseal() }
         let isEarly = awaitsEarlierLease(at: turn.now)
         let queued = replica?.fillQueue(before: isEarly ? node.durable.term : nil, &turn) ?? []
         for command in queued { requests.note(command) }
-        let isBehind = replica?.queue?.waitingBytes ?? 0 > MachineQueue.mostWaiting
-        node.lastAcceptable = isBehind ? node.lastAcceptable ?? node.log.last.index : nil
+        let waitingBytes = replica?.queue?.waitingBytes ?? 0
+        if waitingBytes > MachineQueue.mostWaiting {
+            node.lastAcceptable = node.lastAcceptable ?? node.log.last.index
+        } else {
+            node.lastAcceptable = nil
+        }
     }
 
-    /// Whether commands cannot be confirmed yet, because an earlier leader may hold a lease.
+    /// Returns whether there are pending commands that cannot be acknowledged yet, because an
+    /// earlier leader may still hold a lease.
     ///
-    /// The optimizer of Swift 6.3 crashes if it inlines this.
+    /// The optimizer of Swift 6.3 crashes if it inlines this method.
     @inline(never)
     private func awaitsEarlierLease(at now: Instant) -> Bool {
         guard let end = node.leaseFreeFrom else { return false }
         return now < end && requests.hasCommands
     }
 
-    /// Notes what is committed when the first leader is heard, and whether that is applied.
+    /// Updates `hasCaughtUp` for a state machine that runs on its own thread.
+    ///
+    /// The state machine has caught up once it has applied everything that was committed when this
+    /// peer first heard a leader.
     mutating func noteCatchUpOfQueue(after message: Message?) {
         if replica?.queue?.goal == nil {
             let goal = committedByLeader(message)
@@ -48,7 +62,10 @@ extension RaftServer {
         hasCaughtUp = queue.lastApplied >= goal
     }
 
-    /// The ``committedInTerm`` of the leader, or zero if its log is empty; `nil` if that is unknown.
+    /// Returns the leader's term and commit index, or zero if the leader's log is empty.
+    ///
+    /// Returns `nil` unless this peer leads or `message` is an AppendEntries request from its
+    /// leader.
     private func committedByLeader(_ message: Message?) -> LogPosition? {
         if node.isLeader { return node.log.last == .zero ? .zero : committedInTerm }
         guard case .appendEntries(let request) = message, request.term == node.durable.term,
@@ -61,7 +78,11 @@ extension RaftServer {
 }
 
 extension Replica {
-    /// Queues a snapshot, and the entries before those of this term; returns the queued commands.
+    /// Queues any snapshot that waits to be restored, and then committed entries until the queue is
+    /// full.
+    ///
+    /// If `term` is given, queuing stops at the first entry of that term. Returns the commands that
+    /// were queued.
     fileprivate mutating func fillQueue(before term: Term?, _ turn: inout Turn) -> [AppliedCommand]
     {
         guard var queue else { return [] }
@@ -93,9 +114,10 @@ extension Replica {
 }
 
 extension ArraySlice {
-    /// Frees the elements that were removed from the front, once they are the greater part.
+    /// Frees the elements that were removed from the front of the slice, once they outnumber the
+    /// remaining elements.
     ///
-    /// A slice keeps them alive until it has to grow.
+    /// A slice would otherwise keep them alive until it has to grow.
     @inlinable package mutating func releaseRemoved() {
         if startIndex > count { self = isEmpty ? [] : Array(self)[...] }
     }

@@ -1,30 +1,43 @@
 package import Raft
 internal import RaftWire
 
-// What a peer offers to its work: its fitness steers elections, and a standby may read the peer's copy.
+// A peer's *fitness* is how well it could run the leader's work, and influences who leads. This
+// file also tells a standby (a service that is started before its peer leads) whether the peer's
+// state machine has caught up.
 extension RaftServer {
-    /// How well the work would do if this peer led; the owner keeps it current.
+    /// How well the leader's work would run on this peer.
+    ///
+    /// The caller must keep this value up to date.
     package var fitness: Fitness {
         get { node.fitness }
         set { node.fitness = newValue }
     }
 
-    /// Whether this peer's file gives it priority 0, or omits it and it has left.
+    /// Whether this peer is a witness, which votes but is not meant to lead.
+    ///
+    /// That is the case if the cluster file gives it priority 0. If the file omits the peer, it is
+    /// a witness unless it is still a member with a higher priority.
     package var isWitness: Bool {
         let mayLead = node.membership.contains(node.id) && node.membership.priority(of: node.id) > 0
         return settings.peers.first { $0.id == node.id }.map { $0.priority == 0 } ?? !mayLead
     }
 
-    /// Whether this peer's disk has no place among the members, and no leader gives it the log.
+    /// Whether this peer is not a member with its current disk, and no leader is sending it the log
+    /// to make it one.
     package var isDismissed: Bool { members.isDismissed(node) }
 
-    /// Whether this peer has no command although a member has one, so that it should lead last.
+    /// Whether this peer has no service configured although another member has one.
+    ///
+    /// Such a peer should lead only as a last resort.
     package var lacksCommand: Bool {
         settings.hasCommand == false && !peersWithCommand.isEmpty
             && node.others.contains(where: peersWithCommand.contains)
     }
 
-    /// Notes whether a peer has a command; each peer probes all others when it starts.
+    /// Records whether another peer has a service configured, if the message is a probe or a reply
+    /// to one.
+    ///
+    /// Every peer probes all other peers when it starts.
     mutating func noteCommand(of peer: NodeID, in message: Message) {
         let hasCommand: Bool
         switch message {
@@ -35,13 +48,17 @@ extension RaftServer {
         if hasCommand { peersWithCommand.insert(peer) } else { peersWithCommand.remove(peer) }
     }
 
-    /// Whether this peer is drained, stops or resigns, so that it is never ready.
+    /// Returns whether this peer does not want to lead at the moment, so that it must not advertise
+    /// itself as ready.
+    ///
+    /// That is the case if it is drained, stopping, resigning, in an election cooldown, or not a
+    /// member.
     package func shunsLeadership(at now: Instant) -> Bool {
         node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
             || node.isCoolingDown(at: now)
     }
 
-    /// Plans to hand over if this leader cannot serve, and a follower may be able to.
+    /// Plans a hand-over if this leader cannot run its work and a follower may be able to.
     mutating func handOverToFitter(_ turn: inout Turn) {
         guard turn.now >= nextFitnessHandOver, let (successor, line) = fitterPeer(at: turn.now)
         else { return }
@@ -57,7 +74,8 @@ extension RaftServer {
         }
         switch fitness.reason {
         case .check:
-            // A cold peer checks only while it leads, so it gets a try after each of its pauses.
+            // A peer whose service is cold runs its health check only while it leads. So it gets
+            // another try each time its backoff has ended.
             return fittest("the check fails") { $0.readiness == .ready || $0 == Fitness() }
         case .stuck: return fittest("the last run does not end") { _ in true }
         case .start where work == .ended && fitness.failure?.term == node.durable.term:
@@ -73,7 +91,10 @@ extension RaftServer {
         }
     }
 
-    /// Notes whether the state machine has caught up, after a peer's message or as the leader.
+    /// Updates `hasCaughtUp`.
+    ///
+    /// A follower calls this after each message from a peer, and a leader calls it without a
+    /// message.
     mutating func noteCatchUp(after message: Message? = nil) {
         guard !hasCaughtUp else { return }
         guard !isDetached else { return noteCatchUpOfQueue(after: message) }

@@ -1,12 +1,17 @@
 internal import Raft
 
-// During a pause, the leader leaves its service to the operator. Its lease holds as ever.
+// After `raftctl pause`, the leader leaves its service to the operator, and neither starts nor
+// stops it. The peer keeps renewing its lease as usual.
 extension RaftServer {
     package var isPaused: Bool { settings.isPaused }
 
-    /// Begins or ends a pause, or returns why not; the reply leaves when the change is saved.
+    /// Handles `raftctl pause` or `raftctl resume`, and returns the reason if the request is
+    /// refused.
+    ///
+    /// The reply to the client is sent only after the change has been saved.
     mutating func pause(_ isPaused: Bool, _ turn: inout Turn) -> String? {
-        guard node.isLeader || !isPaused && node.leader == nil else { return "it does not lead" }
+        let isResumingWithoutLeader = !isPaused && node.leader == nil
+        guard node.isLeader || isResumingWithoutLeader else { return "it does not lead" }
         var isLeaving = !wantsWork
         if case .underWay = node.transferRefusal(to: nil, at: turn.now) { isLeaving = true }
         guard !isPaused || !isLeaving else { return "it is stopping or handing over" }
@@ -16,9 +21,10 @@ extension RaftServer {
         return nil
     }
 
-    /// Ends the pause when another peer leads, because that peer has started the service.
+    /// Ends an operator's pause when another peer leads, because that peer has started the service.
     ///
-    /// A witness leads only to pass its entries on.
+    /// The pause continues if the new leader is a witness (a peer with priority 0), which leads
+    /// only to pass on its entries.
     mutating func endPauseIfReplaced(_ turn: inout Turn) {
         guard isPaused, let leader = node.leader, leader != node.id,
             !node.membership.contains(leader) || node.membership.priority(of: leader) > 0

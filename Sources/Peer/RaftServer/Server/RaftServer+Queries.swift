@@ -2,21 +2,25 @@ internal import RaftAuthentication
 package import Raft
 package import RaftWire
 
-/// A client that waits for the reply to a datagram.
+/// A client that is waiting for the reply to its query, with everything needed to address and sign
+/// that reply.
 package struct Correspondent: Hashable, Sendable {
     let endpoint: SocketAddress
     let sequence: UInt64
 
-    /// The client that signed the query, to which the reply is bound; `nil` without a signature.
+    /// The client that signed the query, for which the reply is signed in turn.
+    ///
+    /// `nil` if the query was not signed.
     let asker: Asker?
 
-    /// The size limit of the reply, in bytes.
+    /// The maximum size of the reply, in bytes.
     ///
     /// A reply is never longer than its query, so that nobody can use a peer to amplify traffic.
     let room: Int
 }
 
-/// An admitted query that the peer's owner answers, because the owner may have something to add.
+/// A client's query that ``RaftServer`` has admitted but leaves to its caller to answer, because
+/// the caller may have information to add.
 package enum ClientQuery {
     case state(asksForLease: Bool, Correspondent)
     case metrics(afterLine: UInt64, Correspondent)
@@ -24,7 +28,9 @@ package enum ClientQuery {
 }
 
 extension RaftServer {
-    /// Answers a query, or returns it for the owner.
+    /// Answers a client's query, or returns it if the caller has to answer it.
+    ///
+    /// `isAllowed` says whether the client may make changes.
     mutating func answer(
         _ query: Query, of client: Correspondent, isAllowed: Bool, _ turn: inout Turn
     ) -> ClientQuery? {
@@ -35,7 +41,7 @@ extension RaftServer {
             paths.begin(node, peers, at: turn.now)
             return .state(asksForLease: false, client)
         case .metrics(let line): return .metrics(afterLine: line, client)
-        case .store(let inquiry): return .store(inquiry, client)
+        case .store(let request): return .store(request, client)
         case .transfer(let target):
             bytes = execute(Reply.transfer, isAllowed, client, &turn) {
                 $0.transfer(to: target, &$1)
@@ -70,16 +76,19 @@ extension RaftServer {
         return nil
     }
 
-    /// Replies with this peer's state, and with the lease only if the client asks for it.
+    /// Sends a state report to a client, including the remaining lease if `withLease` is true.
     ///
-    /// The client may rely on the lease even after this process has died.
+    /// The client may rely on that lease even after this process has died, so its end is recorded
+    /// in ``reportedLeaseEnd``. If the report is too long for the reply, its less important parts
+    /// are left out.
     package mutating func reply(
         _ report: consuming StateReport, withLease: Bool, to client: Correspondent,
         _ turn: inout Turn
     ) {
         if withLease, let lease = node.leaseForClient(at: turn.now) {
             report.lease = lease
-            // The slack keeps many queries from causing many wills.
+            // The extra 100 ms keep frequent queries from each causing a new last will (the
+            // datagrams that the guard process sends if this process dies).
             if turn.now + lease > toldUntil { toldUntil = turn.now + lease + .milliseconds(100) }
         }
         var bytes = encode(.state(report), for: client)
@@ -90,7 +99,7 @@ extension RaftServer {
         post(bytes, to: client, promisesNothing: !withLease, &turn)
     }
 
-    /// Replies with the page of these metrics that begins after a line.
+    /// Sends a client the page of the metrics that begins after the given line number.
     package mutating func reply(
         _ metrics: PrometheusText, afterLine line: UInt64, to client: Correspondent,
         _ turn: inout Turn
@@ -106,7 +115,9 @@ extension RaftServer {
         post(encode(.store(report), for: client), to: client, &turn)
     }
 
-    /// Sends a reply, signed if the query was; `nil` stands for one that is too long.
+    /// Queues a reply to a client, and signs it if the query was signed.
+    ///
+    /// A `reply` of `nil` means that the reply was too long, and counts the query as dropped.
     private mutating func post(
         _ reply: [UInt8]?, to client: Correspondent, promisesNothing: Bool = false,
         _ turn: inout Turn
@@ -116,27 +127,31 @@ extension RaftServer {
         guard promisesNothing, !disk.isWritable else {
             return post(signed ?? reply, to: client.endpoint, &turn)
         }
-        // The operator must learn why the peer cannot save, so this reply does not wait for a save.
+        // The operator must be able to find out why the peer cannot save, so this reply does not
+        // wait for a save.
         postAtOnce(signed ?? reply, to: client.endpoint, &turn)
     }
 
-    /// Executes a client's request, which returns why it is refused, if it is.
+    /// Executes a client's request for a change, and returns the encoded reply.
     ///
-    /// If the reply would be too long, nothing changes: the client must learn the outcome.
+    /// The closure `change` makes the change, or returns the reason for refusing it.
+    ///
+    /// If the reply would be too long to send, nothing is changed and the result is `nil`, because
+    /// the client would never learn the outcome.
     private mutating func execute(
         _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: Correspondent,
         _ turn: inout Turn, _ change: (inout RaftServer, inout Turn) -> String?
     ) -> [UInt8]? {
         var changed = self
-        var changedTurn = turn
-        let refusal = isAllowed ? change(&changed, &changedTurn) : TransferReport.notLocal
+        var changedStep = turn
+        let refusal = isAllowed ? change(&changed, &changedStep) : TransferReport.notLocal
         let report = TransferReport(
             isAccepted: refusal == nil, leader: changed.node.leader,
             term: changed.node.durable.term, reason: refusal)
-        guard let answer = encode(reply(report), for: client) else { return nil }
+        guard let bytes = encode(reply(report), for: client) else { return nil }
         self = changed
-        turn = changedTurn
-        return answer
+        turn = changedStep
+        return bytes
     }
 
     private func encode(_ reply: Reply, for client: Correspondent) -> [UInt8]? {
@@ -144,7 +159,8 @@ extension RaftServer {
             .reply(reply, from: node.id, sequence: client.sequence), maximumBytes: client.room)
     }
 
-    /// Hands over on request.
+    /// Plans a hand-over that a client has requested, and returns the reason if the request is
+    /// refused.
     private mutating func transfer(to target: NodeID?, _ turn: inout Turn) -> String? {
         switch lifecycle {
         case .transferring(target): return nil
@@ -156,7 +172,7 @@ extension RaftServer {
         if target == node.id, node.isLeader { return "it leads already" }
         switch node.transferRefusal(to: target, at: turn.now) {
         case nil:
-            // The command runs on unless a successor can be expected to take over.
+            // Do not stop the service unless a successor can be expected to take over.
             guard node.hasReadySuccessor(target, at: turn.now) else {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
                 return "\(who) lags behind the log; its disk may be full or slow"
@@ -169,9 +185,11 @@ extension RaftServer {
         return nil
     }
 
-    /// Refuses a successor whose check fails, unless it is named and this leader's check fails too.
+    /// Returns why the successor is unfit to take over, or `nil` if the transfer may go ahead.
     ///
-    /// A successor whose last run has not ended could not start another one.
+    /// A successor whose health check fails is refused, unless the client named it and this
+    /// leader's check fails too. A successor whose last run of the service has not ended is always
+    /// refused, because it could not start another run.
     private func checkRefusal(to target: NodeID?, at now: Instant) -> String? {
         guard let successor = target ?? node.successors(at: now).first else { return nil }
         let reason = node.fitness(of: successor).reason
@@ -180,10 +198,15 @@ extension RaftServer {
         return "the check fails on peer \(successor)"
     }
 
-    /// Drains this peer, or ends that; the reply leaves when the change is saved.
+    /// Handles `raftctl drain` or `raftctl undrain`, and returns the reason if the request is
+    /// refused.
+    ///
+    /// A drained peer does not lead. The reply to the client is sent only after the change has been
+    /// saved.
     private mutating func drain(_ isDrained: Bool, _ turn: inout Turn) -> String? {
         guard isDrained != node.isDrained else {
-            // The client takes this reply for a success, so the peer is no last resort any longer.
+            // The client takes this reply to mean that the drain has succeeded, so the peer may no
+            // longer lead even as a last resort.
             if node.hasReservedTerm, !node.isLeader { step(.willingness(false), &turn) }
             return nil
         }
@@ -194,6 +217,10 @@ extension RaftServer {
         return nil
     }
 
+    /// Handles `raftctl vouch`, and returns the reason if the request is refused.
+    ///
+    /// With that command, the operator asserts that no process has run under this id before, or
+    /// that the cluster file is current (`isForFile`).
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String?
     {
         switch members.vouching(isForFile: isForFile, node, settings.file, at: turn.now) {
@@ -205,7 +232,7 @@ extension RaftServer {
         return nil
     }
 
-    /// This peer's view of the cluster.
+    /// Returns this peer's view of itself and of the cluster, as reported to clients.
     package func state(at now: Instant) -> StateReport {
         var report = StateReport(
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
@@ -217,7 +244,9 @@ extension RaftServer {
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
         report.refusingPeers = peers.refusing(at: now)
-        (report.unheard, report.untried) = paths.results(node, peers, at: now)
+        let connectivity = paths.results(node, peers, at: now)
+        report.unheard = connectivity.unheard
+        report.untried = connectivity.untried
         report.replayed = trust.repeats.suspects(node.timing, at: now)
         distances.add(to: &report, node, at: now)
         report.isChanging = members.isChanging(node)
@@ -240,7 +269,9 @@ extension RaftServer {
         return report
     }
 
-    /// This peer's priority; `nil` if no peer has a configured one.
+    /// This peer's election priority.
+    ///
+    /// `nil` if every peer has the default priority.
     private var priority: Int? {
         let hasAny = settings.peers.contains { $0.priority != Membership.defaultPriority }
         return hasAny ? settings.membership.priority(of: node.id) : nil
@@ -248,21 +279,31 @@ extension RaftServer {
 }
 
 extension StateReport {
-    /// The parts to leave out, one after the other, until the rest fits.
+    /// The steps that shorten a state report, which are applied in order until the report fits into
+    /// the reply.
     ///
-    /// A shorter text or fewer hints mislead no client. Every later omission marks the reply.
+    /// The first three only shorten a text or drop hints, which cannot mislead a client. From the
+    /// fourth step on, the report is marked with `isShortened`.
     fileprivate static let omissions: [@Sendable (inout StateReport) -> Void] = [
         { $0.command?.unit = nil },
         { $0.refusal = $0.refusal?.cut(to: 120) },
         { $0.moved = Array($0.moved.prefix(2)) },
-        { ($0.isShortened, $0.moved, $0.electionTimer) = (true, [], nil) },
         {
-            ($0.distant, $0.fittingTimeout) = ([], nil)
+            $0.isShortened = true
+            $0.moved = []
+            $0.electionTimer = nil
+        },
+        {
+            $0.distant = []
+            $0.fittingTimeout = nil
             $0.command?.interruptions = nil
             $0.command?.sparingTimeout = nil
         },
-        { ($0.refusal, $0.restartKeys) = ($0.refusal.map { _ in "" }, nil) },
-        // A long list would displace everything else.
+        {
+            $0.refusal = $0.refusal.map { _ in "" }
+            $0.restartKeys = nil
+        },
+        // A long list of members would crowd out everything else.
         { if $0.members.count > 9 { $0.members = [] } },
         { $0.configuration?.standing = nil },
         { $0.refusingPeers = [] },
@@ -274,12 +315,29 @@ extension StateReport {
         { $0.store = nil },
         { $0.version = nil },
         { $0.command = nil },
-        { ($0.key, $0.catchUp, $0.stranger) = (nil, nil, nil) },
-        { ($0.priority, $0.cause, $0.awaitedPeers, $0.otherHistory) = (nil, nil, [], []) },
-        { ($0.mayBootstrap, $0.isChanging, $0.refusal) = (true, false, nil) },
+        {
+            $0.key = nil
+            $0.catchUp = nil
+            $0.stranger = nil
+        },
+        {
+            $0.priority = nil
+            $0.cause = nil
+            $0.awaitedPeers = []
+            $0.otherHistory = []
+        },
+        {
+            $0.mayBootstrap = true
+            $0.isChanging = false
+            $0.refusal = nil
+        },
         { $0.replayed = [] },
-        { ($0.unheard, $0.untried, $0.members) = ([], [], []) },
-        // The lease itself says the same.
+        {
+            $0.unheard = []
+            $0.untried = []
+            $0.members = []
+        },
+        // The flag is redundant if the report includes the lease itself.
         { $0.holdsLease = $0.holdsLease && $0.lease == nil },
     ]
 }

@@ -2,14 +2,17 @@ internal import RaftAuthentication
 package import Raft
 internal import RaftWire
 
-// Turns the algorithm's messages into signed datagrams.
+// Turns the Raft node's messages into signed datagrams.
 extension RaftServer {
-    /// The size limit of a message to a peer before it is signed, in bytes.
+    /// The maximum size in bytes of a message to a peer, before its signature is added.
     var messageBytes: Int {
         settings.datagramBytes - (trust.hasKeys ? Authenticator.signatureBytes : 0)
     }
 
-    /// Sends the requests of a step; those of a burst take the frame of the first one.
+    /// Sends the requests that the Raft node has produced.
+    ///
+    /// In a burst of AppendEntries requests that differ only in their entries, only the first is
+    /// fully encoded, and the rest reuse its `BurstFrame`.
     mutating func send(_ requests: [Envelope], _ turn: inout Turn) {
         guard !requests.isEmpty else { return }
         turn.output.requests.reserveCapacity(turn.output.requests.count + requests.count)
@@ -34,7 +37,9 @@ extension RaftServer {
         }
     }
 
-    /// Sends a message, and returns its bytes without a signature and where they go.
+    /// Encodes, signs and queues a message for a peer.
+    ///
+    /// Returns the unsigned bytes and their destination, or `nil` if the message could not be sent.
     @discardableResult
     mutating func send(_ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout Turn)
         -> (bytes: [UInt8], endpoint: SocketAddress)?
@@ -60,7 +65,8 @@ extension RaftServer {
         }
     }
 
-    /// Adds to a message what the algorithm does not know.
+    /// Fills in the fields of an outgoing message that the Raft node does not know, such as whether
+    /// this peer has a service.
     mutating func complete(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
@@ -73,24 +79,31 @@ extension RaftServer {
             reply.hasCommand = settings.hasCommand == true
             return .probeReply(reply)
         case .appendEntriesReply(var reply) where disk.isFull:
-            // Otherwise, a leader might stop a working service for a machine that cannot save the
-            // service's last changes.
+            // A peer with a full disk claims a recent failure. Otherwise a leader might stop a
+            // working service to hand over to a machine that cannot save the service's last
+            // changes.
             reply.hasFailedLately = true
             return .appendEntriesReply(reply)
         default: return message
         }
     }
 
-    /// Where to send a datagram for a peer; `nil` if its name has no address yet.
+    /// Returns where to send datagrams for a peer, or `nil` if its host name has not been resolved
+    /// yet.
     package func endpoint(of peer: NodeID, at now: Instant) -> SocketAddress? {
         peers.endpoint(of: peer, at: now)
     }
 
-    /// The key and the session of ``order(to:lease:at:)``; after a change, old orders are void.
+    /// Returns the key and the session that ``makeTakeoverOrder(to:lease:at:)`` would sign with, or
+    /// `nil` if there are no keys.
+    ///
+    /// When the result changes, earlier orders for that peer are no longer valid.
     package func signingBasis(with peer: NodeID) -> SigningBasis? { trust.basis(with: peer) }
 
-    /// An order to take over that another process can send after this peer's death; `nil` if the
-    /// successor would not accept it.
+    /// Returns a signed TimeoutNow datagram that another process can send after this peer has died,
+    /// to make `successor` take over.
+    ///
+    /// Returns `nil` if the successor would not accept the datagram.
     package mutating func order(
         to successor: NodeID, lease: Duration?, at now: Instant
     ) -> [UInt8]? {
@@ -103,10 +116,14 @@ extension RaftServer {
             .flatMap { trust.signAhead($0, to: successor) }
     }
 
-    /// Queues a datagram: a request to a peer leaves at once, everything else after the save.
+    /// Queues a datagram for sending.
     ///
-    /// The grant of a pre-vote promises nothing, and leaves at once as well. Grants that a slow disk
-    /// held back would reach several candidates together, which then split the votes.
+    /// A request to a peer leaves at once, and any other datagram waits until pending changes to
+    /// the term or vote have been saved.
+    ///
+    /// A granted pre-vote promises nothing, so it also leaves at once. If a slow disk held such
+    /// grants back, they would reach several candidates at the same time, and those candidates
+    /// would split the vote.
     mutating func post(
         _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
         _ turn: inout Turn
@@ -120,7 +137,7 @@ extension RaftServer {
         }
     }
 
-    /// Queues a datagram that promises nothing, and so does not wait for a save.
+    /// Queues a datagram that makes no promise, and therefore leaves without waiting for the disk.
     mutating func postAtOnce(_ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout Turn) {
         counters.datagramsSent += 1
         turn.output.requests.append(
@@ -129,7 +146,8 @@ extension RaftServer {
 }
 
 extension Envelope {
-    /// The request in another envelope, if it differs from this one's only in its entries.
+    /// Returns the AppendEntries request in `other` if it differs from this envelope's request only
+    /// in its entries, and otherwise `nil`.
     fileprivate func burstRequest(in other: Envelope) -> AppendEntries? {
         guard to == other.to, sequence == other.sequence, case .appendEntries(let own) = message,
             case .appendEntries(let request) = other.message, own.term == request.term,

@@ -1,30 +1,49 @@
 internal import Raft
 
-// The state machine and its clients.
+// Applies committed entries to the state machine, and serves the commands and reads of clients.
 extension RaftServer {
-    /// The state machine, if there is one; after a long log or a snapshot, it lags for a few turns.
+    /// The state machine, or `nil` if the server has none.
+    ///
+    /// After a long log or a snapshot has arrived, the state machine may lag behind the commit
+    /// index for a few steps.
     package var machine: Machine? { if case .some = replica { machines[0] } else { nil } }
 
-    /// Whether the log keeps growing, because the last snapshot was too large to send.
+    /// Whether the last snapshot was too large to send to other peers, so that the log cannot be
+    /// compacted and keeps growing.
     package var isSnapshotTooLarge: Bool { snapshots.oversize > 0 }
 
-    /// Asks for a command to be applied; ``Turn/answers`` of this turn or a later one has the outcome.
+    /// Proposes a client's command.
+    ///
+    /// The outcome appears under `ticket` in ``ServerStep/responses``, in this step or a later one.
     package func propose(_ command: [UInt8], ticket: UInt64, _ turn: inout Turn) {
         turn.commands.append((command, ticket))
     }
 
-    /// Asks to read the state machine, which is linearizable after the answer in ``Turn/answers``.
+    /// Requests a linearizable read.
+    ///
+    /// The caller may read the state machine once `ticket` appears as readable in
+    /// ``ServerStep/responses``, in this step or a later one.
     package mutating func read(ticket: UInt64, _ turn: inout Turn) {
         requests.addRead(ticket, at: turn.now, after: committedInTerm)
     }
 
-    /// The commit index with the present term: an entry that is no earlier than this follows every
-    /// entry that is committed now, including those that a new leader does not know to be (§8).
+    /// The current term paired with the commit index, which is the position that a read has to wait
+    /// for.
+    ///
+    /// Positions compare by term first. An entry at or after this position therefore follows every
+    /// entry that is committed now, including those that a new leader does not yet know to be
+    /// committed (§8).
+    ///
+    /// Suppose that leader 1 commits entry 10 in term 4, acknowledges it, and dies. Peer 2 has
+    /// entry 10 and wins term 5, but its commit index is still 9. A read that waited only for index
+    /// 9 would miss the acknowledged change. Waiting for term 5 means waiting for entry 11, the
+    /// first entry of peer 2, and entry 10 is applied before that.
     var committedInTerm: LogPosition {
         LogPosition(term: node.durable.term, index: node.commitIndex)
     }
 
-    /// Proposes the clients' commands, each in as many entries as it takes.
+    /// Proposes all commands that clients have submitted in this step, splitting long commands over
+    /// several log entries.
     mutating func proposeCommands(_ turn: inout Turn) {
         guard !turn.commands.isEmpty else { return }
         var entries: [[UInt8]] = []
@@ -59,6 +78,10 @@ extension RaftServer {
         turn.answers.append(ClientAnswer(ticket: ticket, outcome: outcome))
     }
 
+    /// Applies committed entries, collects the responses that have become possible, and starts a
+    /// snapshot if one is due.
+    ///
+    /// A new leader first appends an empty entry if it needs one to commit earlier entries (§8).
     mutating func serveClients(_ turn: inout Turn) {
         if node.lacksOwnEntry, replica != nil, !isSealed {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
@@ -68,6 +91,7 @@ extension RaftServer {
         planSnapshot(&turn)
     }
 
+    /// Hands a snapshot and newly committed entries from the Raft node to the state machine.
     mutating func apply(_ promises: Output.Promises, _ turn: inout Turn) {
         if let snapshot = promises.snapshot { install(snapshot, &turn) }
         guard !promises.committed.isEmpty else { return }
@@ -85,10 +109,12 @@ extension RaftServer {
         turn.output.actions.applied += applied
     }
 
-    /// Starts over from a snapshot; a large one is decoded on another thread.
+    /// Replaces the state of the state machine with a snapshot.
+    ///
+    /// A large snapshot is decoded on another thread.
     private mutating func install(_ snapshot: Snapshot, _ turn: inout Turn) {
         snapshots.noteInstalled()
-        guard let machine, let cursor = replica?.cursor else {
+        guard let current = machine, let cursor = replica?.cursor else {
             return turn.output.actions.installed = snapshot
         }
         replica?.backlog = []
@@ -97,12 +123,14 @@ extension RaftServer {
         guard !isDetached else { return }
         guard snapshot.data.count > settings.appliedBytesPerTurn else { return restoreNow(&turn) }
         turn.output.actions.snapshotJobs.append(
-            .restore(snapshot, like: Applier(machine, at: cursor)))
+            .restore(snapshot, like: Applier(current, at: cursor)))
     }
 
-    /// The state after all committed entries; a leader needs it to replace its whole log.
+    /// Returns a snapshot of the state after all committed entries, which a leader needs in order
+    /// to replace its whole log.
     ///
-    /// A detached state machine takes a while: ask again in later turns, while this is `nil`.
+    /// A state machine on its own thread takes a while to produce the snapshot. Until it has, the
+    /// result is `nil`, and the caller should try again in a later step.
     mutating func wholeState(_ turn: inout Turn) -> [UInt8]? {
         guard !isDetached else { return replica?.queue?.takeWholeState(in: node.durable.term) }
         restoreNow(&turn)
@@ -113,13 +141,18 @@ extension RaftServer {
         return machine?.snapshot()
     }
 
-    /// Decodes the snapshot that the state machine waits for, if any, within this turn.
+    /// Decodes the snapshot that is waiting to be restored, if there is one, without leaving the
+    /// current thread.
     private mutating func restoreNow(_ turn: inout Turn) {
         guard let snapshot = replica?.restoring else { return }
         endRestoring(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
     }
 
-    /// Takes a decoded snapshot, unless a later one has replaced it; `nil` if it was unreadable.
+    /// Installs a state machine that was decoded from the snapshot ending at `last`, unless a later
+    /// snapshot has superseded that one.
+    ///
+    /// If the snapshot was unreadable, the argument is `nil`, and the server continues without a
+    /// state machine.
     mutating func endRestoring(_ last: LogPosition, with machine: Machine?, _ turn: inout Turn) {
         guard let snapshot = replica?.restoring, snapshot.last == last else { return }
         turn.output.actions.installed = snapshot

@@ -1,12 +1,32 @@
 public import Raft
 package import RaftWire
 
-/// A peer with all its decisions: which datagrams it accepts, what it answers, what it applies to
-/// its state machine, when it hands over, and what it logs.
+/// One peer of a cluster: a `RaftNode` together with everything that surrounds the Raft algorithm.
 ///
-/// It is a value around `RaftNode`, and nothing happens by itself. A ``Server`` puts it together
-/// with the work that follows its lease, and leads it through each turn: ``beginTurn(at:using:)``,
-/// the inputs, ``plan(_:)`` and ``finish(_:using:)``.
+/// The server decides which datagrams to accept, how to answer clients, what to apply to the state
+/// machine, when to hand over the leadership, and what to log. It is a plain value that makes no
+/// system calls, so the same code runs in `raftd`, in the library and in the simulator.
+///
+/// Its caller is a ``Server``, which adds the leader's work and is driven by an ``EventLoop``. For
+/// each step, the caller invokes ``beginStep(at:using:)``, then ``handle(_:_:)`` for each input,
+/// then ``planStep(_:)``, and finally ``finishStep(_:using:)``. The results accumulate in a
+/// ``ServerStep``.
+///
+/// Suppose that peer 1 asks this peer for its vote in term 5:
+///
+/// 1. The host reads the datagram and adds it to the event loop, which starts a step.
+///    ``handle(_:_:)`` passes the datagram through `receive` to `processDatagram`.
+/// 2. `processDatagram` checks the signature (`authenticate`), decodes the message, and checks the
+///    sender's address (`verifySender`), settings (`checkConfiguration`) and membership
+///    (`admitMessage`).
+/// 3. `deliver` calls `stepNode`, where the Raft node grants the vote. The node returns a
+///    `DurableChange` with the term and the vote, and a reply.
+/// 4. `stepNode` adds the change to the step with `ServerStep.save`. `send` encodes and signs the
+///    reply, and `enqueue` puts it among the step's actions.
+/// 5. The event loop gives the step's output to `GroupCommit`, which holds the actions back because
+///    the vote is not saved yet. The loop then tells the host to save the change (`Effect.save`).
+/// 6. When the vote is on the disk, the host calls ``EventLoop/endWrite(_:at:)``. `GroupCommit`
+///    releases the actions, and the host sends the reply (`Effect.perform`).
 @usableFromInline
 package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package internal(set) var settings: ServerSettings
@@ -37,43 +57,55 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var promise: SavedPromise
     var disk = DiskHealth()
     var snapshots = SnapshotSchedule()
+    /// The state of the repair of a damaged log.
+    ///
+    /// `nil` if the log is intact.
     var repair: LogRepair?
 
-    /// The time of day in seconds since 2026, as it was last told, and when that was.
+    /// The time of day as the host last reported it.
     var wallClock: WallClock
 
-    /// The peers that have said that they run a command when they lead.
+    /// The other peers that have said that they run a service when they lead.
     var peersWithCommand: Set<NodeID> = []
 
-    /// When this peer may next hand over because it is warming or failing.
+    /// The earliest time at which this peer may again hand over because its work is failing or not
+    /// ready.
     var nextFitnessHandOver = Instant.zero
 
-    /// Whether the state machine has had every committed change at some time since the start.
+    /// Whether the state machine has been up to date with the committed log at least once since
+    /// this peer started.
     package internal(set) var hasCaughtUp = false
 
-    /// Until when a client may rely on a lease that it was told of.
+    /// The latest time until which a client may rely on a lease that this peer has reported to it.
     package internal(set) var toldUntil = Instant.zero
 
-    /// The state of the work that follows the lease; the owner keeps it current.
+    /// The state of the leader's work.
+    ///
+    /// The caller must keep this value up to date, because a hand-over waits for the work to end.
     package var work = Work.ended
 
-    /// The state machine, if there is one, and how far the log is applied to it.
+    /// The state machine as the only element of an array, or an empty array if the server has none.
     ///
-    /// In an array, it does not make the layout of a server depend on its type. Code in other modules
-    /// would have to look that layout up at run time, for each access and each copy.
+    /// The array keeps the memory layout of the server independent of the state machine's type.
+    /// Otherwise, code in other modules would have to look up that layout at run time for every
+    /// access and every copy.
     var machines: [Machine]
+    /// How far the log has been applied to the state machine.
+    ///
+    /// `nil` if the server has no state machine.
     var replica: Replica?
 
     private let inPlace = InPlace()
 
-    /// Starts a server with the state that it saved before, and with the state machine in its
-    /// initial state.
+    /// Creates a server from the state that it saved earlier, with a state machine that is still in
+    /// its initial state.
     ///
-    /// The socket reaches the addresses of `family`: those of IPv4, or those of both versions. With
-    /// keys, the generator must be the system's source of randomness.
+    /// `family` says which addresses the socket can reach: an IPv4 socket reaches only IPv4, and an
+    /// IPv6 socket reaches both versions. If the settings have keys, `generator` must be the
+    /// system's secure random number generator.
     package init(
         _ settings: ServerSettings, restoring durable: DurableState, log: Log = Log(),
-        snapshot: Snapshot? = nil, machine: Machine? = nil,
+        snapshot: Snapshot? = nil, machine initialStateMachine: Machine? = nil,
         reaching family: SocketAddress.Family = .ipv4, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
@@ -85,7 +117,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             timing: settings.timing, limits: codec.replication, restoring: durable, log: log,
             snapshot: snapshot, at: now,
             using: &generator)
-        let restored = machine.flatMap { initial in
+        let restored = initialStateMachine.flatMap { initial in
             snapshot.map { Machine(snapshot: $0.data) } ?? initial
         }
         machines = restored.map { [$0] } ?? []
@@ -110,14 +142,15 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
         node.keepEarlierPromises(of: settings.promiseSpan, at: now)
-        if settings.record == nil, let doubt = settings.memory.doubt(about: node.membership) {
-            node.doubtMembers(doubt, at: now)
+        if settings.record == nil, let uncertainty = settings.memory.doubt(about: node.membership) {
+            node.doubtMembers(uncertainty, at: now)
         }
     }
 
-    /// When the server next needs ``ServerInput/tick``, if nothing else happens before.
+    /// When the server next needs a ``ServerInput/tick``, unless another input arrives first.
     package var deadline: Instant {
-        // With a damaged log, the node gets no ticks, and the first question is due at once.
+        // While the log is damaged, the node gets no ticks, and the first query to the other peers
+        // is due at once.
         let first = repair == nil ? node.deadline : schedule.deadline ?? .zero
         return first.orEarlier(schedule.deadline).orEarlier(requests.deadline(of: node))
             .orEarlier(replica?.deadline).orEarlier(peers.deadline(isLed: node.leader != nil))
@@ -125,9 +158,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             .orEarlier(members.deadline).orEarlier(saving.deadline).orEarlier(reloads.held?.until)
     }
 
-    /// Begins a turn; `now` is never earlier than in the previous turn.
+    /// Begins a step of the server.
     ///
-    /// With keys, the generator must be the system's source of randomness.
+    /// `now` must not be earlier than in the previous step.
+    ///
+    /// If the peer has keys, `generator` must be the system's secure random number generator.
     package mutating func beginTurn(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Turn {
@@ -138,7 +173,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         return turn
     }
 
-    /// Handles an input, and returns a client's query if the owner has to answer it.
+    /// Handles one input of a step.
+    ///
+    /// Returns a client's query if the caller has to answer it, and otherwise `nil`.
     package mutating func take(_ input: ServerInput, _ turn: inout Turn) -> ClientQuery? {
         switch input {
         case .started(let startup): start(startup, &turn)
@@ -188,7 +225,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         return nil
     }
 
-    /// Proposes the commands of this turn, and decides whether the work must end (``wantsWork``).
+    /// Does the work that follows the inputs of a step, such as proposing the clients' commands and
+    /// planning a hand-over.
+    ///
+    /// Afterwards, ``wantsWork`` tells the caller whether the leader's work has to end.
     package mutating func plan(_ turn: inout Turn) {
         deliverJoinedRequests(&turn)
         advanceRepair(&turn)
@@ -203,9 +243,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         reloads.unwanted?.startLookups(isLed: false, &turn)
     }
 
-    /// Hands over if that is planned and the work has ended, and answers the clients.
+    /// Finishes a step by carrying out a planned hand-over if the leader's work has ended, and by
+    /// responding to clients.
     ///
-    /// The generator is that of ``beginTurn(at:using:)``, which has lent it to the turn.
+    /// `generator` must be the one that was passed to ``beginStep(at:using:)``. The step has used a
+    /// copy of it, whose state is written back here.
     package mutating func finish<Generator: RandomNumberGenerator>(
         _ turn: inout Turn, using generator: inout Generator
     ) {
@@ -219,7 +261,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         turn.output.actions.memory = memory.keep(node, at: turn.now)
     }
 
-    /// A function of its own, because the cast looks up a type when its function begins.
+    /// Writes the state of the step's copy of the random number generator back to the caller's
+    /// generator.
+    ///
+    /// This is a separate function because the type lookup for the cast happens on entry to the
+    /// enclosing function, even when the cast is not reached.
     @inline(never)
     private static func takeBack<Generator>(
         _ generator: inout Generator, from lent: any RandomNumberGenerator
@@ -227,20 +273,25 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         generator = lent as? Generator ?? generator
     }
 
-    /// Takes one step of the algorithm, and returns the outcome of a proposed command, if any.
+    /// Passes an event to the Raft node, and processes the node's output.
+    ///
+    /// If the event proposes a command, the result is the outcome of that proposal.
     @discardableResult
     mutating func step(_ event: Event, _ turn: inout Turn) -> ProposalOutcome? {
         step(for: event, &turn) { $0.handle(event, at: $1, using: &$2) }
     }
 
+    /// Passes a reconfiguration to the Raft node, and processes the node's output.
     mutating func step(_ order: Reconfiguration, _ turn: inout Turn) {
         let wasWaiting = node.awaitsRecordSave
         step(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
-        // A newcomer has promised nothing in this history.
+        // This peer has just joined a cluster in which it has promised nothing yet, so what it
+        // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }
         memory = MemoryKeeper(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
     }
 
+    /// Passes a peer's message to the Raft node, and processes the node's output.
     mutating func step(
         _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
         _ turn: inout Turn
@@ -251,23 +302,28 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         }
     }
 
-    /// Every step of the node passes here, after the requests that wait to be joined.
+    /// Runs one step of the Raft node, and turns its output into datagrams, changes to save,
+    /// applied commands and log lines.
+    ///
+    /// Every step of the node goes through this method, which first delivers any batched
+    /// AppendEntries requests so that the node sees its inputs in order.
     @discardableResult
     private mutating func step(
         for event: Event?, _ turn: inout Turn,
-        _ step: (inout RaftNode, Instant, inout SplitMix64) -> Output
+        _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
         deliverJoinedRequests(&turn)
         let old = settings.keepsSteps ? node : nil
         node.leaseUse = work == .stuck ? .unbounded : .until(toldUntil)
-        node.isFlushSlow =
-            turn.now - (disk.writingSince ?? turn.now) > node.timing.heartbeatInterval
-        let output = step(&node, turn.now, &turn.generator)
+        let writeDuration = turn.now - (disk.writingSince ?? turn.now)
+        node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
+        let output = body(&node, turn.now, &turn.generator)
         if let old {
             turn.output.steps.append(
                 NodeStep(input: turn.input, event: event, old: old, new: node, output: output))
         }
         send(output.requests, &turn)
+        // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
         let promises = output.release { turn.save($0) }
         for reply in promises.replies { send(reply, &turn) }
         apply(promises, &turn)
@@ -278,7 +334,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 }
 
 extension RaftServer {
-    /// Records the observations of a step, and reports changes of the leader.
+    /// Counts and logs the observations of the Raft node, and announces any change of leader.
     private mutating func observe(
         _ observations: [Observation], after event: Event?, _ turn: inout Turn
     ) {
@@ -295,7 +351,9 @@ extension RaftServer {
         announce(node.leader, because: node.cause?.rawValue ?? leaders.loss, &turn)
     }
 
-    /// Reports a lost leader and its return, which the algorithm misses while the term stays.
+    /// Logs changes in the cluster's health, and announces when the leader is lost or comes back.
+    ///
+    /// The Raft node does not report these two events if the term stays the same.
     private mutating func updateHealth(_ turn: inout Turn) {
         if health.update(node, peers, &turn), health.hasNamedLeader {
             announce(nil, because: leaders.loss ?? ElectionCause.timeout.rawValue, &turn)
@@ -312,7 +370,8 @@ extension RaftServer {
                 term: node.durable.term, leader: leader, address: address, reason: reason ?? ""))
     }
 
-    /// Notes among the changes of leader that the work of this term has started.
+    /// Records in the history of leader changes that the leader's work has started in the given
+    /// term.
     package mutating func noteWorkStarted(in term: Term, at now: Instant) {
         leaders.noteCommand(of: node.id, in: term, at: now)
     }
@@ -322,6 +381,7 @@ extension RaftServer {
     }
 }
 
+/// The time of day in seconds since 2026, and the time on the monotonic clock at which it was read.
 struct WallClock: Hashable, Sendable {
     let seconds: UInt64
     let read: Instant

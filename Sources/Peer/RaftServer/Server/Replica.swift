@@ -1,19 +1,25 @@
 package import Raft
 
-/// How far the log is applied to a peer's copy of the state machine.
+/// Tracks how far the committed log has been applied to this peer's state machine.
 struct Replica: Hashable, Sendable {
     var cursor: ApplyCursor
 
-    /// The committed entries that wait for a later turn, and since when.
+    /// The committed entries that have not been applied yet.
     var backlog: ArraySlice<LogEntry> = []
+    /// When a step last ended with entries still in the backlog.
     private var backlogSince = Instant.zero
 
-    /// The snapshot that another thread is decoding; the backlog follows it.
+    /// The snapshot that another thread is decoding, if any.
+    ///
+    /// The entries in the backlog come after this snapshot.
     var restoring: Snapshot?
 
-    /// The jobs of a ``DetachedMachine``; `nil` if the server applies the commands itself.
+    /// The bookkeeping for the jobs of a ``DetachedStateMachine``.
     ///
-    /// With a queue, an entry counts as applied when it is queued, because later jobs wait for it.
+    /// `nil` if the server applies commands itself.
+    ///
+    /// With a queue, an entry counts as applied as soon as it is queued, because all later jobs run
+    /// after it.
     var queue: MachineQueue?
 
     init(after position: LogPosition, isDetached: Bool) {
@@ -21,36 +27,44 @@ struct Replica: Hashable, Sendable {
         queue = isDetached ? MachineQueue() : nil
     }
 
-    /// Whether the state machine has every entry that is known to be committed.
+    /// Whether every entry that is known to be committed has been applied or queued.
     var isCurrent: Bool { backlog.isEmpty && restoring == nil }
 
     var mayTakeSnapshot: Bool {
         queue.map { $0.isFreeForSnapshot && restoring == nil } ?? isCurrent
     }
 
-    /// Whether a read that must see the entries up to this one may go ahead.
+    /// Returns whether a read that must see the entries up to `position` may go ahead.
     ///
-    /// Under load, the backlog of a slow state machine is never empty. No read is queued behind
-    /// the commands of earlier terms, where it would wait even after a hand-over.
+    /// With a state machine on its own thread, the read does not wait for an empty backlog, because
+    /// under load the backlog of a slow state machine is never empty. However, a read is never
+    /// queued behind commands of earlier terms, where it would keep waiting even after a hand-over.
     func serves(_ position: LogPosition) -> Bool {
         guard let term = queue?.lastApplied.term else { return isCurrent }
-        return term == cursor.lastApplied.term
-            && (isCurrent || restoring == nil && cursor.lastApplied >= position)
+        guard term == cursor.lastApplied.term else { return false }
+        let hasQueuedPosition = restoring == nil && cursor.lastApplied >= position
+        return isCurrent || hasQueuedPosition
     }
 
-    /// When to go on applying; a queue goes on when its thread reports.
+    /// When to continue applying the backlog.
+    ///
+    /// `nil` if there is nothing to apply now, or if the state machine has its own thread, whose
+    /// progress reports wake the server instead.
     var deadline: Instant? {
         backlog.isEmpty || restoring != nil || queue != nil ? nil : backlogSince + .microseconds(1)
     }
 
-    /// Applies entries of the backlog until this turn has applied `limit` bytes.
-    mutating func apply(to machine: inout some StateMachine, upTo limit: Int, _ turn: inout Turn)
+    /// Applies entries from the backlog until the current step has applied `limit` bytes, and
+    /// returns the applied commands.
+    mutating func apply(
+        to stateMachine: inout some StateMachine, upTo limit: Int, _ turn: inout Turn
+    )
         -> [AppliedCommand]
     {
         var applied: [AppliedCommand] = []
         while turn.appliedBytes < limit, let entry = backlog.popFirst() {
             let before = cursor.bytes
-            if let command = cursor.apply(entry, to: &machine) { applied.append(command) }
+            if let command = cursor.apply(entry, to: &stateMachine) { applied.append(command) }
             turn.appliedBytes += cursor.bytes - before
         }
         if backlog.isEmpty {
@@ -63,15 +77,17 @@ struct Replica: Hashable, Sendable {
     }
 }
 
-/// Work on a whole state machine, which takes too long for a turn: run it on another thread.
+/// A job that takes or restores a snapshot.
+///
+/// It would block the event loop for too long, so the host runs it on another thread.
 package enum SnapshotJob: Hashable, Sendable {
-    /// Take a snapshot of this copy.
+    /// Take a snapshot of this copy of the state machine.
     case take(Applier)
 
-    /// Decode a snapshot of the leader as a state machine of the same type.
+    /// Decode a snapshot from the leader into a state machine of the same type as the given one.
     case restore(Snapshot, like: Applier)
 
-    /// Does the work, and returns the input for the peer.
+    /// Runs the job, and returns the result as an input for the server.
     package func run() -> ServerInput {
         switch self {
         case .take(let source): return .event(.snapshotTaken(source.snapshot()))

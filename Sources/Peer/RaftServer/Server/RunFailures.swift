@@ -1,49 +1,71 @@
 package import Raft
 
-/// The failures of the leader's work on this peer, and the pauses that follow them.
+/// Tracks the failures of the leader's work on this peer, and the backoff that follows them.
+///
+/// Each failure has three consequences. The work is not started again before `backoffEnd`. After a
+/// hand-over, the peer does not take the leadership back on account of its priority before
+/// `unpreferredUntil`. And the failure extends a *streak* of consecutive failures, which clients
+/// see as a crash loop.
+///
+/// Both delays double with each failure, and are reset by a run that lasts a minute. A streak ends
+/// when a run outlasts its *probation*, which is twice as long as the last failed run.
 package struct RunFailures: Hashable, Sendable {
-    /// The last failure, until the work has succeeded on this peer.
+    /// The most recent failure.
+    ///
+    /// `nil` if the work has not failed on this peer, or has succeeded here since.
     package var last: Fitness.Failure?
 
+    /// The earliest time at which the work may be started again after a failure.
     package var pauseEnd = Instant.zero
 
-    /// Until when no leader should hand over to this peer for its priority alone.
+    /// Until this time, a leader should not hand over to this peer merely because this peer has a
+    /// higher priority.
     package private(set) var unpreferredUntil = Instant.zero
 
-    /// Each pause is twice as long as the last, until a run was long enough to be healthy.
+    /// The backoff after the next failure.
+    ///
+    /// It doubles each time, until a run lasts long enough to count as healthy.
     private var nextPause = RunFailures.pauses.lowerBound
 
-    /// How long this peer does not preempt after its next resignation.
+    /// How long this peer will refrain from preempting the leader after it next resigns.
     ///
-    /// It doubles like the pause, but only a long run on this peer resets it. Otherwise a preferred
-    /// machine that stays broken would take the work away from a healthy one every minute.
+    /// The delay doubles like the backoff, but only a long run on this peer resets it. Otherwise a
+    /// preferred machine that stays broken would take the work away from a healthy machine every
+    /// minute.
     private var nextPreemptionDelay = RunFailures.preemptionDelays.lowerBound
 
-    /// When the series was last continued; `nil` if there is nothing to forget.
+    /// When the streak of failures was last extended.
+    ///
+    /// `nil` if there is no streak that could expire.
     private var continuedAt: Instant?
 
-    /// The hand-overs between peers since the last failure on this peer.
+    /// The hand-overs that this peer has seen since its own last failure.
     private var handOvers = HandOvers()
 
-    /// How many runs in a row have failed, and how long a run must last to end that series.
+    /// How many runs in a row have failed.
     private var series: UInt64 = 0
+    /// How long a run must last to end the streak of failures.
     private var probation = Duration.zero
 
-    /// The pauses before a restart, or before a clean-up is repeated: the first and the longest.
+    /// The shortest and the longest backoff before the work is restarted or a failed cleanup is
+    /// retried.
     package static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
 
     private static let preemptionDelays = Duration.seconds(10)...Duration.seconds(1_000)
 
-    /// The age at which a series of failures no longer counts.
+    /// How long a streak of failures is remembered after it was last extended.
     private static let seriesLifetime = Duration.seconds(60)
 
-    /// Work no longer counts as failing once it has run for twice as long as the last time,
-    /// within these limits.
+    /// The limits of the probation period.
+    ///
+    /// Work stops counting as failing once it has run for twice as long as its last failed run,
+    /// clamped to this range.
     package static let probations = Duration.seconds(5)...Duration.seconds(60)
 
     package init() {}
 
-    /// Begins with the shortest pause again, if a run has outlasted every probation.
+    /// Ends the streak of failures and resets the backoff, if a run has lasted as long as the
+    /// longest probation period.
     package mutating func reset(afterRunOf length: Duration) {
         if length >= Self.probations.upperBound {
             series = 0
@@ -51,6 +73,9 @@ package struct RunFailures: Hashable, Sendable {
         }
     }
 
+    /// Records the end of a run.
+    ///
+    /// A failure extends the streak, and a run that has outlasted its probation ends it.
     package mutating func count(runOf length: Duration, hasFailed: Bool) {
         if hasFailed {
             series += 1
@@ -60,7 +85,8 @@ package struct RunFailures: Hashable, Sendable {
         }
     }
 
-    /// Counts a failure after which the work is restarted without this peer's help.
+    /// Counts a failure after which something other than this peer restarts the work, so that no
+    /// backoff applies.
     package mutating func countCrash(after length: Duration, at now: Instant) {
         reset(afterRunOf: length)
         count(runOf: length, hasFailed: true)
@@ -68,41 +94,46 @@ package struct RunFailures: Hashable, Sendable {
         handOvers = HandOvers()
     }
 
-    /// How often in a row the work has failed; `nil` unless it keeps failing, although its
-    /// present run has lasted this long.
+    /// Returns how many times in a row the work has failed, or `nil` if it is not in a crash loop.
+    ///
+    /// `length` is how long the current run has lasted, and a run that has outlasted its probation
+    /// is not in a crash loop.
     package func inRow(despiteRunOf length: Duration, at now: Instant) -> UInt64? {
         series > 1 && length < probation && !isOld(at: now) ? series : nil
     }
 
     private func isOld(at now: Instant) -> Bool {
-        guard let continuedAt else { return true }
-        return now - continuedAt >= Self.seriesLifetime
+        guard let lastUpdate = continuedAt else { return true }
+        return now - lastUpdate >= Self.seriesLifetime
     }
 
-    /// Forgets the series and its pause when it is a minute old, or when another peer has since run
-    /// the work and handed over without failing.
+    /// Forgets the streak of failures and its backoff once the streak is a minute old, or once
+    /// another peer has run the work and handed over without failing.
     ///
-    /// The owner calls this in every turn. ``last`` stays, so that every other peer is still tried
-    /// before this one.
+    /// Call this in every step. ``last`` is kept, so that every other peer is still tried before
+    /// this one.
     package mutating func forgetIfOutdated(_ node: RaftNode, at now: Instant) {
-        guard let continuedAt else { return }
-        // Work that crashes every 10 s takes over a minute to go round seven peers. So the series
-        // stays young as long as no other peer outlasts the probation either.
-        if handOvers.observe(node), now - continuedAt < probation { self.continuedAt = now }
-        // A leader waits for the outcome of its run. With `--check-grace 2m`, a service that never
-        // passes its check fails only every two minutes, and that is still a series.
+        guard let lastUpdate = continuedAt else { return }
+        // Work that crashes every 10 s takes over a minute to go around seven peers. So the streak
+        // is kept alive for as long as no other peer outlasts the probation either.
+        if handOvers.observe(node), now - lastUpdate < probation { continuedAt = now }
+        // On a leader the streak does not expire, because the outcome of the current run is still
+        // open. With `--check-grace 2m`, a service that never passes its check fails only every two
+        // minutes, and that is still a streak.
         let isOutdated = node.isLeader ? handOvers.findSuccess(node, at: now) : isOld(at: now)
         guard isOutdated else { return }
-        self.continuedAt = nil
+        continuedAt = nil
         series = 0
         nextPause = Self.pauses.lowerBound
         pauseEnd = min(pauseEnd, now + nextPause)
     }
 
-    /// Begins the pause after a failure.
+    /// Records a failure, starts the backoff that follows it, and doubles the delays for the next
+    /// failure.
     package mutating func pause(after failure: Fitness.Failure, handsOver: Bool, at now: Instant) {
         pauseEnd = now + nextPause
-        // A standby that fails without a lease is only warming.
+        // A standby that fails while its peer holds no lease has term zero. It only counts as not
+        // ready yet, so no failure is recorded.
         if failure.term != .zero {
             note(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
         }

@@ -3,69 +3,90 @@ public import RaftAuthentication
 public import Raft
 @_exported public import RaftMembers
 
-/// Everything that the network, the disk, the clock and the files can tell a peer.
+/// An input to a ``RaftServer`` from the network, the disk, the clock or the configuration files.
 @usableFromInline
 package enum ServerInput: Hashable, Sendable {
-    /// The server listens; this is always the first input.
+    /// The host has started listening.
+    ///
+    /// This is always the first input.
     case started(Startup)
 
     case datagram(ArrivedDatagram)
 
-    /// A host refused a datagram, because no process listens there: a hint, not a proof.
+    /// A host refused a datagram because no process is listening at this address.
+    ///
+    /// That suggests that the peer there has died, but does not prove it.
     case refused(by: SocketAddress)
 
-    /// A datagram could not be sent, or came back for another reason.
+    /// A datagram could not be sent, or was returned for a reason other than a closed port.
     case undelivered(SendFailure)
 
-    /// The sockets listen at other addresses, and reach those of this family.
+    /// The host has reopened its sockets at other addresses, and they can reach addresses of this
+    /// family.
     case socketsReach(SocketAddress.Family)
 
-    /// Time has passed; the server needs this input when its `deadline` is reached.
+    /// Time has passed.
+    ///
+    /// The server needs this input when its `deadline` is reached.
     case tick
 
-    /// The time of day; only the term of a recovery depends on it.
+    /// The current time of day.
+    ///
+    /// It is used only to choose the term of a recovery.
     case wallClock(secondsSince2026: UInt64)
 
-    /// An event for the algorithm, such as a change that the disk has saved.
+    /// An event for the Raft node, such as the confirmation that a change has been saved.
     case event(Event)
 
-    /// A ``SnapshotJob`` has decoded the snapshot that ends here; `nil` if it is unreadable.
+    /// A ``SnapshotJob`` has decoded the snapshot that ends at this position.
+    ///
+    /// The applier is `nil` if the snapshot is unreadable.
     case snapshotRestored(LogPosition, Applier?)
 
-    /// The disk has no room for the log, for this reason; `nil` if it has.
+    /// The disk has no space for the log, for the given reason.
+    ///
+    /// `nil` means that it has space again.
     case diskFull(String?)
 
     case disk(DiskNews)
 
-    /// The membership record is on the disk, unless there is a reason why not.
+    /// A save of the membership record has ended.
+    ///
+    /// `failure` describes the error, and is `nil` if the record is on the disk.
     case recordSaved(failure: String?)
 
-    /// The configuration was read again, with these changes, or cannot be used, for this reason.
+    /// The configuration was reloaded, and has these changes.
     case configurationRead(ConfigurationChange)
+    /// The reloaded configuration cannot be used, for the given reason.
     case configurationRefused(String)
 
-    /// The key file was read again, with these keys, or cannot be used, for this reason.
+    /// The key file was reloaded, and has these keys.
     case keysRead(KeyRing)
+    /// The reloaded key file cannot be used, for the given reason.
     case keysRefused(String)
 
-    /// A name was looked up; the peer has these addresses, or the name has none, for this reason.
+    /// A DNS lookup has found these addresses for a peer.
     case resolved(NodeID, [SocketAddress])
+    /// A DNS lookup has found no address for a peer, for the given reason.
     case lookupFailed(NodeID, String)
 
-    /// The most datagrams to take in one turn, so that a flood cannot delay the heartbeats.
+    /// The maximum number of datagrams that the host reads in one iteration of the event loop, so
+    /// that a flood cannot delay heartbeats.
     ///
-    /// A whole window fits, so that a large value takes one flush.
+    /// The limit allows a full congestion window, so that a large value is saved with a single
+    /// flush.
     @usableFromInline package static let datagramsPerTurn = CongestionWindow.largest
 }
 
-/// The facts about a start, for the log.
+/// What the host found when it started, for the server to log.
 @usableFromInline
 package struct Startup: Hashable, Sendable {
     package var endpoint: SocketAddress
     package var otherEndpoints: [SocketAddress]
 
-    /// Repairs in the data directory, and probable mistakes in the settings, as sentences.
+    /// The repairs that were made to the data directory, each as a sentence for the log.
     package var repairs: [String]
+    /// The probable errors in the settings, each as a sentence for the log.
     package var warnings: [String]
 
     package init(
@@ -79,15 +100,20 @@ package struct Startup: Hashable, Sendable {
     }
 }
 
+/// What has changed in a reloaded configuration.
 @usableFromInline
 package struct ConfigurationChange: Hashable, Sendable {
-    /// The new log level; `nil` if it has not changed.
+    /// The new log level.
+    ///
+    /// `nil` if the level has not changed.
     package var logLevel: LogLevel?
 
-    /// The changed keys of the configuration that take effect only after a restart.
+    /// The configuration keys that have changed, but take effect only after a restart.
     package var restartKeys: [String]
 
-    /// The settings that take effect at once; `nil` if they stay as they are.
+    /// The new settings that take effect without a restart.
+    ///
+    /// `nil` if they have not changed.
     package var file: ClusterFile?
 
     package init(logLevel: LogLevel? = nil, restartKeys: [String] = [], file: ClusterFile? = nil) {
@@ -106,18 +132,22 @@ package struct ArrivedDatagram: Hashable, Sendable {
     /// Whether the datagram was longer than the bytes that were read.
     package let isTruncated: Bool
 
-    /// Whether only a process on this machine can have sent it.
+    /// Whether the datagram is certain to come from a process on this machine.
     ///
-    /// The kernel drops datagrams from outside that claim a loopback address. But `::ffff:127.0.0.1` is an
-    /// ordinary address in an IPv6 packet, and not every kernel drops it.
+    /// The kernel drops datagrams from the network that claim a loopback address. However,
+    /// `::ffff:127.0.0.1` is an ordinary address in an IPv6 packet, and not every kernel drops it.
+    /// So the source must also have the address family of the socket.
     package let isLocal: Bool
 
-    /// A datagram that has arrived at a socket of this family; by default, that of its source.
+    /// Creates a datagram that has arrived at a socket of the given address family.
+    ///
+    /// The family defaults to that of `source`.
     package init(
         _ bytes: [UInt8], from source: SocketAddress, at family: SocketAddress.Family? = nil,
         isTruncated: Bool = false
     ) {
-        isLocal = source.isLoopback && source.family == family ?? source.family
+        let socketFamily = family ?? source.family
+        isLocal = source.isLoopback && source.family == socketFamily
         self.bytes = bytes
         self.source = source
         self.isTruncated = isTruncated

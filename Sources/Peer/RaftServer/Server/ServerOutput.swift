@@ -1,83 +1,110 @@
 public import Raft
 
-/// The result of a server's step: a change to save, datagrams to send, and other actions.
+/// The result of one step of a server: a change to save, datagrams to send, and other actions.
 ///
-/// A promise cannot leave before the state that it depends on is saved (Figure 2). Requests and log
-/// lines leave at once.
+/// A reply that makes a promise must not leave before the state that it depends on is saved (Figure
+/// 2). Requests and log lines leave at once.
 @usableFromInline
 package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
     @usableFromInline var durableChange: DurableChange?
 
-    /// The actions; only the ``EventLoop`` knows when they may be performed.
+    /// The actions of the step.
+    ///
+    /// They may have to wait for the disk, so perform them only when the ``EventLoop`` releases
+    /// them.
     @usableFromInline package internal(set) var actions = Actions()
 
-    /// The requests to other peers and the grants of pre-votes, which leave before anything is saved.
+    /// The datagrams that may leave before anything is saved, such as requests to other peers and
+    /// granted pre-votes.
     @usableFromInline package internal(set) var requests: [OutgoingDatagram] = []
 
     @usableFromInline package internal(set) var log: [LogLine] = []
 
-    /// The steps of the algorithm within this step, if ``ServerSettings/keepsSteps``.
+    /// The steps that the Raft node took during this server step.
+    ///
+    /// Empty unless ``ServerSettings/recordsNodeSteps`` is set.
     package internal(set) var steps: [NodeStep] = []
 }
 
-/// The actions of a step, which the ``EventLoop`` holds back until a term or a vote is saved.
+/// The actions of a server step, which the ``EventLoop`` holds back until any new term or vote is
+/// saved.
 @usableFromInline
 package protocol HeldActions: Hashable, Sendable {
-    /// No actions.
+    /// Creates a value with no actions.
     init()
 
-    /// The actions of the peer itself.
+    /// The actions that come from the ``RaftServer`` itself.
     var peer: ServerActions { get set }
 
-    /// The action that ends the server, alone; `nil` if the server goes on.
+    /// A value with only the action that stops the server.
+    ///
+    /// `nil` if these actions do not stop it.
     var exit: Self? { get }
 
-    /// Takes the actions that depend on a lease, and so must never wait for the disk.
+    /// Removes and returns the actions that depend on a lease, and so must never wait for the disk.
+    ///
+    /// Returns `nil` if there are none.
     mutating func takeUrgent() -> Self?
 }
 
-/// A step of the algorithm within a step of its server.
+/// One step of the Raft node within a server step, recorded so that the simulator can check it.
 package struct NodeStep: Hashable, Sendable {
-    /// The position of the input that caused it; the number of inputs if it follows from them all.
+    /// The index of the server input that caused this step.
+    ///
+    /// It equals the number of inputs if the step was taken after all of them.
     package let input: Int
 
-    /// `nil` for a change of the members.
+    /// The event that the node handled.
+    ///
+    /// `nil` if the step was a reconfiguration.
     package let event: Event?
     package let old, new: RaftNode
     package let output: Output
 }
 
-/// A peer's actions after a step, to be done in the order of the properties.
+/// What the host must do after a step of a ``RaftServer``, in the order of these properties.
 @usableFromInline
 package struct ServerActions: Hashable, Sendable {
 
-    /// The replies to peers and clients.
+    /// The replies to send to peers and clients.
     package internal(set) var datagrams: [OutgoingDatagram] = []
 
-    /// The newly committed entries, in order; a server hands out each entry once.
+    /// The newly committed log entries, in order.
+    ///
+    /// A server reports each entry only once.
     package internal(set) var committed: [LogEntry] = []
 
-    /// The snapshot from which the state machine started over, before ``applied``.
+    /// The snapshot that the state machine was restored from in this step, if any.
+    ///
+    /// The commands in ``applied`` come after it.
     package internal(set) var installed: Snapshot?
 
     package internal(set) var applied: [AppliedCommand] = []
 
     package internal(set) var snapshotJobs: [SnapshotJob] = []
 
-    /// The peers whose names to look up, and these names with their ports.
+    /// The peers whose host names the host must look up.
     package internal(set) var lookups: [NodeID] = []
+    /// The host name and port to look up for each peer in ``lookups``.
     package internal(set) var names: [NodeID: String] = [:]
 
-    /// The membership record to save; answer with ``ServerInput/recordSaved(failure:)``.
+    /// The encoded membership record to save, if any.
+    ///
+    /// The host reports the result with ``ServerInput/recordSaved(failure:)``.
     package internal(set) var record: [UInt8]?
 
-    /// Whether to keep a copy of the saved log before ``record``; if that fails, so does the record.
+    /// Whether to make a backup of the saved log before saving ``record``.
     ///
-    /// The copy is made when the action is performed. So the server must take no entry or snapshot
-    /// of the later history until the record is saved, and must set this again with each retry.
+    /// If the backup fails, saving the record fails too.
+    ///
+    /// The backup is made only when the action is performed. The server must therefore accept no
+    /// entry or snapshot from the recovered cluster until the record is saved, and must set this
+    /// flag again for each retry.
     package internal(set) var setsLogAside = false
 
-    /// The peer's memory of the others, if it is time to save it; nothing waits for that.
+    /// What this peer remembers about the other peers, if it is time to save that.
+    ///
+    /// No action waits for this save.
     package internal(set) var memory: ClusterMemory?
 
     package internal(set) var logLevel: LogLevel?
@@ -101,11 +128,13 @@ package struct OutgoingDatagram: Hashable, Sendable {
     package let bytes: [UInt8]
     package let destination: SocketAddress
 
-    /// The message in the datagram, if it goes to a peer.
+    /// The Raft message in the datagram.
+    ///
+    /// `nil` if the datagram carries something else, such as a reply to a client.
     package let envelope: Envelope?
 }
 
-/// The news about a change of leader.
+/// Reports that the cluster has a new leader, or has lost its leader.
 package struct ChangeNotice: Hashable, Sendable {
     package let term: Term
     package let leader: NodeID?
@@ -120,33 +149,42 @@ package struct ChangeNotice: Hashable, Sendable {
     }
 }
 
-/// A step that a peer is taking: its time, its randomness, and its results so far.
+/// One step of a ``RaftServer`` in progress, with the step's time, its random numbers, and the
+/// results so far.
+///
+/// A step handles all inputs that have arrived together. It is passed `inout` through the server's
+/// methods, which add their results to it, and ``end(adding:)`` turns it into a ``ServerOutput``.
 package struct Turn {
-    /// The peer's clock, read once for the whole step.
+    /// The time on the peer's monotonic clock, which is read once for the whole step.
     package let now: Instant
 
-    /// The randomness of timeouts, which anybody may guess.
+    /// The random number generator for timeouts.
+    ///
+    /// Its numbers are predictable, so it must not be used for secrets.
     var generator: SplitMix64
 
     var secrets = SecretGenerator()
 
-    /// How many inputs were handled.
+    /// The index of the input that is being handled, which equals the number of inputs handled so
+    /// far.
     package var input = 0
 
-    /// The size of the entries that were applied to the state machine.
+    /// The size in bytes of the entries that this step has applied to the state machine.
     var appliedBytes = 0
 
-    /// The leader's last requests, which the algorithm has not seen yet.
+    /// The AppendEntries requests that have been merged but not yet passed to the Raft node.
     var joined: JoinedRequests?
 
-    /// The commands that clients want applied, with their tickets.
+    /// The commands that clients have submitted in this step, each with the ticket that identifies
+    /// its request.
     var commands: [(command: [UInt8], ticket: UInt64)] = []
 
-    /// The jobs for a ``DetachedMachine``, in order.
+    /// The jobs for the thread of a ``DetachedStateMachine``, in order.
     var machineJobs: [MachineJob] = []
 
-    /// The answers to proposals and reads, and the changes of leader, for the peer's owner.
+    /// The responses to commands and reads, which the caller passes on to the clients.
     package internal(set) var answers: [ClientAnswer] = []
+    /// The changes of leader that this step has observed.
     package var changes: [ChangeNotice] = []
 
     var output = ServerOutput<ServerActions>()
@@ -156,6 +194,7 @@ package struct Turn {
         generator = SplitMix64(seed: seed)
     }
 
+    /// Adds a change that the host must write to the disk after this step.
     mutating func save(_ change: DurableChange) {
         output.durableChange = output.durableChange.take()?.followed(by: change) ?? change
     }
@@ -163,7 +202,7 @@ package struct Turn {
     package mutating func note(_ line: LogLine?) { if let line { output.log.append(line) } }
     package mutating func note(_ lines: [LogLine]) { output.log += lines }
 
-    /// Ends the step, with the actions of the peer's owner.
+    /// Ends the step, and returns its output combined with the caller's own actions.
     package func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {
         actions.peer = output.actions
         return ServerOutput(

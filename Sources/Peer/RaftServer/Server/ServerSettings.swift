@@ -2,14 +2,16 @@ package import RaftAuthentication
 package import Raft
 internal import RaftWire
 
-/// The settings that a server gets at its start: its cluster, and its behaviour in it.
+/// The settings and the saved state with which a ``RaftServer`` starts.
 package struct ServerSettings: Hashable, Sendable {
     package let cluster: String
 
     /// The id of this peer.
     package let id: NodeID
 
-    /// The peers of the file, which may omit this one if there is a ``record``.
+    /// The peers in the cluster file.
+    ///
+    /// The list may omit this peer if there is a membership ``record``.
     package var peers: [ClusterFile.Peer]
 
     package var timing: Timing
@@ -17,53 +19,83 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether a leader hands over to a healthy peer of higher priority.
     package var isPreempting: Bool
 
-    /// Whether the peer may found a cluster, or begin a recovery, without an operator.
+    /// Whether the peer may bootstrap a new cluster, or recover from a lost majority, without an
+    /// operator.
     package var mayBootstrap = true
 
-    /// Whether the peer is drained or paused, and its memory of the others, as they were last saved.
+    /// Whether the peer was drained, and so must not lead, according to its saved state.
     package var isDrained: Bool
+    /// Whether the operator has paused the management of the service with `raftctl pause`.
     package var isPaused = false
+    /// What the peer remembered about the other peers, according to its saved state.
     package var memory = ClusterMemory()
 
-    /// For how long the peer's earlier acknowledgements bind it, as saved; `nil` if no span is.
+    /// How long the peer's acknowledgements from before its restart keep it from voting, according
+    /// to its saved state.
     ///
-    /// The default suits a peer whose timing never changes. Any other peer must set it.
+    /// This is the minimum election timeout that it used then. `nil` if no duration was saved.
+    ///
+    /// The default is correct only for a peer whose timing never changes. Any other peer must set
+    /// this property.
     package var promiseSpan: Duration?
 
-    /// The id of the data directory; without one, the file always is the membership.
+    /// The random id of the data directory.
+    ///
+    /// If it is `nil`, the peer keeps no membership record, and the members are always those in the
+    /// cluster file.
     package var disk: UInt64?
 
-    /// The members, as they were last saved.
+    /// The saved membership record.
+    ///
+    /// `nil` if none has been saved yet.
     package var record: MembershipRecord?
 
-    /// Why the saved log cannot be read; the server then starts without one, and asks the others.
+    /// Why the saved log cannot be read.
+    ///
+    /// `nil` if the log is intact.
+    ///
+    /// With a damaged log, the server starts with an empty one, and asks the other peers whether
+    /// they can replace it.
     package var logDamage: String?
 
-    /// The keys for signatures; `nil` if nothing is signed.
+    /// The keys for signing datagrams.
+    ///
+    /// `nil` if datagrams are not signed.
     package var keys: KeySettings?
 
-    /// Whether it runs a command when it leads; `nil` in a program that has its own work.
+    /// Whether this peer runs a service when it leads.
+    ///
+    /// `nil` in a program that embeds the peer and runs its own work.
     package var hasCommand: Bool?
 
-    /// Whether its terms are used as fencing tokens, so that a new beginning is worth a warning.
+    /// Whether the peer's terms are used as fencing tokens.
+    ///
+    /// If so, the peer warns when a new cluster starts again at term 1.
     package var givesTokens = false
 
-    /// The size that the log must reach before a snapshot replaces its entries, in bytes.
+    /// The size in bytes that the log must reach before it is compacted into a snapshot.
     package var leastLogBytes = 1 << 20
 
-    /// The most bytes of commands that may wait for their commit: if the disks hang, they stay in
-    /// memory even after their clients have given up.
+    /// The maximum total size in bytes of the commands that are waiting to be committed.
+    ///
+    /// If the disks hang, these commands stay in memory even after their clients have given up.
     package var waitingBytes = 1 << 23
 
-    /// The most bytes of entries to apply in one turn, so that a long log costs no heartbeat.
+    /// The maximum number of bytes of entries to apply in one step, so that applying a long log
+    /// does not delay heartbeats.
     package var appliedBytesPerTurn = 1 << 16
 
     package var datagramBytes = Limits.datagramBytes
 
-    /// Whether to keep the node before and after each of its steps, for checks; that copies the log.
+    /// Whether to record the Raft node before and after each of its steps, so that the simulator
+    /// can check them.
+    ///
+    /// This is slow, because it copies the log.
     package var keepsSteps = false
 
-    /// The version of the program, for the log and for clients; `nil` to leave it out.
+    /// The version of the program, which is logged and reported to clients.
+    ///
+    /// `nil` leaves the version out.
     package var version: String?
 
     package init(
@@ -87,7 +119,8 @@ package struct ServerSettings: Hashable, Sendable {
 
     package var digest: ConfigurationDigest { file.digest(with: timing) }
 
-    /// The settings that a reload replaces.
+    /// The settings that come from the cluster file, and that a reload can replace without a
+    /// restart.
     var file: ClusterFile {
         get {
             ClusterFile(
@@ -106,7 +139,9 @@ package struct ServerSettings: Hashable, Sendable {
 }
 
 package struct KeySettings: Hashable, Sendable {
-    /// The keys at the start; ``ServerInput/keysRead(_:)`` can replace them.
+    /// The keys to use at startup.
+    ///
+    /// ``ServerInput/keysRead(_:)`` can replace them later.
     package var ring: KeyRing
 
     package var unsigned: UnsignedPolicy

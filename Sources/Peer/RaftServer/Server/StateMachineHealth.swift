@@ -1,44 +1,60 @@
 package import Raft
 
-/// Where the thread of a ``DetachedMachine`` is while it is busy.
+/// A sample of what the thread of a ``DetachedStateMachine`` is doing while it is busy.
 package struct MachineActivity: Hashable, Sendable {
-    /// The number of the present job or read.
+    /// A number that identifies the job or read that the thread is running.
+    ///
+    /// If two samples have the same number, the thread has been in one call all the time.
     package var call = 0
     package var lastApplied = LogIndex.zero
 
     package init() {}
 }
 
-/// Judges a ``DetachedMachine`` by samples of its thread, so that no command has to read a clock.
+/// Detects a ``DetachedStateMachine`` that is blocked or lagging.
+///
+/// It works from periodic samples of the thread, so that applying a command does not have to read a
+/// clock.
 struct StateMachineHealth: Hashable, Sendable {
-    /// Whether one call has lasted for 10 s.
+    /// Whether a single call into the state machine has lasted for 10 s or more.
     private(set) var isBlocked = false
 
-    /// Whether committed commands wait for a second or more.
+    /// Whether committed commands have to wait a second or more before they are applied.
     private(set) var isLagging = false
 
     private var call: Int?
     private var callSince = Instant.zero
 
-    /// An earlier commit index that the state machine has yet to reach, and when it was noted.
+    /// A commit index from an earlier sample, which is used to measure how long the state machine
+    /// takes to reach it.
+    ///
+    /// `nil` if the state machine is up to date.
     private var goal: LogIndex?
     private var goalSince = Instant.zero
 
-    /// Takes a sample, which is `nil` if the thread is idle.
+    /// Updates the health with a new sample of the state machine's thread.
+    ///
+    /// `activity` is `nil` if the thread is idle.
     mutating func note(_ activity: MachineActivity?, committed: LogIndex, _ turn: inout Turn) {
         if activity?.call != call {
             call = activity?.call
             callSince = turn.now
         }
-        if isBlocked != (call != nil && turn.now >= callSince + .seconds(10)) {
+        let isCallOverdue = call != nil && turn.now >= callSince + .seconds(10)
+        if isBlocked != isCallOverdue {
             isBlocked.toggle()
             turn.note(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
         }
         guard let applied = activity?.lastApplied, applied < committed else {
-            return (goal, isLagging) = (nil, false)
+            goal = nil
+            isLagging = false
+            return
         }
         let isLate = goal != nil && turn.now >= goalSince + .seconds(1)
-        guard applied >= goal ?? applied else { return isLagging = isLagging || isLate }
+        if let target = goal, applied < target {
+            isLagging = isLagging || isLate
+            return
+        }
         isLagging = isLate
         goal = committed
         goalSince = turn.now

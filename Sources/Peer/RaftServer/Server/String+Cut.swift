@@ -1,5 +1,6 @@
 extension String {
-    /// The beginning of this text that has at most this many bytes, and dots if there is more.
+    /// Returns this string shortened to at most `bytes` bytes of UTF-8, ending in "..." if anything
+    /// was removed.
     package func cut(to bytes: Int) -> String {
         guard utf8.count > bytes else { return self }
         var kept = prefix(bytes)

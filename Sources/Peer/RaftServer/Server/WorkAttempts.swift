@@ -1,18 +1,23 @@
 internal import Raft
 internal import RaftWire
 
-/// Records the runs of work that should run in each leadership, which clients see as a command.
+/// Tracks the runs of the leader's work in a `RaftPeer`, and reports them to clients in the same
+/// form as the runs of a service.
 struct WorkAttempts: Hashable, Sendable {
     private(set) var failures = RunFailures()
     private var report = CommandReport(state: .idle, since: .zero)
     private var since: Instant
 
-    /// The term in which the work has returned; it counts as running while this peer leads on.
+    /// The term in which the work returned without an error.
+    ///
+    /// The work is still reported as running for as long as this peer leads that term.
     private var finishedTerm: Term?
 
     init(at now: Instant) { since = now }
 
-    /// Notes that the work has ended by itself, with this error if any.
+    /// Records that the work has ended without being cancelled.
+    ///
+    /// `error` is `nil` if the work succeeded.
     mutating func finish(in term: Term, error: String?, _ turn: inout Turn) {
         guard let error else { return finishedTerm = term }
         enter(.backingOff, at: turn.now)
@@ -24,7 +29,8 @@ struct WorkAttempts: Hashable, Sendable {
 
     mutating func follow(_ work: LeaderWork, _ node: RaftNode, at now: Instant) {
         failures.forgetIfOutdated(node, at: now)
-        if work.runs(at: now) || node.isLeader && finishedTerm == node.durable.term {
+        let hasFinishedThisTerm = node.isLeader && finishedTerm == node.durable.term
+        if work.runs(at: now) || hasFinishedThisTerm {
             enter(.running, at: now)
             if now - since >= RunFailures.probations.lowerBound { failures.last = nil }
         } else if report.state != .backingOff {
