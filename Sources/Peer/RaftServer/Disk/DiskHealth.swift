@@ -18,8 +18,9 @@ package enum DiskNews: Hashable, Sendable {
     /// The data directory can be written again.
     case writable
 
-    /// A check of the data files has taken so long that the disk counts as hung (`isLate` is true),
-    /// or such a check has finally ended.
+    /// With `isLate`, a check of the data files is taking so long that the disk counts as hung.
+    ///
+    /// Without it, that check has finally ended.
     case inspection(isLate: Bool)
 
     /// These data files had disappeared, and the host has written them again.
@@ -33,7 +34,7 @@ package enum DiskNews: Hashable, Sendable {
 struct DiskHealth: Hashable, Sendable {
     /// When the current write began.
     ///
-    /// `nil` if no write is in progress.
+    /// The value is `nil` if no write is in progress.
     var writingSince: Instant?
 
     /// Whether the disk has no space left for the Raft log.
@@ -46,12 +47,12 @@ struct DiskHealth: Hashable, Sendable {
 
     /// Why nothing can be saved.
     ///
-    /// `nil` if the data directory is writable.
+    /// The value is `nil` if the data directory is writable.
     private var obstacle: DiskFault?
 
     /// Until when the peer reports that it had to rewrite lost data files.
     ///
-    /// `nil` if there is no such report.
+    /// The value is `nil` if there is no such report.
     private var rewrittenUntil: Instant?
 
     /// How long rewritten files are reported as a fault.

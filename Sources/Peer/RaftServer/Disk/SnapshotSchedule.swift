@@ -27,7 +27,7 @@ package struct DiskRoom: Hashable, Sendable {
 struct SnapshotSchedule: Hashable, Sendable {
     /// The space on the disk while it is nearly full.
     ///
-    /// `nil` if the disk has plenty of space.
+    /// The value is `nil` if the disk has plenty of space.
     var room: DiskRoom?
 
     /// The size in bytes of the last snapshot if it was too large to send to other peers, and
@@ -39,7 +39,7 @@ struct SnapshotSchedule: Hashable, Sendable {
 
     /// The last entry of the trial snapshot that is being taken.
     ///
-    /// `nil` if no trial is in progress.
+    /// The value is `nil` if no trial is in progress.
     private var trial: LogPosition?
 
     /// The most recent trial snapshot, if it was discarded.

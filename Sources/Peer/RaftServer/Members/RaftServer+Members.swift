@@ -6,12 +6,12 @@ internal import RaftWire
 struct RecordSaving: Hashable, Sendable {
     /// The membership record that is being written.
     ///
-    /// `nil` if no save is in progress.
+    /// The value is `nil` if no save is in progress.
     var current: MembershipRecord?
 
     /// When to try again after a failed save.
     ///
-    /// `nil` unless the last save failed.
+    /// The value is `nil` unless the last save failed.
     var retry: Instant?
 
     var deadline: Instant? { current == nil ? retry : nil }

@@ -107,7 +107,7 @@ extension RaftServer {
 extension Datagram {
     /// The sender, the receiver and the sender's membership header.
     ///
-    /// `nil` unless the datagram comes from a peer that has a cluster id.
+    /// The value is `nil` unless the datagram comes from a peer that has a cluster id.
     fileprivate var origin: (from: NodeID, to: NodeID, standing: Standing)? {
         switch self {
         case .peer(let from, let to, _, _, let file?), .record(_, let from, let to, let file):

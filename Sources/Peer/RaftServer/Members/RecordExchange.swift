@@ -22,10 +22,11 @@ struct RecordExchange: Hashable, Sendable {
     }
 
     /// The state for talking to a foreign peer, which is a machine that uses this cluster's name
-    /// but is not in the peer directory.
+    /// but that this peer does not work with.
     struct Link: Hashable, Sendable {
-        /// How many bytes may still be sent to the foreign peer: those received from its address,
-        /// minus those sent to it.
+        /// How many bytes may still be sent to the foreign peer.
+        ///
+        /// This is the number of bytes received from its address, minus the number sent there.
         var credit = 0
 
         /// The earliest time to send the membership record to the foreign peer again.
@@ -33,7 +34,7 @@ struct RecordExchange: Hashable, Sendable {
 
         /// The signing session with the foreign peer.
         ///
-        /// `nil` if datagrams are not signed.
+        /// The value is `nil` if datagrams are not signed.
         var session: StrangerSession?
     }
 

@@ -51,7 +51,7 @@ struct Reloads: Hashable, Sendable {
 
     /// Why the last reload was refused, shortened to fit into a reply.
     ///
-    /// `nil` if the reload was accepted.
+    /// The value is `nil` if the reload was accepted.
     ///
     /// Anybody can query this text, so it reveals nothing about the contents of the key file.
     var refusal: String? {
@@ -81,8 +81,8 @@ extension RaftServer {
             change: change, displaced: displaced, until: turn.now + node.patience * 3 / 2)
     }
 
-    /// Applies or refuses a held reload, once it has waited long enough to tell whether the members
-    /// that it displaces are still running.
+    /// Applies or refuses a reload that gives a member's address to another id, once probes have
+    /// had time to show whether that member is still running.
     mutating func endHeldReload(_ turn: inout Turn) {
         guard let held = reloads.held, let file = held.change.file, turn.now >= held.until
         else { return }

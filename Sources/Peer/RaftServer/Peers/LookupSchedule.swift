@@ -6,7 +6,7 @@ internal import Raft
 struct LookupSchedule: Hashable, Sendable {
     /// When the current backoff began.
     ///
-    /// `nil` while a lookup is in progress.
+    /// The value is `nil` while a lookup is in progress.
     private var pausedAt: Instant?
     private var pause = Duration.zero
 

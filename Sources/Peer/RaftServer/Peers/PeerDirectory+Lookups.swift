@@ -84,8 +84,9 @@ extension PeerDirectory.Entry {
         if !endpoints.isEmpty { lookups.pause(for: PeerDirectory.patience, from: now) }
     }
 
-    /// Returns whether no other peer may take over this peer's addresses, because they are
-    /// configured as IP addresses or the peer was just heard.
+    /// Returns whether this peer's addresses are protected from being reassigned to another peer.
+    ///
+    /// They are protected if they are configured as IP addresses, or if the peer was just heard.
     fileprivate func keepsAddresses(at now: Instant) -> Bool {
         guard isName else { return true }
         return heard.map { now < $0 + PeerDirectory.patience } ?? false

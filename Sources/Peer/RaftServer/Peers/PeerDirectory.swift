@@ -290,9 +290,9 @@ struct PeerDirectory: Hashable, Sendable {
     /// Records that a datagram has arrived from a peer, either from its own address or from another
     /// port of its host.
     ///
-    /// The next DNS lookup is postponed only if the datagram comes from the member's own disk
-    /// (`isMember`). A machine that was replaced may keep running, and must not prevent its
-    /// replacement from being found.
+    /// The next DNS lookup is postponed only if the sender has the disk id that the membership
+    /// record lists for it (`isMember`). A machine that was replaced may keep running, and must not
+    /// prevent its replacement from being found.
     mutating func hear(
         _ id: NodeID, with disk: UInt64?, from source: SocketAddress, isMember: Bool,
         at now: Instant

@@ -24,7 +24,7 @@ enum Proof: Hashable, Sendable {
 
     /// The client that signed the datagram, if the signature is fresh and so authorizes a change.
     ///
-    /// Otherwise `nil`.
+    /// The value is `nil` for every other proof.
     var freshClient: Asker? { if case .freshClient(let asker) = self { asker } else { nil } }
 }
 
@@ -35,7 +35,7 @@ enum Proof: Hashable, Sendable {
 struct PeerTrust: Hashable, Sendable {
     /// Signs and verifies datagrams.
     ///
-    /// `nil` if this peer has no keys.
+    /// The value is `nil` if this peer has no keys.
     var authenticator: Authenticator?
     let hasKeys: Bool
 
@@ -170,7 +170,7 @@ struct PeerTrust: Hashable, Sendable {
 
     /// When to log the next reminder that unsigned datagrams are accepted.
     ///
-    /// `nil` if they are not accepted.
+    /// The value is `nil` if they are not accepted.
     var deadline: Instant? { reminder?.due }
 
     /// Returns the periodic reminder of how many unsigned datagrams were accepted, or `nil` if it
@@ -198,7 +198,7 @@ package struct SigningBasis: Hashable, Sendable {
 struct SecretGenerator: RandomNumberGenerator {
     /// The host's generator.
     ///
-    /// `nil` if the peer has no keys, because then there are no sessions.
+    /// The value is `nil` if the peer has no keys, because then there are no sessions.
     var source: (any RandomNumberGenerator)?
 
     mutating func next() -> UInt64 {

@@ -1,7 +1,7 @@
 internal import Raft
 
-// Each peer remembers the latest term in which each other peer answered it (see `MemoryKeeper`).
-// This reveals a peer whose disk was restored from an old copy.
+// Each peer remembers the latest term in which each other peer answered it (see
+// `ClusterMemoryTracker`). This reveals a peer whose disk was restored from an old copy.
 extension RaftServer {
     /// Probes the other peers at startup, to learn the latest term in which they heard from this
     /// peer.
@@ -17,7 +17,7 @@ extension RaftServer {
     ///
     /// A leader hands over first, so that the next fencing token is a new one.
     ///
-    /// - Returns: Whether the node has just been told that it may have forgotten its promises.
+    /// - Returns: Whether this call has made the node start over.
     mutating func forgetPromises(_ turn: inout Turn) -> Bool {
         guard memory.isUnsettled else { return false }
         guard !node.isLeader else {

@@ -25,8 +25,8 @@ extension RaftServer {
         }
     }
 
-    /// Handles a datagram if it is the reply to one of the queries of `queryClusterIDs(at:_:)`, and
-    /// returns whether it was.
+    /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
+    /// whether it was.
     mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> Bool {
         guard !historyQuestions.isEmpty, let query = historyQuestions[datagram.source],
             turn.now < query.asked + MembersPolicy.sightingSpan,
@@ -34,7 +34,8 @@ extension RaftServer {
         else { return false }
         let header = report.configuration?.standing
         let hasOtherFile = report.configuration.map { digest.difference(of: $0) != nil } ?? false
-        // A cluster without a membership record has no cluster id, but its term shows that it exists.
+        // A cluster without a membership record has no cluster id, but a term above zero shows that
+        // it exists.
         let isClusterWithoutID = node.isEmpty && hasOtherFile && report.term > .zero
         guard header?.history != nil || isClusterWithoutID else { return true }
         let isTrusted = !trust.hasKeys || query.isSigned

@@ -8,8 +8,8 @@ extension RaftServer {
     /// address.
     typealias Place = (id: NodeID, endpoint: SocketAddress)
 
-    /// Whether there is no machine to query for its membership record, and none to tell that this
-    /// cluster exists.
+    /// Whether this peer has no reason to contact any machine outside the Raft algorithm, either to
+    /// ask for its membership record or to announce this cluster to it.
     ///
     /// This is nearly always true. Checking it first saves each step from building the lists of
     /// machines to contact.

@@ -11,7 +11,7 @@ struct StateQuery: Hashable, Sendable {
 
     /// The session in which the query was signed.
     ///
-    /// `nil` if the query is not signed.
+    /// The value is `nil` if the query is not signed.
     fileprivate var session: ClientSession?
 
     var isSigned: Bool { session != nil }

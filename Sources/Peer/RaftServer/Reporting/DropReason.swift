@@ -92,7 +92,7 @@ struct DropSummary: Hashable, Sendable {
 
     /// When the next summary is due.
     ///
-    /// `nil` if nothing has been dropped since the last summary.
+    /// The value is `nil` if nothing has been dropped since the last summary.
     private(set) var deadline: Instant?
 
     /// How long drops are collected before a summary is logged.

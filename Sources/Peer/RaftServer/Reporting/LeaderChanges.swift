@@ -1,8 +1,9 @@
 internal import Raft
 internal import RaftWire
 
-/// The most recent leader changes that this peer has learned of, oldest first, as shown by `raftctl
-/// history`.
+/// The most recent leader changes that this peer has learned of, oldest first.
+///
+/// `raftctl history` shows them.
 struct LeaderChanges: Hashable, Sendable {
     /// The maximum number of leader changes that are kept.
     static let capacity = 256
@@ -27,7 +28,7 @@ struct LeaderChanges: Hashable, Sendable {
 
     /// Why the cluster currently has no leader.
     ///
-    /// `nil` if it has a leader, or if the cause is unknown.
+    /// The value is `nil` if it has a leader, or if the cause is unknown.
     private(set) var loss: String?
 
     /// When this peer last heard from a leader.

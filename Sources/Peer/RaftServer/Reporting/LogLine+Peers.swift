@@ -3,7 +3,7 @@ internal import Raft
 extension RaftNode {
     /// Why this peer does not start elections, and what the operator can do about it.
     ///
-    /// `nil` if the peer does start elections.
+    /// The value is `nil` if the peer does start elections.
     fileprivate var unwillingness: (reason: String, remedy: String)? {
         if !membership.contains(id) { return ("is no member", "see raftctl members") }
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }

@@ -12,6 +12,8 @@ package struct LogLine: Hashable, Sendable {
 
     private let content: Content
 
+    /// The content of a log line.
+    ///
     /// An observation of the Raft node is formatted only on demand, because every commit produces
     /// one and most log levels discard it.
     private enum Content: Hashable {

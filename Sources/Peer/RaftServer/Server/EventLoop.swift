@@ -78,14 +78,14 @@ package struct EventLoop<Composition: Server>: Sendable {
     @usableFromInline var commit = GroupCommit<Actions>()
     @usableFromInline var inputs: [Input] = []
     @usableFromInline var released: [Actions] = []
-    /// Whether the last step was a tick that the loop added itself.
+    /// Whether the loop has already added a ``ServerInput/tick`` in this iteration.
     ///
-    /// This keeps one iteration from ticking forever if the deadline stays in the past.
+    /// This keeps an iteration from ticking forever if the deadline stays in the past.
     @usableFromInline var hasTicked = false
 
     /// When to try again to save the log after the disk was full.
     ///
-    /// `nil` if no retry is scheduled.
+    /// The value is `nil` if no retry is scheduled.
     @usableFromInline var nextAttempt: Instant?
 
     package init(_ server: Composition) { self.server = server }

@@ -25,7 +25,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     @usableFromInline var gathered: DurableChange?
     /// The change that is being written.
     ///
-    /// `nil` if no write is in progress.
+    /// The value is `nil` if no write is in progress.
     @usableFromInline var written: DurableChange?
 
     /// The changes to the log that could not be saved because the disk was full.
@@ -37,10 +37,10 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// How many of the held outputs wait for the write in progress, as opposed to a later write.
     @usableFromInline var covered = 0
 
-    /// The number of held outputs beyond which further steps drop their replies, as a network
-    /// might.
+    /// The maximum number of held outputs that keep their replies.
     ///
-    /// A disk can hang for days, and the replies would otherwise fill the memory.
+    /// Any further step drops its replies, as a network might. A disk can hang for days, and the
+    /// replies would otherwise fill the memory.
     private static var mostWaiting: Int { 1_024 }
 
     /// Adds the output of a step, and returns the actions that may be performed at once, if any.

@@ -12,8 +12,8 @@ struct HandOvers: Hashable, Sendable {
     /// failed.
     private var formerLeaders: [NodeID] = []
 
-    /// Records the current leader, and returns whether it has just taken over from a peer other
-    /// than this one in a hand-over.
+    /// Records the current leader, and returns whether another peer has just handed over the
+    /// leadership to that leader.
     mutating func observe(_ node: RaftNode) -> Bool {
         guard let newLeader = node.leader, node.durable.term != term else { return false }
         let isHandOver = node.cause == .leadershipTransfer && node.durable.term == term.next

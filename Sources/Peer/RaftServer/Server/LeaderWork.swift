@@ -37,7 +37,9 @@ struct LeaderWork: Hashable, Sendable {
     /// How long a hand-over waits for cancelled work to end.
     static let patience = Duration.seconds(10)
 
-    /// The work starts only if the lease lets it run for at least this long without a renewal.
+    /// The minimum time for which the current lease must allow the work to run.
+    ///
+    /// With less time left, the work does not start until the lease is renewed.
     private static let leastRun = Duration.milliseconds(40)
 
     /// How much the lease must have grown before the cancellation is rescheduled.

@@ -19,9 +19,9 @@ package enum Work: Hashable, Sendable {
 
 /// Whether a peer intends to keep running, to hand over its leadership, or to stop.
 ///
-/// A hand-over has two phases, because the leader's work must never run on two peers at once.
-/// Suppose that peer 1 leads term 7, its service takes 2 s to stop, and an operator asks it to hand
-/// over to peer 2:
+/// A hand-over waits for the leader's work to end, because that work must never run on two peers at
+/// once. Suppose that peer 1 leads term 7, its service takes 2 s to stop, and an operator asks it
+/// to hand over to peer 2:
 ///
 /// 1. The lifecycle becomes `.transferring(to: 2)`. That makes `wantsWork` false, so the caller
 ///    starts to stop the service.
@@ -30,8 +30,9 @@ package enum Work: Hashable, Sendable {
 /// 3. The service exits. `advanceLifecycle(_:)` now tells the node to transfer the leadership, and
 ///    peer 2 wins term 8 and starts its service.
 ///
-/// If peer 1 transferred the leadership right away, its lease would no longer be renewed, and would
-/// run out long before the service had finished its orderly stop.
+/// A leader that hands over gives up the rest of its lease. If peer 1 transferred the leadership
+/// right away, peer 2 would start its service within milliseconds, and the two services would
+/// overlap for almost 2 s.
 enum Lifecycle: Hashable, Sendable {
     case running
     /// The peer hands over to the given peer as soon as its work has ended.

@@ -59,12 +59,12 @@ struct MachineQueue: Hashable, Sendable {
 
     /// The log position that the state machine must reach to count as caught up.
     ///
-    /// `nil` until a leader is known.
+    /// The value is `nil` until a leader is known.
     var goal: LogPosition?
 
     /// Why the snapshot that is in progress is being taken.
     ///
-    /// `nil` if no snapshot is in progress.
+    /// The value is `nil` if no snapshot is in progress.
     private var snapshot: Purpose?
     private var seal: Seal?
 
@@ -134,7 +134,7 @@ struct MachineQueue: Hashable, Sendable {
 
     /// The term in which this leader has sealed its log to wait for a snapshot of the whole log.
     ///
-    /// `nil` if the log is not sealed.
+    /// The value is `nil` if the log is not sealed.
     var sealedTerm: Term? { seal?.term }
 
     /// Returns the snapshot of the whole log and unseals the log, if that snapshot has arrived.

@@ -137,12 +137,12 @@ extension RaftServer {
     /// Identifies a peer whose source port a NAT router has changed, so that its signature can be
     /// checked.
     ///
-    /// Returns `nil` unless the datagram names a silent peer, comes from that peer's host, and this
-    /// peer has keys.
+    /// The port changes when a peer's container is replaced. The router still maps the peer's own
+    /// port to the old container, because the heartbeats keep that mapping alive.
     ///
-    /// This happens when a container is replaced. The router still maps the peer's own port to the
-    /// old container, because the heartbeats keep that mapping alive. Without keys, any process on
-    /// that host could claim to be the peer, so the change is only logged.
+    /// Returns `nil` unless the datagram names a silent peer and comes from that peer's host.
+    /// Without keys, any process on that host could claim to be the peer, so the change is only
+    /// logged and the result is also `nil`.
     private mutating func speakerBehindRouter(
         _ datagram: ArrivedDatagram, _ turn: inout Turn
     ) -> NodeID? {

@@ -2,8 +2,8 @@ package import Raft
 internal import RaftWire
 
 // A peer's *fitness* is how well it could run the leader's work, and influences who leads. This
-// file also tells a standby (a service that is started before its peer leads) whether the peer's
-// state machine has caught up.
+// extension also tracks whether the state machine has caught up, which a standby (a service that is
+// started before its peer leads) needs to know before it reads this peer's data.
 extension RaftServer {
     /// How well the leader's work would run on this peer.
     ///
@@ -22,8 +22,8 @@ extension RaftServer {
         return settings.peers.first { $0.id == node.id }.map { $0.priority == 0 } ?? !mayLead
     }
 
-    /// Whether this peer is not a member with its current disk, and no leader is sending it the log
-    /// to make it one.
+    /// Whether this peer has been left out of the cluster: the membership record does not list its
+    /// disk as a member, and no leader is replicating the log to it.
     package var isDismissed: Bool { members.isDismissed(node) }
 
     /// Whether this peer has no service configured although another member has one.
@@ -91,7 +91,8 @@ extension RaftServer {
         }
     }
 
-    /// Updates `hasCaughtUp`.
+    /// Checks whether the state machine has caught up with the committed log, and sets
+    /// `hasCaughtUp` if so.
     ///
     /// A follower calls this after each message from a peer, and a leader calls it without a
     /// message.

@@ -8,9 +8,10 @@ package struct Correspondent: Hashable, Sendable {
     let endpoint: SocketAddress
     let sequence: UInt64
 
-    /// The client that signed the query, for which the reply is signed in turn.
+    /// The client that signed the query.
     ///
-    /// `nil` if the query was not signed.
+    /// The reply's signature is bound to this client. The value is `nil` if the query was not
+    /// signed.
     let asker: Asker?
 
     /// The maximum size of the reply, in bytes.
@@ -271,7 +272,7 @@ extension RaftServer {
 
     /// This peer's election priority.
     ///
-    /// `nil` if every peer has the default priority.
+    /// The value is `nil` if every peer has the default priority.
     private var priority: Int? {
         let hasAny = settings.peers.contains { $0.priority != Membership.defaultPriority }
         return hasAny ? settings.membership.priority(of: node.id) : nil

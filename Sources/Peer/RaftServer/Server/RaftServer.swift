@@ -59,7 +59,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var snapshots = SnapshotSchedule()
     /// The state of the repair of a damaged log.
     ///
-    /// `nil` if the log is intact.
+    /// The value is `nil` if the log is intact.
     var repair: LogRepair?
 
     /// The time of day as the host last reported it.
@@ -92,7 +92,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var machines: [Machine]
     /// How far the log has been applied to the state machine.
     ///
-    /// `nil` if the server has no state machine.
+    /// The value is `nil` if the server has no state machine.
     var replica: Replica?
 
     private let inPlace = InPlace()
@@ -193,7 +193,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             endRestoring(last, with: applier?.machine as? Machine, &turn)
         case .event(let event): step(event, &turn)
         case .diskFull(let reason): turn.note(disk.noteFull(reason))
-        case .disk(let news): take(news, &turn)
+        case .disk(let diskEvent): take(diskEvent, &turn)
         case .recordSaved(let failure): noteRecordSaved(failure: failure, &turn)
         case .configurationRead(let change): reload(change, &turn)
         case .configurationRefused(let reason): refuseReload(because: reason, &turn)
@@ -225,8 +225,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         return nil
     }
 
-    /// Does the work that follows the inputs of a step, such as proposing the clients' commands and
-    /// planning a hand-over.
+    /// Makes the decisions that follow the inputs of a step, such as proposing the clients'
+    /// commands and planning a hand-over.
     ///
     /// Afterwards, ``wantsWork`` tells the caller whether the leader's work has to end.
     package mutating func plan(_ turn: inout Turn) {

@@ -16,7 +16,7 @@ struct Replica: Hashable, Sendable {
 
     /// The bookkeeping for the jobs of a ``DetachedStateMachine``.
     ///
-    /// `nil` if the server applies commands itself.
+    /// The value is `nil` if the server applies commands itself.
     ///
     /// With a queue, an entry counts as applied as soon as it is queued, because all later jobs run
     /// after it.
@@ -48,8 +48,8 @@ struct Replica: Hashable, Sendable {
 
     /// When to continue applying the backlog.
     ///
-    /// `nil` if there is nothing to apply now, or if the state machine has its own thread, whose
-    /// progress reports wake the server instead.
+    /// The value is `nil` if there is nothing to apply now, or if the state machine has its own
+    /// thread, whose progress reports wake the server instead.
     var deadline: Instant? {
         backlog.isEmpty || restoring != nil || queue != nil ? nil : backlogSince + .microseconds(1)
     }

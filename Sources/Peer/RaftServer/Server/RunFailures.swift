@@ -12,7 +12,7 @@ package import Raft
 package struct RunFailures: Hashable, Sendable {
     /// The most recent failure.
     ///
-    /// `nil` if the work has not failed on this peer, or has succeeded here since.
+    /// The value is `nil` if the work has not failed on this peer, or has succeeded here since.
     package var last: Fitness.Failure?
 
     /// The earliest time at which the work may be started again after a failure.
@@ -36,7 +36,7 @@ package struct RunFailures: Hashable, Sendable {
 
     /// When the streak of failures was last extended.
     ///
-    /// `nil` if there is no streak that could expire.
+    /// The value is `nil` if there is no streak that could expire.
     private var continuedAt: Instant?
 
     /// The hand-overs that this peer has seen since its own last failure.

@@ -105,7 +105,7 @@ package struct Startup: Hashable, Sendable {
 package struct ConfigurationChange: Hashable, Sendable {
     /// The new log level.
     ///
-    /// `nil` if the level has not changed.
+    /// The value is `nil` if the level has not changed.
     package var logLevel: LogLevel?
 
     /// The configuration keys that have changed, but take effect only after a restart.
@@ -113,7 +113,7 @@ package struct ConfigurationChange: Hashable, Sendable {
 
     /// The new settings that take effect without a restart.
     ///
-    /// `nil` if they have not changed.
+    /// The value is `nil` if they have not changed.
     package var file: ClusterFile?
 
     package init(logLevel: LogLevel? = nil, restartKeys: [String] = [], file: ClusterFile? = nil) {

@@ -22,7 +22,7 @@ package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
 
     /// The steps that the Raft node took during this server step.
     ///
-    /// Empty unless ``ServerSettings/recordsNodeSteps`` is set.
+    /// The value is empty unless ``ServerSettings/recordsNodeSteps`` is set.
     package internal(set) var steps: [NodeStep] = []
 }
 
@@ -38,7 +38,7 @@ package protocol HeldActions: Hashable, Sendable {
 
     /// A value with only the action that stops the server.
     ///
-    /// `nil` if these actions do not stop it.
+    /// The value is `nil` if these actions do not stop it.
     var exit: Self? { get }
 
     /// Removes and returns the actions that depend on a lease, and so must never wait for the disk.
@@ -56,7 +56,7 @@ package struct NodeStep: Hashable, Sendable {
 
     /// The event that the node handled.
     ///
-    /// `nil` if the step was a reconfiguration.
+    /// The value is `nil` if the step was a reconfiguration.
     package let event: Event?
     package let old, new: RaftNode
     package let output: Output
@@ -130,7 +130,7 @@ package struct OutgoingDatagram: Hashable, Sendable {
 
     /// The Raft message in the datagram.
     ///
-    /// `nil` if the datagram carries something else, such as a reply to a client.
+    /// The value is `nil` if the datagram carries something else, such as a reply to a client.
     package let envelope: Envelope?
 }
 

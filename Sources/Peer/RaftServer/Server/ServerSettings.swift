@@ -30,10 +30,10 @@ package struct ServerSettings: Hashable, Sendable {
     /// What the peer remembered about the other peers, according to its saved state.
     package var memory = ClusterMemory()
 
-    /// How long the peer's acknowledgements from before its restart keep it from voting, according
-    /// to its saved state.
+    /// How long the peer must keep the promises that it made to a leader before it restarted.
     ///
-    /// This is the minimum election timeout that it used then. `nil` if no duration was saved.
+    /// This is the minimum election timeout that it used then, as saved on its disk. The value is
+    /// `nil` if no duration was saved.
     ///
     /// The default is correct only for a peer whose timing never changes. Any other peer must set
     /// this property.
@@ -47,12 +47,12 @@ package struct ServerSettings: Hashable, Sendable {
 
     /// The saved membership record.
     ///
-    /// `nil` if none has been saved yet.
+    /// The value is `nil` if none has been saved yet.
     package var record: MembershipRecord?
 
     /// Why the saved log cannot be read.
     ///
-    /// `nil` if the log is intact.
+    /// The value is `nil` if the log is intact.
     ///
     /// With a damaged log, the server starts with an empty one, and asks the other peers whether
     /// they can replace it.
@@ -60,12 +60,12 @@ package struct ServerSettings: Hashable, Sendable {
 
     /// The keys for signing datagrams.
     ///
-    /// `nil` if datagrams are not signed.
+    /// The value is `nil` if datagrams are not signed.
     package var keys: KeySettings?
 
     /// Whether this peer runs a service when it leads.
     ///
-    /// `nil` in a program that embeds the peer and runs its own work.
+    /// The value is `nil` in a program that embeds the peer and runs its own work.
     package var hasCommand: Bool?
 
     /// Whether the peer's terms are used as fencing tokens.

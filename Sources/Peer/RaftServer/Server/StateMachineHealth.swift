@@ -28,7 +28,7 @@ struct StateMachineHealth: Hashable, Sendable {
     /// A commit index from an earlier sample, which is used to measure how long the state machine
     /// takes to reach it.
     ///
-    /// `nil` if the state machine is up to date.
+    /// The value is `nil` if the state machine is up to date.
     private var goal: LogIndex?
     private var goalSince = Instant.zero
 
