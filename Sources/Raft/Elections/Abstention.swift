@@ -1,34 +1,43 @@
-/// Why a peer neither casts a new vote nor stands for election, whoever the candidate is.
+/// A reason why a peer neither casts a new vote nor starts an election, no matter who the candidate
+/// is.
 ///
-/// The other reasons for withholding a vote depend on the request. The peer ignores a candidate of
-/// another history or record (`RaftNode+Senders.swift`). It refuses one for its term, its log, an
-/// earlier vote or a living leader (`RaftNode+Vote.swift`).
+/// Each case names the section of <doc:Safety> that explains it.
+///
+/// The other reasons for withholding a vote depend on the request. A peer ignores a candidate with
+/// a different cluster id or membership record (`RaftNode+Senders.swift`). It refuses a candidate
+/// because of its term, its log, an earlier vote or a live leader (`RequestVote.swift`).
 package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertible {
-    /// It does not know which entries it has acknowledged ("A damaged log").
+    /// The peer's log is damaged, so the peer does not know which entries it has acknowledged (see
+    /// "A damaged log").
     case damagedLog
 
-    /// It could not save a vote ("One leader in a term").
+    /// The peer cannot write to its disk, so it could not save a vote (see "One leader in a term").
     case unwritableDisk
 
-    /// Its disk is new to the history, and has not saved the record yet ("A new disk").
+    /// The peer's disk is new to the cluster, and has not saved the membership record yet (see "A
+    /// new disk").
     case unsavedRecord
 
-    /// Its record has no place for it, or has another disk under its id ("A new disk").
+    /// The membership record does not list this peer, or lists a different disk under its id (see
+    /// "A new disk").
     case notMember
 
-    /// Its cluster may not be the only one ("Two histories").
+    /// A second cluster with the same name may exist (see "Two histories").
     case barred
 
-    /// Its disk is empty or went back, so it may have forgotten a vote ("The right to vote").
+    /// The peer's disk is empty or was rolled back, so the peer may have forgotten a vote (see "The
+    /// right to vote").
     case forgottenPromises
 
-    /// Its file differs too much from the fixed members that it remembers ("An old file").
+    /// The peer's cluster file differs too much from the fixed membership that the peer remembers
+    /// (see "An old file").
     case outdatedFile
 
-    /// A lease may rest on a promise that it made under a longer timeout ("A change of the timing").
+    /// A lease may still rely on an acknowledgement that the peer sent before it restarted with a
+    /// shorter election timeout (see "A change of the timing").
     case earlierPromise
 
-    /// The reason, in plain words.
+    /// The reason as a phrase for a log message.
     package var description: String {
         switch self {
         case .damagedLog: "its log is damaged"
@@ -44,16 +53,17 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
 }
 
 extension RaftNode {
-    /// What a peer's disk can do.
+    /// The condition of a peer's disk.
     package enum Storage: Hashable, Sendable {
         case writable, unwritable
-        /// The log is lost, and no file may change until the others show that they have its entries.
+        /// The log is damaged.
+        ///
+        /// No file may be changed until the other peers have shown that they have all of its
+        /// entries.
         case damaged
     }
 
-    /// Why this peer does not vote; `nil` if it does.
-    ///
-    /// The headings in ``Abstention`` are those of <doc:Safety>.
+    /// The first reason why this peer does not vote at all, or `nil` if it does vote.
     package var abstention: Abstention? { Abstention.allCases.first { abstains(because: $0) } }
 
     package func abstains(because reason: Abstention) -> Bool {
@@ -71,11 +81,12 @@ extension RaftNode {
 
     /// Whether an operator can count on this peer's vote in every majority.
     ///
-    /// An earlier promise does not matter here, because it ends by itself within seconds. But a
-    /// follower that has lost its log demands entries that perhaps only its leader has, until it has
-    /// them again.
+    /// The wait for an earlier promise is disregarded, because it ends by itself within seconds. A
+    /// follower that has lost its log does not count until it has caught up. Until then, it votes
+    /// only for candidates with entries that perhaps only its leader has.
     package var hasFullVote: Bool {
-        isMember && abstention ?? .earlierPromise == .earlierPromise
-            && (leader == nil || hasWholeLog)
+        let canVoteSoon = abstention == nil || abstention == .earlierPromise
+        let isRestoringLog = leader != nil && !hasWholeLog
+        return isMember && canVoteSoon && !isRestoringLog
     }
 }

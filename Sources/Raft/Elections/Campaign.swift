@@ -1,23 +1,29 @@
-/// One attempt to collect votes or pre-votes, from the first request to the outcome.
+/// One attempt to collect votes or pre-votes, from the first request until it is won or lost.
 struct Campaign: Hashable, Sendable {
     var requests: RequestSchedule
     let cause: ElectionCause
 
-    /// A leader that seems to be dead, so no vote is expected from it.
+    /// A former leader that seems to have failed, so that no vote is expected from it.
+    ///
+    /// It is `nil` if no leader is suspected.
     var suspectedLeader: NodeID?
 
-    /// The peers that granted their vote: a set, because UDP may deliver a vote twice.
+    /// The peers that have granted their vote, including the candidate itself.
+    ///
+    /// This is a set because UDP may deliver a reply twice.
     private(set) var granted: Set<NodeID> = []
 
+    /// The peers that have refused their vote.
     private(set) var refused: Set<NodeID> = []
 
-    /// The slowest round trip of a request and its reply so far.
+    /// The longest time that any voter has taken to reply so far.
     var slowestReply = Duration.zero
 
-    /// How many campaigns in a row, right before this one, got no reply.
+    /// The number of consecutive campaigns immediately before this one that received no reply.
     var unanswered = 0
 
-    /// After this many campaigns without a reply, no other peer seems to be reachable.
+    /// The number of campaigns without any reply after which the peer assumes that it is cut off,
+    /// and sends fewer requests.
     private static let patience = 8
 
     init(at now: Instant, cause: ElectionCause, suspectedLeader: NodeID?, of candidate: NodeID) {
@@ -28,18 +34,20 @@ struct Campaign: Hashable, Sendable {
         granted = [candidate]
     }
 
-    /// Continues a former campaign that had no outcome, and slows down after several without a
-    /// reply.
+    /// Counts the previous campaign if it received no reply, and slows the requests down after
+    /// several such campaigns.
     ///
-    /// One request per election timeout is enough: a peer that comes back answers it, or stands for
-    /// election itself.
-    mutating func follow(_ former: Campaign?, timeout: Duration) {
-        guard let former, former.granted.count == 1, former.refused.isEmpty else { return }
-        unanswered = former.unanswered + 1
+    /// One request per election timeout is then enough. A peer that becomes reachable again either
+    /// answers that request or starts an election itself.
+    mutating func follow(_ previous: Campaign?, timeout: Duration) {
+        guard let previous, previous.granted.count == 1, previous.refused.isEmpty else { return }
+        unanswered = previous.unanswered + 1
         if unanswered >= Campaign.patience { requests.pause = timeout }
     }
 
-    /// The suspected leader, unless it has voted: a peer that grants or refuses a vote is not dead.
+    /// The suspected leader, as long as it has not replied.
+    ///
+    /// It is `nil` after any reply, because a peer that grants or refuses a vote is not dead.
     var silentSuspect: NodeID? {
         guard let suspectedLeader, !granted.contains(suspectedLeader),
             !refused.contains(suspectedLeader)
@@ -49,10 +57,11 @@ struct Campaign: Hashable, Sendable {
 
     enum VoteResult: Hashable, Sendable { case pending, won, lost }
 
-    /// Counts a vote that arrived `span` after the request; a voter may change a refusal into a
-    /// grant, but not a grant into a refusal.
-    mutating func count(_ isGranted: Bool, from voter: NodeID, after span: Duration) {
-        slowestReply = max(slowestReply, span)
+    /// Records a voter's reply, which arrived `roundTrip` after the request was sent.
+    ///
+    /// A later grant replaces a refusal, but a later refusal does not replace a grant.
+    mutating func count(_ isGranted: Bool, from voter: NodeID, after roundTrip: Duration) {
+        slowestReply = max(slowestReply, roundTrip)
         if isGranted {
             granted.insert(voter)
             refused.remove(voter)
@@ -61,11 +70,13 @@ struct Campaign: Hashable, Sendable {
         }
     }
 
-    /// Forgets a voter's grant, so that its next reply counts, whatever it is.
+    /// Forgets a voter's grant, so that the voter's next reply counts even if it is a refusal.
     mutating func reopen(_ voter: NodeID) { granted.remove(voter) }
 
+    /// Returns whether the campaign is won, lost or still undecided.
+    ///
     /// "A candidate wins an election if it receives votes from a majority of the servers in the
-    /// full cluster" (§5.2); it has lost as soon as a majority is out of reach.
+    /// full cluster" (§5.2). It has lost as soon as too few voters remain for a majority.
     func result(in membership: Membership) -> VoteResult {
         if membership.isQuorum(where: granted.contains) { return .won }
         let suspect = silentSuspect

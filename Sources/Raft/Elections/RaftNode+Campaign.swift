@@ -1,5 +1,12 @@
 extension RaftNode {
-    /// Asks the others whether they would vote for this peer (dissertation §9.6).
+    /// Asks the other peers whether they would vote for this peer, without changing any term
+    /// (dissertation §9.6).
+    ///
+    /// Suppose that peer 3 is cut off for a minute while peer 1 leads term 4. Under the paper's
+    /// rules, peer 3 would start an election after every timeout, and reach a term above 100. When
+    /// the network heals, that term would force peer 1 to step down, although nothing is wrong with
+    /// it. With a pre-vote, peer 3 never gets a majority, stays in term 4, and simply follows peer
+    /// 1 again.
     mutating func startPreVote(_ step: inout Step) {
         guard let follower = role.follower else {
             preconditionFailure("only a follower asks for pre-votes")
@@ -7,10 +14,9 @@ extension RaftNode {
         role.follower?.timer.deadline = step.now + step.draw(from: timing.electionTimeout)
         role.follower?.timer.turn = nil
         guard isWilling(at: step.now) else { return }
+        let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
         var campaign = Campaign(
-            at: step.now,
-            cause: follower.failureDetector.suspicion
-                ?? (durable.term == .zero ? .firstStart : .timeout),
+            at: step.now, cause: follower.failureDetector.suspicion ?? timeoutCause,
             suspectedLeader: follower.suspect, of: id)
         campaign.follow(follower.preVote, timeout: timing.electionTimeout.upperBound)
         role.follower?.preVote = campaign
@@ -18,42 +24,47 @@ extension RaftNode {
         askForPreVotes(&step)
     }
 
-    /// Whether this peer accepts the leadership.
+    /// Whether this peer is able to run the service and has not been drained.
     var wantsToLead: Bool { !isDrained && isEligible }
 
-    /// Whether this peer could serve: it is no witness, and has its network.
+    /// Whether this peer could run the service as the leader.
+    ///
+    /// That rules out a witness, which has priority 0, and a peer whose network is down.
     var isEligible: Bool { fitness.reason != .network && membership.priority(of: id) > 0 }
 
-    /// Whether this peer may stand for election, within its voting rights and the last term.
+    /// Whether this peer is allowed to become a candidate in the next term.
     ///
-    /// It must want to lead, unless no other peer may be able to.
+    /// The peer must have the right to vote for its own log in that term. It must also want to
+    /// lead, unless it may be the only peer that can.
     package var mayVoteForItself: Bool {
-        guard abstention == nil else { return false }
-        guard let votingRights, wantsToLead || isLastResort || role.follower?.isNeeded == true
-        else { return false }
+        guard abstention == nil, let votingRights else { return false }
+        guard wantsToLead || isLastResort || role.follower?.isNeeded == true else { return false }
         return durable.term >= max(votingRights.floor, recordTerm)
             && log.last >= votingRights.log && durable.term < .last
     }
 
-    /// Asks every peer that has not granted its pre-vote: a refusal may soon change.
+    /// Sends a pre-vote request to every peer that has not granted one yet, including those that
+    /// refused, because a refusal may soon change.
     ///
-    /// While the leader may still contradict a refused datagram, a grant may change too: a voter
-    /// that is nearer to the leader hears it first.
+    /// During the grace period after a refused connection to the leader, the request goes to all
+    /// peers. A grant may then change too, because a voter that is closer to the leader learns
+    /// sooner that the leader is alive.
     mutating func askForPreVotes(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
-        let isOpen = follower.failureDetector.awaitsContradiction(at: step.now)
+        let mayGrantsChange = follower.failureDetector.awaitsContradiction(at: step.now)
         role.follower?.preVote?.requests.noteSent(
             at: step.now, longestPause: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
         request.fitness = claim
-        for peer in others where isOpen || !campaign.granted.contains(peer) {
+        for peer in others where mayGrantsChange || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
         settlePreVote(&step)
     }
 
-    /// Stands for election if a majority would vote for this peer.
+    /// Starts the real election if a majority has granted its pre-vote and the leader's grace
+    /// period, if any, has ended.
     mutating func settlePreVote(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote,
             campaign.result(in: membership) == .won,
@@ -62,34 +73,38 @@ extension RaftNode {
         startElection(campaign.cause, &step)
     }
 
-    /// Lets a candidate go first if this peer is about to stand for election, too.
+    /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
+    /// too.
     ///
-    /// If two requests for pre-votes cross, the peer with the older log withdraws its own, or
-    /// else the one that is less fit, or else the one that is later in the order.
+    /// If the pre-vote requests of two peers cross, one of the peers withdraws so that they do not
+    /// split the vote. The peer with the older log withdraws. If the logs are equal, the less fit
+    /// peer does, and otherwise the peer with the later election slot.
     ///
-    /// It tries again if there is no new leader after two
-    /// round trips, or after an election timeout. It then yields to nobody until there is a new
-    /// leader or a new term.
+    /// The peer that yielded tries again if there is no new leader after two round trips, or at
+    /// most an election timeout. It does not yield a second time until there is a new leader or a
+    /// new term.
     mutating func yield(to request: RequestVote, _ step: inout Step) {
         guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
-        let span = (follower.roundTrip ?? .zero) * 2 + Timing.stagger * 2
-        let until = step.now + min(span, timing.electionTimeout.upperBound)
+        let delay = (follower.roundTrip ?? .zero) * 2 + Timing.stagger * 2
+        let until = step.now + min(delay, timing.electionTimeout.upperBound)
         guard follower.preVote != nil || follower.timer.standsAt < until else { return }
         let lost = lostLeader(of: follower)
-        let isFirst =
-            request.lastLog == log.last
-            && membership.rank(of: id, after: lost)
-                < membership.rank(of: request.candidate, after: lost)
-        let own = claim.rank
-        let other = request.fitness.rank
-        let staysFirst = own == other ? isFirst : own < other && request.lastLog == log.last
+        let hasEarlierSlot =
+            membership.rank(of: id, after: lost)
+            < membership.rank(of: request.candidate, after: lost)
+        let ownRank = claim.rank
+        let otherRank = request.fitness.rank
+        let isPreferred = ownRank == otherRank ? hasEarlierSlot : ownRank < otherRank
+        let staysFirst = request.lastLog == log.last && isPreferred
         guard follower.preVote == nil || !staysFirst else { return }
         role.follower?.timer.yieldedUntil = until
         role.follower?.timer.turn = max(until, follower.timer.turn ?? until)
         role.follower?.preVote = nil
     }
 
-    /// The leader that is gone; a peer that restarted most likely heard the one it voted for.
+    /// Returns the leader that the coming election replaces, or `nil` if it is unknown.
+    ///
+    /// A peer that has restarted assumes that the leader was the candidate that it last voted for.
     private func lostLeader(of follower: Follower) -> NodeID? {
         follower.leader ?? follower.lost.suspected
             ?? (follower.lastContact == nil ? nil : durable.vote)
@@ -173,7 +188,8 @@ extension RaftNode {
         settleElection(&step)
     }
 
-    /// Expects no vote from the leader that ordered this election, because its process is gone.
+    /// Stops expecting a vote from the leader that asked for this election, because that leader's
+    /// process has exited.
     mutating func excludeVoter(_ leader: NodeID, _ step: inout Step) {
         guard role.candidate?.transfer?.leader == leader else { return }
         role.candidate?.campaign.suspectedLeader = leader
@@ -208,13 +224,14 @@ extension RaftNode {
 }
 
 extension Candidate {
-    /// Shortens the election after a refusal: the votes may be split, and a silent voter may be
-    /// dead.
+    /// Brings the election deadline forward after a voter has refused, because the vote may be
+    /// split and a silent voter may be dead.
     ///
-    /// The others get twice the slowest round trip, plus the time to save a vote. The span doubles
-    /// with each failed election, because they may be farther away.
+    /// The remaining voters get twice the slowest round-trip time, plus the time that it takes to
+    /// save a vote. This timeout doubles with each failed election, in case those voters are
+    /// farther away.
     fileprivate mutating func awaitOthers(_ failedElections: Int, _ now: Instant) {
-        let patience = (slowestRoundTrip * 2 + Timing.votePatience) * (1 << min(failedElections, 8))
-        electionDeadline = min(electionDeadline, max(now, campaign.requests.started + patience))
+        let timeout = (slowestRoundTrip * 2 + Timing.votePatience) * (1 << min(failedElections, 8))
+        electionDeadline = min(electionDeadline, max(now, campaign.requests.started + timeout))
     }
 }

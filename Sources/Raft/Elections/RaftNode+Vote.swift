@@ -26,9 +26,9 @@ extension RaftNode {
         role.follower?.lost.unheard = nil
     }
 
-    /// Tells a candidate whether this peer would vote for it in that term.
+    /// Tells a candidate whether this peer would vote for it in the requested term.
     ///
-    /// That changes neither the term nor the vote of the voter (dissertation §9.6).
+    /// Answering a pre-vote changes neither this peer's term nor its vote (dissertation §9.6).
     mutating func handlePreVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
         let refusal = preVoteRefusal(of: request, at: step.now)
         if let refusal {
@@ -44,11 +44,14 @@ extension RaftNode {
         step.answer(.requestVoteReply(reply), to: peer)
     }
 
-    /// Acts on the reason for a refusal.
+    /// Acts on what a refused vote request reveals about the cluster.
     ///
-    /// If the candidate lacks entries that this peer has, perhaps no other peer has them, and then
-    /// no other peer can win. So even a witness or a drained peer stands, and hands over as soon as
-    /// another peer has caught up.
+    /// If the request was refused because the leader seems alive, the candidate evidently
+    /// disagrees, so this peer probes the leader.
+    ///
+    /// If the candidate lacks entries that this peer has, this peer may be the only one that can
+    /// win, so it schedules an election of its own. Even a witness or a drained peer does so, and
+    /// hands over as soon as another peer has caught up.
     private mutating func respond(
         to refusal: VoteRefusal, of request: RequestVote, _ step: inout Step
     ) {
@@ -57,10 +60,11 @@ extension RaftNode {
             !isLeaderAlive(at: step.now), let follower = role.follower, follower.preVote == nil
         else { return }
         role.follower?.isNeeded = true
-        // After a lost election the random pause stays: a fixed turn would repeat a split vote.
+        // After a lost election, keep the random backoff, because fixed slots would split the vote
+        // again.
         guard mayVoteForItself, failedElections == 0 || follower.timer.turn == nil else { return }
-        let turn = turn(after: request.candidate, &step)
-        role.follower?.timer.turn = min(follower.timer.turn ?? turn, turn)
+        let slot = turn(after: request.candidate, &step)
+        role.follower?.timer.turn = min(follower.timer.turn ?? slot, slot)
     }
 
     private func refusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
@@ -74,6 +78,7 @@ extension RaftNode {
         return refusalByRight(of: request)
     }
 
+    /// Returns the reason to refuse a pre-vote, or `nil` if this peer grants it.
     private func preVoteRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         guard request.term > durable.term else { return .staleTerm(durable.term) }
         if keepsEarlierPromise { return .leaderIsAlive(nil) }
@@ -81,27 +86,34 @@ extension RaftNode {
         guard !isLeader, isLeaderSuspected || !isProtected(from: request, at: now) else {
             return .leaderIsAlive(leader)
         }
-        // That election may still be won, and another one would have to wait for the same disk.
+        // The election that this peer has just voted in may still be won, and a new election would
+        // have to wait for the same slow disk.
         if isSavingVote, let vote = durable.vote { return .alreadyVoted(for: vote) }
         return refusalByRight(of: request)
     }
 
-    /// Whether this peer protects its leader from a candidate: a server that hears a leader "does
-    /// not update its term or grant its vote" (dissertation §4.2.3).
+    /// Returns whether this peer disregards a vote request because its leader is still alive.
     ///
-    /// Two candidates are exempt: the successor that the leader told to take over, and the leader
-    /// itself. If it stands for election in a later term, it no longer leads this one.
+    /// A server that has recently heard from a leader "does not update its term or grant its vote"
+    /// (dissertation §4.2.3). Suppose that peer 1 leads term 4, and only the link between peers 1
+    /// and 3 fails. Without this rule, peer 3 would time out and win term 5 with the vote of peer
+    /// 2. Peer 1 would then hear no leader and win term 6 in the same way, and so on forever. With
+    /// the rule, peer 2 refuses, and peer 1 keeps leading.
+    ///
+    /// Two candidates are exempt. One is the successor that the leader has asked to take over. The
+    /// other is the leader itself, which has evidently stepped down if it campaigns in a later
+    /// term.
     func isProtected(from request: RequestVote, at now: Instant) -> Bool {
         let isLeaderItself =
             role.follower?.leader == request.candidate && request.term > durable.term
         return !request.isLeadershipTransfer && !isLeaderItself && isLeaderAlive(at: now)
     }
 
-    /// Whether this peer heard a leader within the minimum election timeout, and does not suspect
-    /// it.
+    /// Returns whether this peer has heard from a leader within the minimum election timeout, and
+    /// does not suspect that the leader has failed.
     ///
-    /// A refused datagram counts only after the leader had time to contradict it. A leader counts
-    /// itself as alive if a majority answered it within that time.
+    /// A refused connection counts as a suspicion only after its grace period has ended. A leader
+    /// considers itself alive if a majority has replied to it within the minimum election timeout.
     func isLeaderAlive(at now: Instant) -> Bool {
         switch role {
         case .follower(let follower):
@@ -125,9 +137,10 @@ extension RaftNode {
         return request.lastLog >= needed ? nil : .logBehind(needed)
     }
 
-    /// The term of this peer's record; zero while its members are fixed.
+    /// The term in which this peer's membership record was written, or zero if the membership is
+    /// fixed.
     ///
-    /// Rule 6: "A peer grants no vote in a term that is not above its record's, because the disk that
-    /// it has replaced may have voted there."
+    /// The peer grants no vote in this term or an earlier one, because the disk that it has
+    /// replaced may already have voted there (rule 6 in <doc:Safety>).
     var recordTerm: Term { roster?.record?.version.term ?? .zero }
 }

@@ -1,30 +1,43 @@
-/// How a follower judges its leader's health, from a late heartbeat to a suspicion.
+/// The states through which a follower passes as it decides that its leader has failed.
 ///
-/// A leader that hears nobody goes through the same states, and may conclude that it is deaf. A
-/// suspicion is a hint, not a proof: nothing changes until a majority shares it (see
+/// The paper's followers notice a failure only when their election timeout elapses. To be faster, a
+/// follower probes its leader as soon as a heartbeat is late, and suspects the leader after four
+/// unanswered probes. If the leader's machine refuses the connection, the follower suspects the
+/// leader at once. Any sign of life from the leader restores the follower's trust.
+///
+/// A suspicion is only a hint, and the leader is replaced only if a majority shares it (see
 /// <doc:Algorithm>).
+///
+/// A leader that receives no messages passes through the same states, and may conclude that it is
+/// *deaf*, which means that it can perhaps still send but cannot receive.
 enum FailureDetector: Hashable, Sendable {
-    /// There is no leader to watch, or probing is turned off.
+    /// There is no leader to monitor, or probing is turned off.
     case off
-    /// The leader is trusted until its next heartbeat is late.
+    /// The leader is trusted until the given time, at which its next heartbeat counts as late.
     case trusting(until: Instant)
-    /// This many probes were sent without a reply; the next one is due at `next`.
+    /// The follower has sent `sent` probes without getting a reply, and the next probe is due at
+    /// `next`.
     case probing(sent: Int, next: Instant)
-    /// The leader's host refused a datagram, and the leader has time to contradict that.
+    /// The leader's machine has refused a datagram, and the leader has a grace period in which to
+    /// prove that it is alive.
     ///
-    /// This peer votes from `votesFrom` on, and stands for election from `standsFrom` on.
+    /// This peer may vote for another candidate from `votesFrom` onward, and may start an election
+    /// itself from `campaignsFrom` onward.
     case refused(votesFrom: Instant, standsFrom: Instant)
+    /// The leader is assumed to have failed, for the given reason.
     case suspecting(ElectionCause)
 
+    /// The time at which the detector next has to act, or `nil` if it is not waiting for anything.
     var deadline: Instant? {
         switch self {
         case .off, .suspecting: nil
         case .trusting(let until): until
         case .probing(_, let next): next
-        case .refused(_, let standsFrom): standsFrom
+        case .refused(_, let campaignsFrom): campaignsFrom
         }
     }
 
+    /// The reason why the leader is suspected, or `nil` if it is not suspected.
     var suspicion: ElectionCause? {
         switch self {
         case .off, .trusting, .probing: nil
@@ -33,7 +46,8 @@ enum FailureDetector: Hashable, Sendable {
         }
     }
 
-    /// Whether the leader is suspected and had time to contradict that, so this peer may vote.
+    /// Returns whether the leader is suspected and has had time to prove that it is alive, so that
+    /// this peer may vote for another candidate.
     func isCertain(at now: Instant) -> Bool {
         switch self {
         case .off, .trusting, .probing: false
@@ -42,27 +56,36 @@ enum FailureDetector: Hashable, Sendable {
         }
     }
 
-    /// Whether the leader may still contradict a refusal, so this peer does not stand for election.
+    /// Returns whether the leader still has time to prove that it is alive after a refused
+    /// connection.
+    ///
+    /// This peer does not start an election during that time.
     func awaitsContradiction(at now: Instant) -> Bool {
-        if case .refused(_, let standsFrom) = self { now < standsFrom } else { false }
+        if case .refused(_, let campaignsFrom) = self { now < campaignsFrom } else { false }
     }
 
-    /// This many probes in a row without a reply make a suspicion.
+    /// The number of consecutive unanswered probes after which the leader is suspected.
     static let probes = 4
 
-    /// The shortest pause between two probes of a leader.
+    /// The shortest interval between two probes of a leader.
     static let pause = Duration.milliseconds(20)
 
-    /// The delay that a follower tolerates without jitter: longer than the leader's own drift.
+    /// How late a heartbeat may be on a network without jitter.
+    ///
+    /// The value exceeds the drift of the leader's own schedule.
     static let patience = Duration.milliseconds(8)
 
-    /// The tolerance on top of the longest delay that was seen recently.
+    /// How much later than the latest recent heartbeat the next heartbeat may be before the
+    /// follower probes the leader.
     static let margin = Duration.milliseconds(4)
 
-    /// The most jitter that a follower allows for: a probe costs little.
+    /// The most jitter that a follower allows for.
+    ///
+    /// The limit can be low, because an unnecessary probe costs little.
     static let greatestJitter = Duration.milliseconds(50)
 
-    /// How long a leader may contradict a refusal if its round trip is not known yet.
+    /// How long a leader has to prove that it is alive after a refused connection, if the
+    /// round-trip time is not known yet.
     static let unmeasured = Duration.milliseconds(100)
 }
 
@@ -70,20 +93,26 @@ extension Follower {
     /// How late a heartbeat may be before the follower probes the leader.
     var allowance: Duration { max(FailureDetector.patience, jitter + FailureDetector.margin) }
 
-    /// How long to wait for the reply to a probe: both ways may be as slow as any recent heartbeat.
+    /// How long to wait for the reply to a probe.
+    ///
+    /// Both the probe and its reply may be delayed as much as any recent heartbeat was.
     var probePause: Duration { max(FailureDetector.pause, FailureDetector.patience + jitter * 2) }
 
-    /// How long to wait after the last probe, so that the probe before it had a full round trip.
+    /// How long to wait after the last probe.
+    ///
+    /// The wait gives the second-to-last probe a full round trip to be answered.
     var lastProbePause: Duration { max(probePause, patientRoundTrip - probePause) }
 
-    /// The state after the leader's host refused a datagram, which is easy to forge.
+    /// Returns the state of the failure detector after the leader's machine has refused a datagram.
     ///
-    /// If a majority believed it at once, it would replace a good leader that is farther away than
-    /// the followers are from each other. So the leader has time to contradict it.
+    /// A refusal is easy to forge, so the leader gets a grace period of about one round trip to
+    /// prove that it is alive. Without the grace period, followers that are close to each other
+    /// could replace a healthy but distant leader before its reply arrives.
     ///
-    /// One answer may be slower than the measured round trips, by as much as heartbeats were late.
-    /// A candidate also waits for that delay, but no longer than one round trip: on a local network,
-    /// a busy machine makes heartbeats late, not the distance.
+    /// A single reply may be slower than the measured round trips, by as much as recent heartbeats
+    /// were late. This peer waits for that jitter too before it starts an election, but for no more
+    /// than one further round trip. On a local network, late heartbeats are caused by a busy
+    /// machine and not by distance.
     func refusal(at now: Instant) -> FailureDetector {
         guard let roundTrip else {
             let end = now + FailureDetector.unmeasured
@@ -93,12 +122,16 @@ extension Follower {
         return .refused(votesFrom: end, standsFrom: end + min(jitter, roundTrip))
     }
 
+    /// The round-trip time to the leader, plus a margin of one eighth.
     private var patientRoundTrip: Duration { (roundTrip ?? .zero) * 9 / 8 }
 
-    /// The peer that is not expected to vote: the suspected leader, or one of an earlier term.
+    /// The leader of this term or an earlier one that this follower believes to have failed, and
+    /// from which it expects no vote.
+    ///
+    /// It is `nil` if no leader is suspected.
     var suspect: NodeID? { failureDetector.suspicion == nil ? lost.suspected : leader }
 
-    /// Notes a sign of life of the leader.
+    /// Records that the leader is alive, and trusts the leader until its next heartbeat is late.
     mutating func hear(at now: Instant, _ timing: Timing) {
         if let lastContact { learnJitter(from: now - lastContact, timing.heartbeatPeriod) }
         lastContact = now
@@ -107,16 +140,19 @@ extension Follower {
         failureDetector = timing.isProbing ? .trusting(until: dueAt(timing, after: now)) : .off
     }
 
+    /// Returns the time at which the heartbeat that follows `lastContact` counts as late.
     func dueAt(_ timing: Timing, after lastContact: Instant) -> Instant {
         lastContact + timing.heartbeatPeriod + allowance
     }
 
-    /// Keeps the longest delay, which fades by a sixteenth with every heartbeat.
+    /// Updates `jitter` from the time between two heartbeats.
+    ///
+    /// The estimate is the longest recent delay, and decays by one sixteenth with every heartbeat.
     private mutating func learnJitter(from gap: Duration, _ period: Duration) {
-        // This runs for each request, and to divide a duration is slow.
+        // This runs for every request, so it uses a shift instead of a slow division.
         let faded = jitter - Duration(attoseconds: jitter.attoseconds >> 4)
         let lateness = gap - period
-        // A heartbeat that is later than that was lost.
+        // A delay of half a period or more means that a heartbeat was lost, which is not jitter.
         let isLate = lateness + lateness < period
         jitter = isLate ? max(faded, min(lateness, FailureDetector.greatestJitter)) : faded
     }

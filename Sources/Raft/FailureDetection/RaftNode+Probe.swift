@@ -1,4 +1,5 @@
 extension RaftNode {
+    /// Replies to a probe with this peer's term, its role and the end of its log.
     mutating func handleProbe(_ probe: Probe, from peer: NodeID, _ step: inout Step) {
         guard !knowsEarlierPromise else { return }
         var reply = Probe.Reply(
@@ -15,29 +16,33 @@ extension RaftNode {
         step.send(.probe(probe), to: peer)
     }
 
+    /// Uses the reply to a probe to find the current leader, or to learn whether the known leader
+    /// still leads.
     mutating func handleProbeReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
-        guard let follower = role.follower, reply.term == durable.term, let asked = step.asked
+        guard let follower = role.follower, reply.term == durable.term, let sendTime = step.asked
         else { return }
-        noteAfterRestart(peer, isLeaderless: reply.isLeaderless, asked: asked, &step)
-        let isRecent = step.now < asked + timing.electionTimeout.lowerBound
-        // A peer that has just started does not have to wait for the next heartbeat.
+        noteAfterRestart(peer, isLeaderless: reply.isLeaderless, asked: sendTime, &step)
+        let isRecent = step.now < sendTime + timing.electionTimeout.lowerBound
+        // A peer that has just started can follow the leader without waiting for the next
+        // heartbeat.
         if reply.isLeader, isRecent, follower.leader == nil {
             follow(peer, nil, &step)
-            // A single reply may have been a fast one. The leader soon tells the slowest round
-            // trip.
-            return noteRoundTrip((step.now - asked) * 2)
+            // This one reply may have been unusually fast, so double its round-trip time. The
+            // leader will soon report its own measurement.
+            return noteRoundTrip((step.now - sendTime) * 2)
         }
-        // The former leader confirms that it no longer leads. The later term came from another
-        // peer, perhaps from a witness, which does not stand for election.
+        // The former leader confirms that it has stepped down. This peer learned of the later term
+        // from another peer, which may be a witness that will never start an election.
         if !reply.isLeader, follower.lost.unheard == peer, follower.timer.turn == nil {
             return stand(after: peer, &step)
         }
-        hearReply(of: peer, isLeader: reply.isLeader, asked: asked, &step)
+        hearReply(of: peer, isLeader: reply.isLeader, asked: sendTime, &step)
     }
 
-    /// Learns from a reply, or from a refused pre-vote, whether the leader still leads.
+    /// Trusts or suspects the leader, depending on whether its reply to a probe or a pre-vote says
+    /// that it still leads.
     ///
-    /// It counts only if the request is newer than the leader's last sign of life.
+    /// The reply is ignored if the request was sent before the last contact with the leader.
     mutating func hearReply(of peer: NodeID, isLeader: Bool, asked: Instant, _ step: inout Step) {
         guard let follower = role.follower, follower.leader == peer,
             let lastContact = follower.lastContact, asked >= lastContact
@@ -49,19 +54,22 @@ extension RaftNode {
         hearLeader(&step)
     }
 
-    /// Probes a leader whose heartbeat is late, and suspects it after several probes.
+    /// Sends the next probe to a leader whose heartbeat is late, or suspects the leader if several
+    /// probes have gone unanswered.
     ///
-    /// While its silence is tolerated, the probes go on slowly: a refusal or a reply may end the wait.
+    /// Until the leader has been silent for `Timing.toleratedSilence`, the follower keeps probing
+    /// at a slow rate, because a reply or a refused connection may end the wait early.
     mutating func probeLeader(_ step: inout Step) {
         guard let follower = role.follower, let leader = follower.leader,
             let lastContact = follower.lastContact
         else { return }
         let due = follower.dueAt(timing, after: lastContact)
-        // At an unknown distance, only a late heartbeat shows that the replies are late too.
-        let lastPause = max(
+        // If the round-trip time is unknown, the replies may still be on their way, so also wait
+        // until a heartbeat is late.
+        let lastInterval = max(
             follower.lastProbePause, follower.roundTrip == nil ? due - step.now : .zero)
         var probing = follower.failureDetector.probing(
-            at: step.now, pause: follower.probePause, lastPause: lastPause)
+            at: step.now, pause: follower.probePause, lastPause: lastInterval)
         if probing == nil, case let end = lastContact + timing.toleratedSilence, step.now < end {
             let next = min(step.now + timing.heartbeatPeriod, end)
             probing = .probing(sent: FailureDetector.probes, next: next)
@@ -70,23 +78,24 @@ extension RaftNode {
         let isLate = step.now >= due
         if follower.failureDetector.probesSent == 0, isLate {
             step.observe(.heartbeatLate(leader: leader))
-            // The others soon share a suspicion.
+            // Ask the other followers to probe too, because only a majority can replace the leader.
             for peer in others where peer != leader { probe(peer, isLeaderLate: true, &step) }
         }
         role.follower?.failureDetector = probing
         probe(leader, &step)
     }
 
-    /// Probes the leader at once, because another peer misses it or wants an election.
+    /// Probes a trusted leader at once, because another peer has missed its heartbeat or has asked
+    /// for a vote.
     mutating func verifyLeader(_ step: inout Step) {
         if case .trusting = role.follower?.failureDetector { probeLeader(&step) }
     }
 
-    /// Treats a refused datagram as a hint that the process of that peer is gone.
+    /// Treats a refused datagram as a hint that the process of `peer` has died.
     ///
-    /// If the peer is the leader, it has a round trip to contradict the refusal. Until then, this
-    /// peer may ask for pre-votes and grant them, because that changes nothing. It neither votes
-    /// nor stands for election.
+    /// If `peer` is the leader, it gets a grace period of one round trip to prove that it is alive.
+    /// During that time, this peer may request and grant pre-votes, because they change nothing. It
+    /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
         noteReception(&step)
         handleRefusedOrder(by: peer, &step)
@@ -100,20 +109,23 @@ extension RaftNode {
         probe(peer, &step)
     }
 
-    /// Suspects the leader, and plans to ask for pre-votes in turn: all followers notice a dead
-    /// leader at nearly the same time.
+    /// Marks the leader as suspected, and schedules a pre-vote for this peer's election slot.
     private mutating func suspect(_ cause: ElectionCause, _ step: inout Step) {
         guard timing.isProbing, let follower = role.follower,
             let leader = follower.leader, follower.failureDetector.suspicion == nil
         else { return }
-        let turn = turn(after: leader, &step)
-        role.follower?.timer.turn = turn
+        let slot = turn(after: leader, &step)
+        role.follower?.timer.turn = slot
         role.follower?.failureDetector =
             cause == .refused ? follower.refusal(at: step.now) : .suspecting(cause)
         step.observe(.leaderSuspected(leader, cause))
     }
 
-    /// When it is this peer's turn to stand for election after this leader.
+    /// Returns the time at which this peer should start a pre-vote to replace `leader`.
+    ///
+    /// All followers notice a dead leader at nearly the same moment, and would split the vote if
+    /// they all started at once. Each follower therefore gets its own slot. For example, if peer 1
+    /// of three equal peers dies, peer 2 starts after about 2 ms and peer 3 after about 12 ms.
     func turn(after leader: NodeID?, _ step: inout Step) -> Instant {
         let rank = membership.rank(of: id, after: leader)
         return step.now + Timing.stagger * rank + step.draw(from: Timing.turnJitter) + turnDelay
@@ -121,7 +133,8 @@ extension RaftNode {
 }
 
 extension FailureDetector {
-    /// The state after one more probe; `nil` if enough probes are without a reply.
+    /// Returns the state after one more probe has been sent, or `nil` if the maximum number of
+    /// probes has already gone unanswered.
     func probing(at now: Instant, pause: Duration, lastPause: Duration) -> FailureDetector? {
         let sent = probesSent + 1
         guard sent <= Self.probes else { return nil }
@@ -136,25 +149,31 @@ extension FailureDetector {
     }
 }
 
-// A leader that hears nobody probes its followers: they may still hear it.
+// A leader that receives nothing may still be able to send, in which case its followers notice no
+// problem. The leader has to detect this condition itself.
 extension RaftNode {
-    /// The state of a leader that has just heard a peer; off if the others cannot replace it.
+    /// Returns the failure detector for a leader that has just received a message.
+    ///
+    /// The detector is off if probing is turned off, or if the other peers are too few to elect a
+    /// new leader.
     func trust(from now: Instant) -> FailureDetector {
         guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
     }
 
-    /// Notes that this peer can hear: a message came, or the refusal of a host.
+    /// Restarts a leader's failure detector, because a message or a refused connection shows that
+    /// the leader can still receive.
     mutating func noteReception(_ step: inout Step) {
-        let trust = trust(from: step.now)
-        role.leader?.failureDetector = trust
+        let detector = trust(from: step.now)
+        role.leader?.failureDetector = detector
     }
 
-    /// Probes everybody if no message came for the length of a lease.
+    /// Probes all followers, because this leader has received no message for the duration of a
+    /// lease.
     ///
-    /// After several probes without a reply, the leader considers itself deaf. It does not if the
-    /// followers that it heard last are too few to elect another leader: a pause of the others
-    /// looks just like deafness.
+    /// After several unanswered probes, the leader concludes that it can no longer receive. It does
+    /// not draw that conclusion if the followers that it heard last are too few to elect another
+    /// leader, because suspended followers cause exactly the same silence.
     mutating func probeFollowers(_ step: inout Step) {
         guard let leader = role.leader else { return }
         let live = liveFollowers(of: leader, leader.lastHeard)
@@ -170,13 +189,17 @@ extension RaftNode {
 }
 
 extension Leader {
-    /// Whether nobody answered this leader for a while, although the others can replace it.
+    /// Whether this leader has concluded that it can no longer receive messages, and that the other
+    /// peers are able to replace it.
     var isDeaf: Bool { failureDetector.suspicion != nil }
 
+    /// The send time of the newest request that any follower has answered, or the time of the
+    /// election if no follower has answered yet.
     var lastHeard: Instant { followers.compactMap(\.answered).max() ?? since }
 
-    /// The instant for which this leader judges which followers are alive.
+    /// Returns the time as of which this leader judges whether its followers are alive.
     ///
-    /// A deaf leader uses the last time that it heard a follower.
+    /// That is normally `now`. A leader that can no longer receive uses the time of its last
+    /// contact instead, because all followers would otherwise look dead.
     func present(at now: Instant) -> Instant { isDeaf ? lastHeard : now }
 }

@@ -1,37 +1,48 @@
-/// How well a peer's service would work if the peer led, as the peer's owner judges it.
+/// How well the service would work on a peer if that peer became the leader, as judged by the
+/// program that runs the peer.
 ///
-/// Elections, hand-overs and preemption prefer the better ``rank``. Only a lack of network keeps a
-/// peer from leading, so that a wrong health check cannot leave a cluster without a leader.
+/// Elections, hand-overs and preemption prefer the peer with the better ``rank``. Poor fitness
+/// alone does not stop a peer from leading, so that a faulty health check cannot leave the cluster
+/// without a leader. The only exception is a peer whose network is down.
 package struct Fitness: Hashable, Sendable {
-    /// How soon the service would work; the soonest comes first.
+    /// How soon the service would be available on a peer.
+    ///
+    /// The cases are ordered from soonest to latest.
     package enum Readiness: Hashable, Sendable, Comparable {
-        /// The peer's standby waits for the lease or works under it, or its server passes its check.
+        /// The service can take over at once.
+        ///
+        /// Either a standby process is waiting for the lease or already holds it, or the peer's
+        /// server passes its health check.
         case ready
-        /// The service would have to start, or the peer does not say.
+        /// The service would have to be started first, or the peer does not report its readiness.
         case cold
-        /// The service cannot take over yet.
+        /// The service is not ready to take over yet.
         case warming
     }
 
-    /// Why a peer is failing; the names are those on the wire.
+    /// The reason why the service does not work on a peer.
+    ///
+    /// The raw values appear in datagrams.
     package enum Reason: String, Hashable, Sendable {
-        /// The last run of the service has failed.
+        /// The service failed the last time that it ran.
         case run
         /// The service could not be started.
         case start
-        /// The check that every peer runs fails on this machine.
+        /// The health check that runs on every peer is failing on this peer.
         case check
-        /// Nothing can end the last run, so no other one starts.
+        /// The previous run of the service cannot be stopped, so no new run can start.
         case stuck
-        /// The peer has no service, although another member has one.
+        /// The peer has no service configured, although another member does.
         case noService
-        /// The machine cannot serve at the floating addresses.
+        /// The peer's network is not able to serve the floating IP addresses.
         case network
-        /// A drained peer stands for election as the last resort.
+        /// The peer is drained, and runs for election only as a last resort.
         case drained
     }
 
-    /// A failure is dated by its term, because the clocks of two peers cannot be compared.
+    /// A failure of the service, together with the term in which it happened.
+    ///
+    /// The term serves as a timestamp, because the clocks of different peers cannot be compared.
     package struct Failure: Hashable, Sendable {
         package let reason: Reason
         package let term: Term
@@ -42,20 +53,26 @@ package struct Fitness: Hashable, Sendable {
         }
     }
 
-    /// The place in the order of the peers: the best first, and an older failure before a newer one.
+    /// A sort key that orders peers from the most suitable leader to the least suitable one.
+    ///
+    /// An older failure sorts before a newer failure.
     package enum Rank: Hashable, Sendable, Comparable {
+        /// The service has no known failure on this peer.
         case sound(Readiness)
-        /// Only leading can show whether the service works again.
+        /// The service failed in the given term, and only running it again can show whether it
+        /// works now.
         case failed(Term)
-        /// The service is known not to work at present.
+        /// The service's health check has been failing since the given term.
         case failing(Term)
+        /// The peer should lead only if no other peer can.
         case last
     }
 
     package var readiness: Readiness
     package var failure: Failure?
 
-    /// Whether the pause after a failure still lasts, so that the peer does not preempt.
+    /// Whether the backoff after a failure is still in effect, during which the peer does not
+    /// preempt a leader of lower priority.
     package var hasFailedLately = false
 
     package init(_ readiness: Readiness = .cold, failure: Failure? = nil) {
@@ -63,7 +80,10 @@ package struct Fitness: Hashable, Sendable {
         self.failure = failure
     }
 
-    /// A peer that cannot serve at present; an earlier version reads only that it is warming.
+    /// Returns the fitness of a peer that cannot run the service at the moment.
+    ///
+    /// The readiness is `warming`, because earlier releases ignore the failure and read only the
+    /// readiness.
     package static func unable(_ reason: Reason, since term: Term = .zero) -> Fitness {
         Fitness(.warming, failure: Failure(reason, in: term))
     }

@@ -1,27 +1,39 @@
 extension RaftNode {
-    /// The least time between two hand-overs of leaders that are warming or failing.
+    /// The minimum time between two hand-overs that happen because the leader's service is warming
+    /// up or failing.
     package static let warmingPause = Duration.seconds(1)
 
-    /// Whether this peer has asked not to stand for election for a while.
+    /// Returns whether this peer has been asked not to start elections for a while, by
+    /// ``Event/electionCooldown(for:)``.
     package func isCoolingDown(at now: Instant) -> Bool { now < cooldownUntil }
 
-    /// The ready follower that should take over, if this peer leads and is warming.
+    /// Returns a follower whose service is ready to take over, if this peer is the leader and its
+    /// own service is still warming up.
     ///
-    /// After a hand-over, the new leader waits first, so that the leadership does not go round
-    /// while the service fails everywhere. Peers of the library are never more than cold.
+    /// Otherwise, the result is `nil`.
+    ///
+    /// A leader that took over in a hand-over waits for ``minFitnessHandOverInterval`` first, so
+    /// that the leadership does not circle while the service fails everywhere. With `orCold`, a
+    /// follower that has yet to start its service qualifies too, because peers that use the
+    /// `RaftPeer` library are never better than cold.
     package func warmSuccessor(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer || now >= leader.since + Self.warmingPause
         else { return nil }
-        return fittestSuccessor(at: now) {
-            $1.readiness == .ready || orCold && $1.readiness == .cold
+        return fittestSuccessor(at: now) { _, fitness in
+            switch fitness.readiness {
+            case .ready: true
+            case .cold: orCold
+            case .warming: false
+            }
         }
     }
 
-    /// The fittest of the suitable successors that can be expected to get the whole log.
+    /// Returns the fittest successor that satisfies `isSuitable` and can be expected to receive the
+    /// whole log in time, or `nil` if there is none.
     ///
-    /// A quicker reply only breaks a tie. Otherwise, two failing neighbours would pass the service
-    /// between them, and never to a distant peer.
+    /// A faster reply only breaks ties. Otherwise, two failing peers that are close to each other
+    /// would pass the service back and forth, and never to a distant peer.
     package func fittestSuccessor(at now: Instant, where isSuitable: (NodeID, Fitness) -> Bool)
         -> NodeID?
     {
@@ -31,66 +43,81 @@ extension RaftNode {
             .min { fitness(of: $0).rank < fitness(of: $1).rank }
     }
 
-    /// Whether this leader is so new that a fitter follower may still answer for the first time.
+    /// Returns whether this leader was elected so recently that a fitter follower may not have had
+    /// time to reply yet.
     package func awaitsFirstReplies(at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
         return now < leader.since + timing.heartbeatInterval * 3
             && leader.followers.contains { $0.answered == nil }
     }
 
-    /// The fitness that a follower has reported to this leader.
+    /// Returns the fitness that a follower last reported to this leader, or the default fitness if
+    /// it has reported none.
     package func fitness(of peer: NodeID) -> Fitness { role.leader?[peer]?.fitness ?? Fitness() }
 
-    /// How much later than usual it is this peer's turn to stand, because it is warming or failing.
+    /// The extra delay that moves this peer's election slot behind all others while its service is
+    /// warming up or failing.
     var turnDelay: Duration {
         fitness.rank > .sound(.cold) ? Timing.stagger * membership.members.count : .zero
     }
 
-    /// The fitness by which this peer goes before other candidates, or after them.
+    /// The fitness that this peer reports in its pre-vote requests, which decides who goes first
+    /// when two peers campaign at once.
     ///
-    /// An earlier version does not yield to that claim. So after a lost election only the order
-    /// counts, or the two would split the votes again.
+    /// After a lost election, the peer reports the default fitness, so that only the order of the
+    /// election slots counts. Peers that run an earlier release do not yield to a fitter candidate,
+    /// and the vote would otherwise be split again.
     var claim: Fitness {
         guard failedElections == 0 else { return Fitness() }
         guard !isLastResort else { return Fitness(failure: .init(.drained)) }
         return Fitness(fitness.rank == .sound(.ready) ? .ready : .cold, failure: fitness.failure)
     }
 
-    /// Whether this peer takes its turn at once, instead of answering a candidate that is less fit.
+    /// Returns whether this peer should start its own pre-vote at once, instead of answering a
+    /// candidate that is less fit.
     ///
-    /// That uses up the turn, so the candidate's next request gets an answer.
+    /// Doing so uses up this peer's election slot, so the candidate's next request does get a
+    /// reply.
     func goesFirst(before request: RequestVote, at now: Instant) -> Bool {
         guard claim.rank < request.fitness.rank, let follower = role.follower else { return false }
-        let hasTurn = follower.timer.turn != nil || !timing.isProbing && follower.preVote == nil
-        return hasTurn && follower.timer.yieldedUntil == nil && request.lastLog == log.last
+        // Without probing, a follower usually has no slot and only waits for its election timeout.
+        let isWaitingForTimeout = !timing.isProbing && follower.preVote == nil
+        let hasSlot = follower.timer.turn != nil || isWaitingForTimeout
+        return hasSlot && follower.timer.yieldedUntil == nil && request.lastLog == log.last
             && isWilling(at: now)
     }
 
-    /// Waits less for the lease, because the predecessor's guard says that its command has ended.
+    /// Shortens the wait for a dead leader's lease when that leader's guard process reports that
+    /// the service has exited.
     ///
-    /// A large process ends only after the guard's first order has caused the election. No term
-    /// lies between the two leaders, so the order covers every earlier lease.
-    mutating func noteLaterWill(_ order: TimeoutNow, _ step: inout Step) {
-        guard order.isLeaderDead, order.term < durable.term, order.term.next == durable.term
+    /// A large service may finish exiting only after the guard's first `TimeoutNow` has triggered
+    /// the election, so the guard then sends a second one. This peer accepts it only in the very
+    /// next term. No other leader can have come in between, so the request covers every earlier
+    /// lease.
+    mutating func noteLaterWill(_ request: TimeoutNow, _ step: inout Step) {
+        guard request.isLeaderDead, request.term < durable.term, request.term.next == durable.term
         else { return }
-        let wait = timing.leaseWait(after: order.lease)
-        if let first = role.candidate?.transfer, first.leader == order.leader,
+        let wait = timing.leaseWait(after: request.lease)
+        if let first = role.candidate?.transfer, first.leader == request.leader,
             wait < timing.leaseWait(after: first.lease)
         {
-            role.candidate?.transfer = order
+            role.candidate?.transfer = request
         }
         guard let leader = role.leader else { return }
         role.leader?.leaseFreeFrom = min(leader.leaseFreeFrom, step.now + wait)
     }
 
-    /// Whether this peer leads, and knows which entries of earlier terms are committed (§8).
+    /// Whether this peer is the leader and knows which entries from earlier terms are committed
+    /// (§8).
     package var leadsWithAllCommitted: Bool {
         isLeader && (log.last == .zero || log.term(at: commitIndex) == durable.term)
     }
 
-    /// Whether this follower has every entry that was committed when its leader sent this request.
+    /// Returns whether this follower has every entry that was committed when its leader sent
+    /// `request`.
     ///
-    /// A new leader knows that itself only if its log is empty, or after it has committed an entry.
+    /// A new leader's commit index is reliable only if its log is empty, or after it has committed
+    /// an entry from its own term.
     package func hasAllCommitted(asOf request: AppendEntries) -> Bool {
         guard request.term == durable.term, request.leader == leader, commitIndex >= request.commit
         else { return false }

@@ -1,102 +1,130 @@
 extension RaftNode {
-    /// Starts to hand over to the named follower, or to the best one (dissertation §3.10).
+    /// Begins to transfer the leadership to `target`, or to the best follower if `target` is `nil`
+    /// (dissertation §3.10).
+    ///
+    /// Suppose that peer 1 leads term 4 with 20 entries, and hands over to peer 2, which has 18.
+    /// Peer 1 gives up its lease, stops accepting commands, and waits until peer 2 has entries 19
+    /// and 20. Only then does it send `TimeoutNow`. Peer 2 starts an election for term 5 at once,
+    /// and the other peers vote for it even though they have just heard from peer 1. If peer 2 had
+    /// started with only 18 entries, its new term would have deposed peer 1, but no peer with 20
+    /// entries would have voted for it.
+    ///
+    /// If the target does not take over, the leader tries the next successor. It steps down if no
+    /// follower has taken over within `Timing.transferTimeout`.
     mutating func startTransfer(to target: NodeID?, _ step: inout Step) {
         if let refusal = transferRefusal(to: target, at: step.now) {
             return step.observe(.transferRefused(refusal))
         }
         guard let leader = role.leader, let successor = successor(of: leader, target, step.now)
         else { return }
-        var order = TimeoutNow(term: durable.term, leader: id, lease: nil)
-        order.isLeaderDeaf = leader.isDeaf
+        var request = TimeoutNow(term: durable.term, leader: id, lease: nil)
+        request.isLeaderDeaf = leader.isDeaf
         role.leader?.transfer = LeadershipTransfer(
             target: successor, isOwnChoice: target == nil, since: step.now,
-            limit: step.now + timing.transferLimit, nextRequest: step.now, order: order)
+            limit: step.now + timing.transferLimit, nextRequest: step.now, order: request)
         step.observe(.transferStarted(to: successor, durable.term))
         continueTransfer(&step)
     }
 
-    /// Why this peer cannot hand over to `target`, or to any follower; `nil` if it can.
+    /// Returns the reason why this peer cannot hand over to `target`, or `nil` if it can.
+    ///
+    /// If `target` is `nil`, any follower may take over.
     public func transferRefusal(to target: NodeID?, at now: Instant) -> TransferRefusal? {
         guard let leader = role.leader else { return .notLeader(self.leader) }
         if let transfer = leader.transfer { return .underWay(to: transfer.target) }
         guard successor(of: leader, target, now) == nil else { return nil }
-        let present = leader.present(at: now)
-        let live = leader.followers.filter { $0.isResponsive(at: present, timing) }.map(\.peer)
+        let referenceTime = leader.present(at: now)
+        let live = leader.followers.filter { $0.isResponsive(at: referenceTime, timing) }.map(
+            \.peer)
         let isHeard = target.map(live.contains) ?? !live.isEmpty
         return isHeard ? .unwilling(target) : .noLiveFollower(target)
     }
 
-    /// The followers that could take over now, the best first; empty if this peer does not lead or
-    /// is handing over.
+    /// Returns the followers that could take over now, with the best one first.
     ///
-    /// They answered one of the last three rounds, and want to lead. First come those whose
-    /// disks keep up with the log, and then the others, by what is on their disks. Among equals,
-    /// those come first that answered one of the last two rounds. Then the fitness of their
-    /// services decides, and then the priority.
+    /// The result is empty if this peer is not the leader or is already handing over.
+    ///
+    /// A follower qualifies if it wants to lead and has answered one of the last three rounds of
+    /// heartbeats. The followers are sorted by these criteria, in order:
+    ///
+    /// 1. Followers whose disks keep up with the log come first. The others are sorted by how many
+    ///    entries they lack.
+    /// 2. Followers that have the whole log, apart from entries that are in flight, come first.
+    /// 3. Followers that have answered one of the last two rounds come first.
+    /// 4. The follower with the fitter service comes first, and then the one with the higher
+    ///    priority.
     public func successors(at now: Instant) -> [NodeID] {
         guard let leader = role.leader, leader.transfer == nil else { return [] }
         return successors(of: leader, now)
     }
 
-    /// The followers to order if this leader dies: the successors, or else the last ones.
+    /// Returns the followers that should be asked to take over if this leader's process dies.
     ///
-    /// Followers that have just fallen silent may be paused, and get the order when they wake.
+    /// These are the current successors or, if there are none, the most recent ones. A follower
+    /// that has just fallen silent may only be suspended, and receives the request when it resumes.
     package func successorsAfterDeath(at now: Instant) -> [NodeID] {
-        let present = successors(at: now)
-        guard present.isEmpty, let leader = role.leader else { return present }
+        let current = successors(at: now)
+        guard current.isEmpty, let leader = role.leader else { return current }
         let heard = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(\.answered)
         return heard.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
     }
 
-    /// Whether this follower, or any if `nil`, can be expected to get the whole log in a transfer.
+    /// Returns whether `target` is a successor that can be expected to receive the whole log during
+    /// a transfer.
     ///
-    /// Under a load that no disk keeps up with, that includes a follower that sets the pace: it has
-    /// all committed entries, and is still saving others.
+    /// If `target` is `nil`, any such successor is enough.
+    ///
+    /// Under a load that no disk keeps up with, the follower that sets the pace also qualifies.
+    /// That follower has all committed entries and is still saving new ones.
     package func hasReadySuccessor(_ target: NodeID?, at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
-        let present = leader.present(at: now)
+        let referenceTime = leader.present(at: now)
         return successors(at: now).contains { peer in
-            guard target ?? peer == peer, let follower = leader[peer] else { return false }
-            let isSaving = follower.backlog?.grown.map { present < $0 + timing.transferLimit }
-            return follower.keepsUp(at: present, timing)
-                || isSaving == true && follower.match >= commitIndex
+            guard target == nil || target == peer, let follower = leader[peer] else { return false }
+            let isSaving = follower.backlog?.grown.map { referenceTime < $0 + timing.transferLimit }
+            let setsPace = isSaving == true && follower.match >= commitIndex
+            return follower.keepsUp(at: referenceTime, timing) || setsPace
         }
     }
 
     private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
-        let present = leader.present(at: now)
+        let referenceTime = leader.present(at: now)
         // A follower that did not answer one of the last two rounds may have died.
-        let recent = present - timing.lastTwoRounds
+        let recent = referenceTime - timing.lastTwoRounds
         var ranks: [(UInt64, Int, Int, Fitness.Rank, Int, peer: NodeID)] = []
         ranks.reserveCapacity(leader.followers.count)
         for follower in leader.followers
-        where follower.isWilling && follower.isResponsive(at: present, timing) {
+        where follower.isWilling && follower.isResponsive(at: referenceTime, timing) {
             let priority = membership.priority(of: follower.peer)
             guard priority > 0 else { continue }
-            let isRecent = follower.answered ?? .zero >= recent
-            let keepsUp = follower.keepsUp(at: present, timing)
+            let lastAnswered = follower.answered ?? .zero
+            let keepsUp = follower.keepsUp(at: referenceTime, timing)
+            let missingEntries = keepsUp ? 0 : log.last.index.number - follower.match.number
+            let logRank = follower.isUpToDate(with: log) ? 0 : 1
+            let contactRank = lastAnswered >= recent ? 0 : 1
             ranks.append(
                 (
-                    keepsUp ? 0 : log.last.index.number - follower.match.number,
-                    follower.isUpToDate(with: log) ? 0 : 1, isRecent ? 0 : 1, follower.fitness.rank,
-                    -priority, follower.peer
+                    missingEntries, logRank, contactRank, follower.fitness.rank, -priority,
+                    follower.peer
                 ))
         }
         ranks.sort { $0 < $1 }
         return ranks.map { $0.peer }
     }
 
+    /// Returns the followers that have answered a request from within the minimum election timeout.
     func liveFollowers(of leader: Leader, _ now: Instant) -> [Progress] {
         leader.followers.filter { $0.isLive(at: now, timing) }
     }
 
-    /// The named follower if it can take over; the best one if none is named.
+    /// Returns `target` if that follower can take over, or the best successor if `target` is `nil`.
     private func successor(of leader: Leader, _ target: NodeID?, _ now: Instant) -> NodeID? {
-        let able = successors(of: leader, now)
-        return target == nil ? able.first : able.first { $0 == target }
+        let candidates = successors(of: leader, now)
+        return target == nil ? candidates.first : candidates.first { $0 == target }
     }
 
-    /// Repeats the order to take over, or steps down because no follower does so in time.
+    /// Sends `TimeoutNow` to the transfer's target once the target has the whole log, and repeats
+    /// the request until a follower takes over or the transfer times out.
     mutating func continueTransfer(_ step: inout Step) {
         replaceLaggingTarget(&step)
         guard let leader = role.leader, let transfer = leader.transfer else { return }
@@ -108,8 +136,8 @@ extension RaftNode {
             return
         }
         role.leader?.transfer?.isTold = true
-        // A deaf leader cannot hear that the first follower stands for election, so it keeps to
-        // that one.
+        // A leader that cannot receive would not notice that its first target has started an
+        // election, so it stays with that target.
         let end = transfer.since + patience(with: transfer.target, of: leader)
         if !leader.isDeaf, step.now >= end { passOver(&step) }
         role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
@@ -117,13 +145,17 @@ extension RaftNode {
         step.send(.timeoutNow(order(of: transfer, at: step.now)), to: target)
     }
 
-    /// Turns to a follower that has the whole log, if the target falls silent before it gets the
-    /// order, or if one that this leader chose falls behind.
+    /// Switches the transfer to a follower that has the whole log, if the current target has become
+    /// unsuitable before it was sent `TimeoutNow`.
+    ///
+    /// A target is unsuitable if it has stopped replying. A target that the leader chose itself is
+    /// also unsuitable if it falls behind.
     private mutating func replaceLaggingTarget(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer,
-            !transfer.isTold, step.now < transfer.limit, let target = leader[transfer.target],
-            transfer.isOwnChoice && !target.keepsUp(at: step.now, timing)
-                || !target.isResponsive(at: step.now, timing),
+            !transfer.isTold, step.now < transfer.limit, let target = leader[transfer.target]
+        else { return }
+        let isChosenAndLagging = transfer.isOwnChoice && !target.keepsUp(at: step.now, timing)
+        guard isChosenAndLagging || !target.isResponsive(at: step.now, timing),
             let best = successors(of: leader, step.now).first, leader[best]?.match == log.last.index
         else { return }
         role.leader?.transfer?.target = best
@@ -131,30 +163,38 @@ extension RaftNode {
         step.observe(.transferStarted(to: best, durable.term))
     }
 
-    /// How long a successor has to answer: two that stand together could split the votes.
+    /// Returns how long the leader waits for `target` to take over before it tries another
+    /// follower.
+    ///
+    /// The wait covers a round trip, because two followers that start elections at the same time
+    /// could split the vote.
     private func patience(with target: NodeID, of leader: Leader) -> Duration {
         Timing.transferPause * 2
             + max(Timing.transferPause, (leader[target]?.roundTrip ?? .zero) * 9 / 8)
     }
 
-    /// Turns to the best successor that has not had the order; if all have, to the best of the
-    /// others.
+    /// Switches the transfer to the best successor that has not been tried yet.
     ///
-    /// Two followers may then have the order. That is safe: at most one of them wins the next term,
-    /// and the leader gave up its lease before it sent the first order.
+    /// If all have been tried, it switches to the best one other than the current target.
+    ///
+    /// Two followers may then both have received `TimeoutNow`. That is safe, because at most one of
+    /// them can win the next term, and the leader gave up its lease before it sent the first
+    /// request.
     private mutating func passOver(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer else { return }
-        let able = successors(of: leader, step.now)
-        let untold = able.first { !transfer.wasTold($0) }
-        guard let next = untold ?? able.first(where: { $0 != transfer.target }) else { return }
+        let candidates = successors(of: leader, step.now)
+        let untried = candidates.first { !transfer.wasTold($0) }
+        guard let next = untried ?? candidates.first(where: { $0 != transfer.target }) else {
+            return
+        }
         role.leader?.transfer?.turn(to: next, at: step.now)
-        if untold != nil { step.observe(.transferStarted(to: next, durable.term)) }
+        if untried != nil { step.observe(.transferStarted(to: next, durable.term)) }
     }
 
-    /// Turns to the next successor at once, because this one cannot take over.
+    /// Switches the transfer to the next successor at once, because `peer` cannot take over.
     ///
-    /// If every successor has had the order, the leader waits, or it would repeat the order as fast
-    /// as they refuse.
+    /// If every successor has already been tried, the leader waits instead. It would otherwise send
+    /// requests as fast as the followers refuse them.
     mutating func handleRefusedOrder(by peer: NodeID, _ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer, transfer.target == peer,
             step.now < transfer.limit,
@@ -164,64 +204,70 @@ extension RaftNode {
         continueTransfer(&step)
     }
 
-    /// A successor that is still in the old term cannot stand for election.
+    /// Handles a follower's reply to `TimeoutNow`.
+    ///
+    /// A reply in the old term means that the follower could not start an election.
     mutating func handleTimeoutNowReply(
         _ reply: TimeoutNow.Reply, from peer: NodeID, _ step: inout Step
     ) {
         guard let leader = role.leader, let transfer = leader.transfer,
             transfer.target == peer, reply.term == transfer.order.term,
-            let asked = step.asked, asked >= leader.since
+            let sendTime = step.asked, sendTime >= leader.since
         else { return }
         handleRefusedOrder(by: peer, &step)
         guard role.leader?.transfer?.target == peer else { return }
         abandonTransfer(to: peer, &step)
-        // The followers were drained since their last replies. Had this peer known, it would still lead.
+        // The followers were drained after their last replies. If this peer had known that, it
+        // would still be the leader, so it runs for election again at once.
         if isLastResort { stand(after: id, &step) }
     }
 
-    /// Steps down after a failed transfer, and stands for election itself: an order that is still
-    /// under way must not meet a new lease.
+    /// Steps down after a failed transfer, and schedules a new election for this peer.
     ///
-    /// A drained peer leaves the others an election timeout.
+    /// The leader cannot simply resume its term, because a delayed `TimeoutNow` could still arrive
+    /// and tell a successor not to wait for the leader's new lease. A drained peer does not
+    /// schedule an election, which gives the other peers a full election timeout to go first.
     private mutating func abandonTransfer(to target: NodeID, _ step: inout Step) {
         stepDown(.transferFailed(to: target), &step)
         if !isLastResort { stand(after: id, &step) }
     }
 
-    /// Stands for election at once, because the leader of exactly this term ordered it.
-    mutating func handleTimeoutNow(_ order: TimeoutNow, from peer: NodeID, _ step: inout Step) {
-        if order.term == durable.term, let follower = role.follower,
-            follower.leader ?? peer == peer, mayVoteForItself
+    /// Starts an election at once if the request comes from the leader of this peer's current term,
+    /// and replies with the resulting term.
+    mutating func handleTimeoutNow(_ request: TimeoutNow, from peer: NodeID, _ step: inout Step) {
+        if request.term == durable.term, let follower = role.follower,
+            follower.leader == nil || follower.leader == peer, mayVoteForItself
         {
-            shortenLease(order.lease, &step)
-            startElection(order.cause, obeying: order, &step)
+            shortenLease(request.lease, &step)
+            startElection(request.cause, obeying: request, &step)
         }
-        noteLaterWill(order, &step)
+        noteLaterWill(request, &step)
         let reply = TimeoutNow.Reply(term: durable.term)
         step.answer(.timeoutNowReply(reply), to: peer)
     }
 }
 
 extension Progress {
-    /// Whether the follower is live, and has answered one of the last three rounds.
+    /// Returns whether the follower is live and has answered one of the last three rounds of
+    /// heartbeats.
     ///
-    /// Under a long timeout, a follower counts as live for seconds after its death. The service must
-    /// not stop for such a successor.
+    /// With a long election timeout, a dead follower still counts as live for seconds. The leader
+    /// must not stop the service in order to hand over to such a follower.
     func isResponsive(at now: Instant, _ timing: Timing) -> Bool {
-        let span = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
-        return isLive(at: now, timing) && now < (answered ?? .zero) + span
+        let window = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
+        return isLive(at: now, timing) && now < (answered ?? .zero) + window
     }
 
-    /// Whether the follower has the whole log, except for entries that are under way.
+    /// Returns whether the follower has the whole log, apart from entries that are in flight.
     func isUpToDate(with log: Log) -> Bool {
         if case .replicate = flow { true } else { match == log.last.index }
     }
 }
 
 extension Leader {
-    /// Why this leader steps down when it hears of a later term from `peer`.
+    /// Returns the reason to report when this leader steps down because `peer` is in a later term.
     ///
-    /// During a transfer, most likely the current target took over.
+    /// During a transfer, the later term most likely means that the target has taken over.
     func loss(to peer: NodeID, in term: Term) -> StepDownReason {
         guard let transfer else { return .higherTerm(term, peer) }
         return .transferred(to: transfer.passedOver.contains(peer) ? peer : transfer.target)
@@ -229,13 +275,13 @@ extension Leader {
 }
 
 extension LeadershipTransfer {
-    /// When to repeat the order or give up.
+    /// The time at which the leader must repeat `TimeoutNow` or give up on the transfer.
     var deadline: Instant { min(nextRequest, limit) }
 
-    /// Whether this follower was sent the order.
+    /// Returns whether `peer` is the current target of this transfer or was an earlier one.
     func wasTold(_ peer: NodeID) -> Bool { peer == target || passedOver.contains(peer) }
 
-    /// Sends further orders to `next`, because the current target did not take over.
+    /// Makes `next` the target of the transfer, because the current target did not take over.
     mutating func turn(to next: NodeID, at now: Instant) {
         if !passedOver.contains(target) { passedOver.append(target) }
         target = next

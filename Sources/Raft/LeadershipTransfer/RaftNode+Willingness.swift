@@ -1,57 +1,79 @@
 extension RaftNode {
-    /// How long a peer must have been steady before a leader of lower priority hands over to it.
+    /// How long a follower must have been continuously healthy before a leader with a lower
+    /// priority hands over to it.
     package static let preemptionDelay = Duration.seconds(30)
 
-    /// How long a follower's progress shows that its disk works.
+    /// How recently a follower must have saved entries for its disk to count as working.
     ///
-    /// This can be short, because a leader that waits for a successor looks again after each reply.
+    /// The window can be short, because a leader that is waiting for a successor checks again after
+    /// every reply.
     private static let recentProgress = Duration.milliseconds(10)
 
-    /// Whether this peer would lead now: it may stand, and is needed or not cooling down.
+    /// Returns whether this peer would accept the leadership now.
+    ///
+    /// The peer must be allowed to start an election. It must also not be in an election cooldown,
+    /// unless it has entries that a candidate lacks.
     package func isWilling(at now: Instant) -> Bool {
-        mayVoteForItself && (now >= cooldownUntil || role.follower?.isNeeded ?? false)
+        guard mayVoteForItself else { return false }
+        return now >= cooldownUntil || role.follower?.isNeeded == true
     }
 
-    /// Whether this peer leads, or may be about to: it knows no leader, and nobody has refused it.
+    /// Returns whether this peer is the leader or may soon become the leader.
+    ///
+    /// That is true of a candidate, and of a willing follower that knows no leader and has not been
+    /// refused a pre-vote.
     package func mayLeadSoon(at now: Instant) -> Bool {
         guard let follower = role.follower else { return true }
         let isRefused = follower.preVote?.refused.isEmpty == false
         return follower.leader == nil && !isRefused && isWilling(at: now)
     }
 
-    /// Whether this drained peer may be elected again, because it has led the present term.
+    /// Whether this drained peer may still run for election, because it was the leader of the
+    /// current term.
     ///
-    /// If it wins the very next term, no other peer has led in between, so the drain has never
-    /// succeeded. In a later term it could not know that.
+    /// If the peer wins the very next term, no other peer can have led in between, so the drain has
+    /// not succeeded yet and the service may continue here. In any later term, the peer could not
+    /// be sure of that.
     var isLastResort: Bool { reclaimedTerm.map { durable.term < $0 && isEligible } ?? false }
 
+    /// Whether this peer was drained while it was the leader, and has reserved the following term
+    /// in case no other peer takes over.
     package var hasReservedTerm: Bool { reclaimedTerm != nil }
 
-    /// Drains this peer, or ends that; a drain is final if the peer does not lead.
+    /// Sets whether this peer is drained, which means that it avoids leading.
+    ///
+    /// A leader that is drained may be elected once more as a last resort. Any other peer gives up
+    /// that right, and abandons its campaign.
     mutating func setDrained(_ isDrained: Bool, _ step: inout Step) {
         self.isDrained = isDrained
         reserveNextTerm()
         if isDrained { abandonCampaign(&step) }
     }
 
+    /// Reserves the next term if this peer is a drained leader that may run the service, and clears
+    /// the reservation otherwise.
     mutating func reserveNextTerm() {
         let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
         reclaimedTerm = serves ? durable.term.next : nil
     }
 
-    /// The peer that should lead instead of this leader, and why; `nil` if this peer should lead on
-    /// or does not lead.
+    /// Returns the follower that this leader should hand over to, and the reason.
     ///
-    /// A leader hands over to the best successor if it is drained, deaf or a witness, or if it
-    /// leaves the cluster. Any other leader hands over only if `isPreempting` is set, and
-    /// only to a peer of higher priority. That peer must have been heard, willing to lead and with
-    /// a disk that keeps up, for 30 s without a break.
+    /// The result is `nil` if this peer should keep leading or is not the leader.
     ///
-    /// A leader that can still serve waits for a follower that has the log or is catching up. A
-    /// transfer to any other follower would fail, and interrupt the service for nothing.
+    /// A leader hands over to the best successor if it is drained, is a witness, is leaving the
+    /// cluster, or can no longer receive messages. Any other leader hands over only if
+    /// `isPreempting` is true, and only to a follower with a higher priority. For the last 30
+    /// seconds, that follower must have been reachable, willing to lead, and keeping up with the
+    /// log.
+    ///
+    /// A leader that can still run the service waits for a follower that has the whole log or is
+    /// catching up. A transfer to any other follower would fail, and would interrupt the service
+    /// for nothing.
     public func preferredSuccession(at now: Instant, isPreempting: Bool) -> Succession? {
         guard let leader = role.leader else { return nil }
-        let reason: Succession.Reason = isDrained ? .drained : leader.isDeaf ? .deaf : .priority
+        let reason: Succession.Reason =
+            if isDrained { .drained } else if leader.isDeaf { .deaf } else { .priority }
         let successor: NodeID?
         if mustHandOver {
             successor = canPostponeHandOver ? upToDateSuccessor(at: now) : successors(at: now).first
@@ -66,19 +88,21 @@ extension RaftNode {
         return successor.map { Succession(successor: $0, reason: reason) }
     }
 
-    /// Whether this peer leads although it is drained, deaf, a witness, leaving or without network.
+    /// Whether this peer is the leader but should not be, because it is drained, is a witness, is
+    /// leaving the cluster, has lost its network, or can no longer receive messages.
     package var mustHandOver: Bool {
         guard let leader = role.leader else { return false }
         return leader.isDeaf || !wantsToLead
     }
 
-    /// Whether this leader can keep serving while it waits for a successor.
+    /// Whether this leader can keep running the service while it waits for a suitable successor.
     package var canPostponeHandOver: Bool {
         guard let leader = role.leader else { return false }
         return !leader.isDeaf && !leader.isCaretaker && fitness.reason != .network
     }
 
-    /// The best successor that has the whole log, or is about to get it.
+    /// Returns the best successor that has the whole log or is about to get it, or `nil` if there
+    /// is none.
     package func upToDateSuccessor(at now: Instant) -> NodeID? {
         successors(at: now).first { peer in
             guard let follower = role.leader?[peer] else { return false }
@@ -86,11 +110,13 @@ extension RaftNode {
         }
     }
 
-    /// Whether a follower has just saved entries, and saves them quickly enough for a transfer.
+    /// Returns whether a follower has just saved entries, and saves them quickly enough for a
+    /// transfer to succeed.
     ///
-    /// A short lag alone proves nothing, because the disk may have filled up a moment ago. Nor does
-    /// an unknown lag count: if peer 2's disk filled up at entry 30 of 40, its first reply to a new
-    /// leader still raises its match index from 0 to 30.
+    /// A short lag alone proves nothing, because the follower's disk may have filled up a moment
+    /// ago. Progress without a measured lag proves nothing either. Suppose that the disk of peer 2
+    /// filled up at entry 30 of 40. Its first reply to a new leader still raises its match index
+    /// from 0 to 30.
     private func isCatchingUp(_ follower: Progress, at now: Instant) -> Bool {
         guard let backlog = follower.backlog, let progress = follower.lastProgress,
             now < progress + Self.recentProgress
@@ -101,6 +127,10 @@ extension RaftNode {
         return leadsWithAllCommitted && follower.match >= commitIndex
     }
 
+    /// Returns whether a follower has been healthy for long enough to preempt this leader.
+    ///
+    /// Unless this leader's own readiness is `cold`, the follower's service must also be ready to
+    /// take over.
     private func isSteady(_ peer: NodeID, of leader: Leader, at now: Instant) -> Bool {
         guard let follower = leader[peer], let since = follower.steadySince else { return false }
         guard fitness.readiness == .cold || follower.fitness.readiness == .ready else {
@@ -109,7 +139,7 @@ extension RaftNode {
         return follower.keepsUp(at: now, timing) && now >= since + Self.preemptionDelay
     }
 
-    /// Withdraws its requests for votes and pre-votes.
+    /// Cancels this peer's pre-vote, election slot or election, whichever it has.
     mutating func abandonCampaign(_ step: inout Step) {
         switch role {
         case .follower:
@@ -121,21 +151,22 @@ extension RaftNode {
     }
 }
 
-/// The peer that should lead instead of this one, and why.
+/// A recommendation that the leader should hand over to a particular follower.
 public struct Succession: Hashable, Sendable {
-    /// The peer that should take over.
+    /// The follower that should take over.
     public let successor: NodeID
 
-    /// The reason.
+    /// The reason why the leader should hand over.
     public let reason: Reason
 
-    /// Why a leader should hand over.
+    /// A reason for a leader to hand over.
     public enum Reason: String, Hashable, Sendable {
         /// An operator drained the leader.
         case drained
-        /// The leader hears nobody, but the others may still hear it.
+        /// The leader receives no messages, although the other peers may still receive its
+        /// heartbeats.
         case deaf
-        /// The successor has a higher priority.
+        /// The successor has a higher priority than the leader.
         case priority
     }
 }

@@ -1,55 +1,68 @@
-/// How long a lease stays in use outside the node, which cannot take it back by handing over.
+/// How long clients or the leader's work may keep relying on a lease, even after the leader has
+/// handed over.
 package enum LeaseUse: Hashable, Sendable {
-    /// A client was told of the lease, and may rely on it until this instant.
+    /// A client has been informed of the lease, and may rely on it until the given time.
     case until(Instant)
-    /// Work that began under the lease cannot be ended, so the next leader waits as after a death.
+    /// Work that began under the lease cannot be stopped, so the next leader must wait as long as
+    /// it would after a crash.
     case unbounded
 }
 
 extension RaftNode {
-    /// The order to take over; it says how long an earlier lease may run, or this one is in use.
+    /// Returns the `TimeoutNow` request for a transfer, which says how long this leader's lease or
+    /// an earlier one may still be in use.
     func order(of transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
         let lease: Duration? =
             switch leaseUse {
             case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
             case .unbounded: nil
             }
-        var order = TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
-        order.isLeaderDeaf = transfer.order.isLeaderDeaf
-        return order
+        var request = TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
+        request.isLeaderDeaf = transfer.order.isLeaderDeaf
+        return request
     }
 
-    /// How long a lease that this peer acknowledged may still run (see <doc:Safety>).
+    /// Returns how much longer a leader's lease may rely on this peer's last acknowledgement (see
+    /// <doc:Safety>).
     func acknowledgedLease(at now: Instant) -> Duration {
         guard let lastAcknowledged else { return .zero }
         return max(.zero, lastAcknowledged + timing.electionTimeout.lowerBound - now)
     }
 
-    /// Shortens the acknowledged lease to what the leader told the candidate when it handed over.
+    /// Limits the lease that this peer reports in its votes to the remaining time that the leader
+    /// announced when it handed over.
     ///
-    /// This peer enters the candidate's term only now, so that applies to all that it acknowledged.
+    /// This peer is only now entering the successor's term, so the announcement covers every leader
+    /// that this peer has acknowledged. If `lease` is `nil`, nothing changes.
     mutating func shortenLease(_ lease: Duration?, _ step: inout Step) {
         guard let lease, let lastAcknowledged else { return }
         let end = step.now + timing.leaseWait(after: lease)
         self.lastAcknowledged = min(lastAcknowledged, end - timing.electionTimeout.lowerBound)
     }
 
-    /// When a candidate that wins now may claim a lease.
+    /// Returns the time from which a candidate that wins at `now` may claim a lease.
     ///
-    /// The voters told how long earlier leases may run, and perhaps the former leader did. Either
-    /// is enough.
+    /// The voters have reported how long earlier leases may last. If the former leader handed over,
+    /// it may have reported that too. Either report is sufficient, so the earlier time applies.
     func leaseFreeFrom(of candidate: Candidate, at now: Instant) -> Instant {
-        let told = now + timing.leaseWait(after: candidate.transfer?.lease)
-        return max(now, min(told, candidate.leaseFreeFrom))
+        let endReportedByLeader = now + timing.leaseWait(after: candidate.transfer?.lease)
+        return max(now, min(endReportedByLeader, candidate.leaseFreeFrom))
     }
 
-    /// When this leader may claim a lease: by then, every earlier one has expired.
+    /// The time from which this leader may claim a lease, because all earlier leases will have
+    /// expired.
+    ///
+    /// It is `nil` if this peer is not the leader.
     public var leaseFreeFrom: Instant? { role.leader?.leaseFreeFrom }
 
-    /// This many late rounds in a row are no accident.
+    /// The number of consecutive late lease renewals after which the leader warns that the network
+    /// is too slow for its timing.
     package static let lateRounds = 10
 
-    /// Reports that a majority repeatedly answers too late to renew the lease in time.
+    /// Counts the heartbeat rounds that a majority answers too late to renew the lease, and warns
+    /// if that keeps happening.
+    ///
+    /// `before` is the send time of the previous round that a majority answered.
     mutating func watchDistance(since before: Instant?, _ step: inout Step) {
         guard let leader = role.leader, let sent = answeredByMajority(leader, at: step.now),
             sent != before
@@ -63,11 +76,22 @@ extension RaftNode {
                 timeoutToConfigure: timing.electionTimeout(forRoundTrip: step.now - sent)))
     }
 
-    /// How long this leader may still rely on being the only one; `nil` if it may not.
+    /// Returns how much longer this peer can be sure that it is the only leader, or `nil` if it
+    /// holds no lease.
     ///
-    /// The lease is counted from the *sending* of the newest round that a majority answered (see
-    /// <doc:Safety>). A caretaker claims none, because no service should run on a witness or on a
-    /// drained peer.
+    /// A lease starts when the leader *sends* a round of heartbeats that a majority then
+    /// acknowledges. It lasts 99 % of the minimum election timeout. Every vote reports how long
+    /// such a lease may still last, and a new leader waits for that time before it claims its own
+    /// lease (see <doc:Safety>).
+    ///
+    /// Suppose that the minimum election timeout is 300 ms. Peer 1 sends heartbeats at 0 ms, peer 2
+    /// acknowledges them at 1 ms, and then peer 1 is cut off. Its lease lasts until 297 ms. At 201
+    /// ms, peer 2 has given up on peer 1 and votes for peer 3, reporting that 100 ms remain. Peer 3
+    /// is the leader at once, but waits 102 ms to allow for clock drift, so its lease starts no
+    /// earlier than 303 ms. Without that wait, both peers would run the service for almost 100 ms.
+    ///
+    /// A leader holds no lease while it hands over. A witness or a drained peer that was elected
+    /// only for its log holds none either, because the service should not run there.
     public func lease(at now: Instant) -> Duration? {
         guard let leader = role.leader, leader.transfer == nil,
             now >= leader.leaseFreeFrom, !leader.isCaretaker || wantsToLead,
@@ -77,28 +101,31 @@ extension RaftNode {
         return now < end ? end - now : nil
     }
 
-    /// The part of the lease that a client is told of: at most 300 ms and the slowest round trip.
+    /// Returns the part of the lease that the leader may promise to a client, or `nil` if it holds
+    /// no lease.
     ///
-    /// A successor has to wait for what clients were told, even after a hand-over. Only the latest
-    /// replies count, because those after a pause make a follower seem far away.
+    /// The result is at most 300 ms plus the slowest round-trip time, because a successor has to
+    /// wait for such promises to expire even after a hand-over. Only each follower's latest round
+    /// trip is used, because replies that were delayed by an outage make a follower seem far away.
     package func leaseForClient(at now: Instant) -> Duration? {
         guard let leader = role.leader, let lease = lease(at: now) else { return nil }
         let slowest = liveFollowers(of: leader, now).map(\.window.latestRoundTrip).max() ?? .zero
         return min(lease, .milliseconds(300) + slowest)
     }
 
-    /// Whether a read that arrived at `asked` may be answered now, from the committed entries
-    /// (dissertation §6.4).
+    /// Returns whether the leader may now answer a read that arrived at `arrival` from its
+    /// committed entries (dissertation §6.4).
     ///
-    /// While the lease holds, the leader answers at once. Otherwise, it waits until a majority has
-    /// answered a round that began after the read arrived. A new leader does not answer while an
-    /// earlier one may hold a lease, or before an entry of its own term is committed.
-    public func mayRead(askedAt asked: Instant, at now: Instant) -> Bool {
+    /// A leader that holds a lease may answer at once. Otherwise, it must wait until a majority has
+    /// acknowledged heartbeats that were sent after the read arrived. A new leader may not answer
+    /// while an earlier leader's lease may still last, or before an entry from its own term is
+    /// committed.
+    public func mayRead(askedAt arrival: Instant, at now: Instant) -> Bool {
         // If the log is empty, nothing was ever committed.
         guard let leader = role.leader, now >= leader.leaseFreeFrom,
             log.last == .zero || log.term(at: commitIndex) == durable.term
         else { return false }
         return lease(at: now) != nil
-            || answeredByMajority(leader, at: now).map { $0 >= asked } ?? false
+            || answeredByMajority(leader, at: now).map { $0 >= arrival } ?? false
     }
 }

@@ -1,33 +1,38 @@
-/// "Invoked by leader to replicate log entries (§5.3); also used as heartbeat (§5.2)" (Figure 2).
+/// The AppendEntries RPC, which is "invoked by leader to replicate log entries (§5.3); also used as
+/// heartbeat (§5.2)" (Figure 2).
 public struct AppendEntries: Hashable, Sendable {
-    /// "Leader's term".
+    /// The leader's term.
     public let term: Term
 
-    /// "So follower can redirect clients".
+    /// The leader's id, "so follower can redirect clients".
     public let leader: NodeID
 
-    /// The "index of log entry immediately preceding new ones" and its term.
+    /// The index and term of the "log entry immediately preceding new ones", which Figure 2 calls
+    /// prevLogIndex and prevLogTerm.
     public let previous: LogPosition
 
-    /// "Log entries to store (empty for heartbeat)".
+    /// The "log entries to store (empty for heartbeat)".
     public internal(set) var entries: [LogEntry]
 
-    /// "Leader's commitIndex".
+    /// The leader's commit index, which Figure 2 calls leaderCommit.
     public let commit: LogIndex
 
-    /// Why the leader was elected; `nil` if the leader does not say.
+    /// The reason why the leader was elected, or `nil` if the leader does not report it.
     public let cause: ElectionCause?
 
-    /// The slowest recent round trip between the leader and this follower; `nil` before the first
-    /// reply, or if the leader does not say.
+    /// The slowest recent round-trip time between the leader and this follower.
+    ///
+    /// It is `nil` before the follower's first reply, or if the leader does not report it.
     public let roundTrip: Duration?
 
-    /// A piece of the snapshot that ends with the entry ``previous``.
+    /// A piece of the snapshot that ends with the entry ``previous``, or `nil` in an ordinary
+    /// request.
     ///
-    /// The leader sends it if it has discarded entries that the follower lacks (Figure 13).
+    /// The leader sends a snapshot if it has already discarded entries that the follower lacks
+    /// (Figure 13).
     public let snapshot: SnapshotPiece?
 
-    /// A request with these arguments.
+    /// Creates an AppendEntries request.
     public init(
         term: Term, leader: NodeID, previous: LogPosition, entries: [LogEntry] = [],
         commit: LogIndex, cause: ElectionCause? = nil, roundTrip: Duration? = nil,
@@ -43,49 +48,55 @@ public struct AppendEntries: Hashable, Sendable {
         self.snapshot = snapshot
     }
 
-    /// The index of the last entry, or of ``previous`` if there are no entries.
+    /// The index of the last entry in this request, or the index of ``previous`` if the request has
+    /// no entries.
     var last: LogIndex { entries.last?.index ?? previous.index }
 
-    /// The reply.
+    /// A follower's reply to an AppendEntries request.
     public struct Reply: Hashable, Sendable {
-        /// "currentTerm, for leader to update itself".
+        /// The follower's "currentTerm, for leader to update itself".
         public let term: Term
 
-        /// "True if follower contained entry matching prevLogIndex and prevLogTerm".
+        /// Whether the "follower contained entry matching prevLogIndex and prevLogTerm".
         public let isSuccess: Bool
 
-        /// Where the leader should continue if the follower lacks the entry before the new ones.
+        /// The index from which the leader should resend entries if the follower's log does not
+        /// match, or `nil` if the follower suggests none.
         public let conflict: LogIndex?
 
         /// Whether the follower would lead if the leader handed over to it.
         public let isWilling: Bool
 
-        /// Whether the follower's service failed recently, so that it should not be preferred.
+        /// Whether the service failed recently on the follower, in which case the follower should
+        /// not be preferred as the leader.
         public var hasFailedLately: Bool {
             get { fitness.hasFailedLately }
             set { fitness.hasFailedLately = newValue }
         }
 
-        /// How well the follower's service would work if it led.
+        /// How well the service would work on the follower if the follower were the leader.
         package var fitness = Fitness()
 
-        /// The last entry up to which the follower's disk matches the request; `nil` if its log
-        /// does not match, or if the follower does not say.
+        /// The index up to which the log on the follower's disk matches the leader's log.
+        ///
+        /// It is `nil` if the logs do not match, or if the follower does not report it.
         public let match: LogIndex?
 
-        /// How many bytes of the snapshot the follower has, if it needs one.
+        /// The number of bytes of the snapshot that the follower has received, or `nil` if the
+        /// follower needs no snapshot.
         public let received: Int?
 
-        /// Whether the leader's log is empty, and the follower has or acknowledged entries.
+        /// Whether the follower has entries, or once acknowledged some, although the leader's log
+        /// is empty.
         public let isAhead: Bool
 
-        /// How long the follower held this reply, for example to wait for its disk.
+        /// How long the follower delayed this reply, for example while it waited for its disk.
         ///
-        /// The leader does not take that time for a queue in the network. Less than a millisecond
-        /// counts as zero.
+        /// The leader uses the value to avoid mistaking this delay for network congestion. A delay
+        /// of less than a millisecond is reported as zero.
         public var held = Duration.zero
 
-        /// A reply with these results.
+        /// Creates a reply to an AppendEntries request.
         public init(
             term: Term, isSuccess: Bool, conflict: LogIndex? = nil, isWilling: Bool = true,
             match: LogIndex? = nil, received: Int? = nil, isAhead: Bool = false
@@ -101,7 +112,8 @@ public struct AppendEntries: Hashable, Sendable {
     }
 }
 
-/// A piece of a snapshot that fits into a datagram (Figure 13, "offset" and "data[]").
+/// A piece of a snapshot that fits into one datagram, which corresponds to "offset" and "data[]" in
+/// Figure 13.
 public struct SnapshotPiece: Hashable, Sendable {
     /// The position of the piece in the snapshot, in bytes.
     public let offset: Int
@@ -109,10 +121,10 @@ public struct SnapshotPiece: Hashable, Sendable {
     /// The size of the whole snapshot, in bytes.
     public let total: Int
 
-    /// The bytes.
+    /// The contents of this piece.
     public let bytes: [UInt8]
 
-    /// A piece at this offset.
+    /// Creates the piece that starts at `offset` in a snapshot of `total` bytes.
     public init(offset: Int, total: Int, bytes: [UInt8]) {
         self.offset = offset
         self.total = total

@@ -1,4 +1,4 @@
-/// Every message that one peer can send to another.
+/// A request or a reply that one peer sends to another.
 public enum Message: Hashable, Sendable {
     case requestVote(RequestVote)
     case requestVoteReply(RequestVote.Reply)
@@ -9,7 +9,9 @@ public enum Message: Hashable, Sendable {
     case timeoutNow(TimeoutNow)
     case timeoutNowReply(TimeoutNow.Reply)
 
-    /// The sender's term; in a request for votes, the term of the election.
+    /// The sender's current term.
+    ///
+    /// In a request for a vote or a pre-vote, it is the term of the election.
     public var term: Term {
         switch self {
         case .requestVote(let request): request.term
@@ -23,13 +25,16 @@ public enum Message: Hashable, Sendable {
         }
     }
 
-    /// What a message promises, and so what must be saved before it leaves.
+    /// A classification of messages by the state that the sender must save before it may send them.
     package enum Kind: Hashable, Sendable {
-        /// Any peer may send it. The state behind it may be saved later.
+        /// A request that any peer may send, even before the state behind it has been saved.
         case request
-        /// Only the leader of its term sends it. That term must be saved.
+        /// A request that only the leader of a term sends.
+        ///
+        /// The leader must have saved that term first.
         case order
-        /// All state of the sender must be saved (Figure 2, "before responding to RPCs").
+        /// A reply, which may be sent only after all of the sender's state has been saved (Figure
+        /// 2, "before responding to RPCs").
         case reply
     }
 
@@ -41,10 +46,12 @@ public enum Message: Hashable, Sendable {
         }
     }
 
-    /// Whether this answers a request.
+    /// Whether this message is a reply to a request.
     public var isReply: Bool { kind == .reply }
 
-    /// Whether this grants a pre-vote: no peer relies on such a reply, or adopts its term.
+    /// Whether this message grants a pre-vote.
+    ///
+    /// Such a reply promises nothing, and its receiver does not adopt its term.
     package var grantsPreVote: Bool {
         if case .requestVoteReply(let reply) = self {
             reply.isPreVote && reply.isGranted
@@ -53,7 +60,10 @@ public enum Message: Hashable, Sendable {
         }
     }
 
-    /// The candidate or leader that the message names; it must be the sender.
+    /// The candidate or leader that the message names, which must be the peer that actually sent
+    /// it.
+    ///
+    /// It is `nil` for messages that name no peer.
     public var claimedSender: NodeID? {
         switch self {
         case .requestVote(let request): request.candidate
@@ -64,22 +74,23 @@ public enum Message: Hashable, Sendable {
     }
 }
 
-/// A message and its destination.
+/// An outgoing message, together with its destination and its sequence number.
 public struct Envelope: Hashable, Sendable {
-    /// The destination.
+    /// The peer to send the message to.
     public let to: NodeID
 
-    /// The number of the request, which the reply repeats.
+    /// The number that identifies a request, and that the reply to the request repeats.
     ///
-    /// It is the sender's clock in microseconds, counted from a random number of its process. So
-    /// the reply tells the sender when it asked, and a lease begins at that instant. The number
-    /// also exposes replies to older requests and to an earlier process.
+    /// The number is the requester's clock reading in microseconds, plus a random offset that is
+    /// chosen when its process starts. From a reply, the requester can therefore tell when it sent
+    /// the request, which is the time at which a lease begins. It can also recognize replies to
+    /// outdated requests and to an earlier process.
     public let sequence: UInt64
 
-    /// The message.
+    /// The message to send.
     public let message: Message
 
-    /// A message to a peer, with the sequence number of its request.
+    /// Creates an envelope for a request or a reply with the given sequence number.
     public init(to: NodeID, sequence: UInt64, message: Message) {
         self.to = to
         self.sequence = sequence

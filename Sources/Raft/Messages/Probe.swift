@@ -1,73 +1,88 @@
-/// Asks a peer whether it leads, in which term, and what it remembers.
+/// A request that asks a peer for its term, the end of its log, and whether it is the leader.
 ///
-/// A probe is not a heartbeat and promises nothing (see <doc:Algorithm>).
+/// Probes are not part of the Raft paper. A follower uses them to check on a late leader, and a
+/// peer that has just started uses them to learn the state of the cluster. Unlike a heartbeat, a
+/// probe promises nothing (see <doc:Algorithm>).
 public struct Probe: Hashable, Sendable {
     /// The sender's term.
     public let term: Term
 
-    /// Whether the sender misses a heartbeat of the leader of that term.
+    /// Whether the sender has missed a heartbeat from the leader of its term, which prompts the
+    /// receiver to check on the leader too.
     public let isLeaderLate: Bool
 
-    /// Whether the sender's log is damaged, so that it asks for ``Reply/hasWholeLog``.
+    /// Whether the sender's log is damaged, in which case the receiver fills in
+    /// ``Reply/hasWholeLog``.
     public var isLogDamaged = false
 
-    /// The latest term in which the receiver answered the sender, as in ``Reply/rememberedTerm``.
+    /// The latest term in which the receiver of this probe replied to the sender, or `nil` if the
+    /// sender does not report it.
     ///
-    /// A reply would tell that too late, because the receiver answers this probe in the new term.
+    /// As with ``Reply/rememberedTerm``, the receiver uses it to detect that its disk was rolled
+    /// back. Learning the term from a later reply would be too late, because the receiver already
+    /// answers this probe in the new term.
     package var rememberedTerm: Term?
 
-    /// Whether the sender runs a command when it leads.
+    /// Whether the sender is configured to run a service when it is the leader.
     package var hasCommand = false
 
-    /// A probe by a peer in this term.
+    /// Creates a probe from a peer that is in the given term.
     public init(term: Term, isLeaderLate: Bool = false) {
         self.term = term
         self.isLeaderLate = isLeaderLate
     }
 
-    /// The reply.
+    /// A peer's reply to a probe.
     public struct Reply: Hashable, Sendable {
-        /// The term of the peer that replies.
+        /// The current term of the replying peer.
         public let term: Term
 
-        /// Whether that peer leads this term.
+        /// Whether the replying peer is the leader of its term.
         public let isLeader: Bool
 
-        /// Whether that peer has no saved state: it never voted, or has forgotten its votes.
+        /// Whether the replying peer has no saved state, because it has never voted or has lost its
+        /// disk.
         public let isEmpty: Bool
 
-        /// The end of its log.
+        /// The position of the last entry in the replying peer's log.
         public let lastLog: LogPosition
 
-        /// Whether that peer neither leads nor hears a leader.
+        /// Whether the replying peer is not the leader and has not heard from a leader recently.
         public let isLeaderless: Bool
 
-        /// The latest term in which the sender of the probe answered this peer, if this peer says
-        /// so.
+        /// The latest term in which the replying peer has received a reply from the probing peer,
+        /// or `nil` if it does not report one.
         ///
-        /// If the sender's disk was behind that when the sender started, the disk went back.
+        /// If the probing peer started with an earlier term than this on its disk, then its disk
+        /// was rolled back.
         public var rememberedTerm: Term?
 
-        /// The least time since the sender first answered in that term, by this peer's clock.
+        /// A lower bound on the time since the probing peer first replied in ``rememberedTerm``, by
+        /// the replying peer's clock.
         public var rememberedSpan = Duration.zero
 
-        /// Whether that peer may vote, and its disk has every entry that it may have acknowledged.
+        /// Whether the replying peer may vote, and has every entry on its disk that it may ever
+        /// have acknowledged.
         ///
-        /// `nil` from an earlier version, and unless the sender's log is damaged or a recovery may
-        /// depend on the answer.
+        /// It is `nil` unless the probing peer's log is damaged or a recovery may depend on the
+        /// answer. Earlier releases always leave it `nil`.
         public var hasWholeLog: Bool?
 
-        /// Whether that peer hears a missing member from an unknown address, or has not listened for long.
+        /// Whether the replying peer opposes recovering the cluster from a lost majority.
+        ///
+        /// A peer opposes a recovery if it hears a missing member at an unknown address, or if it
+        /// has not been listening for long enough to rule that out.
         package var opposesRecovery = false
 
-        /// Whether that peer runs a command when it leads.
+        /// Whether the replying peer is configured to run a service when it is the leader.
         package var hasCommand = false
 
-        /// The latest term that the process of that peer has led; `nil` unless the sender's log is
-        /// damaged.
+        /// The latest term in which the replying peer's current process was the leader.
+        ///
+        /// It is `nil` unless the probing peer's log is damaged.
         package var ledTerm: Term?
 
-        /// A reply with these results.
+        /// Creates a reply to a probe.
         public init(
             term: Term, isLeader: Bool, isEmpty: Bool, lastLog: LogPosition,
             isLeaderless: Bool = false

@@ -1,28 +1,32 @@
-/// "Invoked by candidates to gather votes (§5.2)" (Figure 2).
+/// The RequestVote RPC, which is "invoked by candidates to gather votes (§5.2)" (Figure 2).
 public struct RequestVote: Hashable, Sendable {
-    /// "Candidate's term"; for a pre-vote, the term of the election that it would start.
+    /// The candidate's term.
+    ///
+    /// In a pre-vote, it is the term that the candidate would start.
     public let term: Term
 
-    /// "Candidate requesting vote".
+    /// The "candidate requesting vote".
     public let candidate: NodeID
 
     /// The "index and term of candidate's last log entry (§5.4)".
     public let lastLog: LogPosition
 
-    /// Whether this request only asks if the candidate could win an election (dissertation §9.6).
+    /// Whether the candidate only asks if it could win, before it starts an election (dissertation
+    /// §9.6).
     public let isPreVote: Bool
 
-    /// The fitness that the candidate claims; only a request for a pre-vote has one.
+    /// How well the candidate could run the service, which is reported only in a pre-vote.
     package var fitness = Fitness()
 
-    /// Whether the leader ordered this election, so that no voter protects the leader (dissertation
-    /// §4.2.3: "permission to disrupt the leader").
+    /// Whether the leader asked for this election, which gives the candidate "permission to disrupt
+    /// the leader" (dissertation §4.2.3).
     public let isLeadershipTransfer: Bool
 
-    /// How long an earlier lease may still run, as that leader said; `nil` if it did not.
+    /// How long an earlier lease may still last according to the leader that handed over, or `nil`
+    /// if no leader has reported that.
     public let lease: Duration?
 
-    /// A request with these arguments.
+    /// Creates a request for a vote or a pre-vote.
     public init(
         term: Term, candidate: NodeID, lastLog: LogPosition, isPreVote: Bool = false,
         isLeadershipTransfer: Bool = false, lease: Duration? = nil
@@ -35,24 +39,25 @@ public struct RequestVote: Hashable, Sendable {
         self.isLeadershipTransfer = isLeadershipTransfer
     }
 
-    /// The reply.
+    /// A voter's reply to a request for a vote or a pre-vote.
     public struct Reply: Hashable, Sendable {
-        /// "currentTerm, for candidate to update itself".
+        /// The voter's "currentTerm, for candidate to update itself".
         public let term: Term
 
-        /// "True means candidate received vote".
+        /// Whether the "candidate received vote".
         public let isGranted: Bool
 
-        /// Whether the request was for a pre-vote.
+        /// Whether this reply answers a request for a pre-vote.
         public let isPreVote: Bool
 
-        /// Whether the voter leads this term.
+        /// Whether the voter is the leader of its term, which is reported only in a pre-vote.
         public let isLeader: Bool
 
-        /// How long a lease that the voter acknowledged may still run; `nil` if it does not say.
+        /// How long an earlier leader's lease may still rely on this voter, or `nil` if the voter
+        /// does not report it.
         public let lease: Duration?
 
-        /// A reply with these results.
+        /// Creates a reply to a request for a vote or a pre-vote.
         public init(
             term: Term, isGranted: Bool, isPreVote: Bool = false, lease: Duration? = nil,
             isLeader: Bool = false

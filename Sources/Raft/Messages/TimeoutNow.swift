@@ -1,30 +1,42 @@
-/// Orders a follower to stand for election at once, without a pre-vote (dissertation §3.10).
+/// A request from the leader that makes a follower start an election at once, without a pre-vote
+/// (dissertation §3.10).
 public struct TimeoutNow: Hashable, Sendable {
-    /// The leader's term; a follower obeys only in exactly this term.
+    /// The leader's term.
+    ///
+    /// A follower obeys the request only if it is in exactly this term.
     public let term: Term
 
-    /// The leader that hands over.
+    /// The leader that is handing over.
     public let leader: NodeID
 
-    /// How long an earlier lease may run after the sending; `nil` if the leader does not say.
+    /// How long a lease of this leader or an earlier one may still last after this request was
+    /// sent.
+    ///
+    /// It is `nil` if the leader does not report it.
     public let lease: Duration?
 
-    /// Whether no lease of this leader or an earlier one can still be running.
+    /// Whether the leases of this leader and of all earlier leaders have ended.
     public var isLeaseFree: Bool { lease == .zero }
 
-    /// Whether the leader's process died, and its guard sent this order instead.
+    /// Whether the leader's process has died, and the guard process that outlives it has sent this
+    /// request on its behalf.
     public let isLeaderDead: Bool
 
-    /// Whether the leader hands over because it hears no other peer.
+    /// Whether the leader is handing over because it receives no messages from any other peer.
     package var isLeaderDeaf = false
 
-    /// Why the follower stands for election; only a hand-over by choice counts as planned.
+    /// The cause of the election that this request triggers.
+    ///
+    /// Only a voluntary hand-over counts as a leadership transfer.
     var cause: ElectionCause {
-        isLeaderDead ? .refused : isLeaderDeaf ? .deposed : .leadershipTransfer
+        if isLeaderDead { return .refused }
+        return isLeaderDeaf ? .deposed : .leadershipTransfer
     }
 
-    /// A request; its lease is rounded up to whole milliseconds, so that nobody claims one too
-    /// early.
+    /// Creates a request to take over from `leader`.
+    ///
+    /// `lease` is rounded up to whole milliseconds, so that the successor never claims its own
+    /// lease too early.
     public init(term: Term, leader: NodeID, lease: Duration?, isLeaderDead: Bool = false) {
         self.term = term
         self.leader = leader
@@ -32,12 +44,13 @@ public struct TimeoutNow: Hashable, Sendable {
         self.lease = lease.map { .milliseconds(max(0, ($0.microseconds + 999) / 1_000)) }
     }
 
-    /// The reply.
+    /// A follower's reply to a TimeoutNow request.
     public struct Reply: Hashable, Sendable {
-        /// The term of the peer that replies: the next one, if it obeyed.
+        /// The follower's current term, which is the term after the leader's if the follower has
+        /// started an election.
         public let term: Term
 
-        /// A reply with this result.
+        /// Creates a reply from a follower that is in the given term.
         public init(term: Term) { self.term = term }
     }
 }

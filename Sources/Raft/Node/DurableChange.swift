@@ -1,31 +1,46 @@
-/// Everything that a step must save before the messages that depend on it may leave, in the order
-/// in which the disk saves it.
+/// The changes that one step of a ``RaftNode`` must save to disk before its replies may be sent.
+///
+/// The properties are listed in the order in which the disk saves them.
 public struct DurableChange: Hashable, Sendable {
-    /// The term and the vote, if they changed.
+    /// The new term and vote, or `nil` if they did not change.
     public private(set) var state: DurableState?
 
-    /// The newest snapshot, if there is a new one; it replaces all entries up to its last one.
+    /// A new snapshot, which replaces all entries up to its last one.
+    ///
+    /// It is `nil` if there is no new snapshot.
     public private(set) var snapshot: Snapshot?
 
-    /// The change of the log, if any.
+    /// The change to the log, or `nil` if the log did not change.
     public private(set) var log: LogChange?
 
-    /// Whether the peer is drained, if that changed.
+    /// Whether the peer is now drained, which means that it avoids leading.
+    ///
+    /// It is `nil` if the setting did not change.
     public private(set) var isDrained: Bool?
 
-    /// Whether the peer is paused, if that changed.
+    /// Whether the peer is now paused by `raftctl pause`.
+    ///
+    /// It is `nil` if the setting did not change.
     package private(set) var isPaused: Bool?
 
-    /// The span for which the peer's acknowledgements bind it, if that changed.
+    /// How long a leader's lease may rely on an acknowledgement from this peer.
+    ///
+    /// It is `nil` if the duration did not change.
+    ///
+    /// The duration is the peer's minimum election timeout. It is saved so that the peer still
+    /// honors its acknowledgements after it restarts with a shorter timeout.
     package private(set) var promiseSpan: Duration?
 
-    /// The number of this change among those of the node; `nil` if a step did not make it.
+    /// The serial number that the node gave to this change.
+    ///
+    /// It is `nil` if the change was not made by a step.
     var number: Int?
 
-    /// Whether the snapshot and the log are still to be saved, because the disk was full.
+    /// Whether this change was saved without its snapshot and its log entries, because the disk was
+    /// full.
     private(set) var isWithoutLog = false
 
-    /// A change of these parts.
+    /// Creates a change from its parts, where `nil` stands for a part that did not change.
     public init(
         state: DurableState?, snapshot: Snapshot? = nil, log: LogChange?, isDrained: Bool? = nil
     ) {
@@ -35,24 +50,24 @@ public struct DurableChange: Hashable, Sendable {
         self.isDrained = isDrained
     }
 
-    /// A change of the span for which the peer's acknowledgements bind it.
+    /// Creates a change that only saves a new ``promiseDuration``.
     package init(promiseSpan: Duration) { self.promiseSpan = promiseSpan }
 
     package init(isPaused: Bool) { self.isPaused = isPaused }
 
-    /// Whether it changes anything other than the snapshot and the log.
+    /// Whether this change affects anything other than the snapshot and the log.
     package var changesStateRecord: Bool {
         state != nil || isDrained != nil || promiseSpan != nil || isPaused != nil
     }
 
-    /// Whether two changes have the same effect, whatever their numbers are.
+    /// Returns whether two changes have the same effect on the disk, ignoring their serial numbers.
     public static func == (one: DurableChange, other: DurableChange) -> Bool {
         one.state == other.state && one.snapshot == other.snapshot && one.log == other.log
             && one.isDrained == other.isDrained && one.promiseSpan == other.promiseSpan
             && one.isPaused == other.isPaused
     }
 
-    /// Hashes the effect.
+    /// Hashes the contents of the change, ignoring its serial number.
     public func hash(into hasher: inout Hasher) {
         hasher.combine(state)
         hasher.combine(snapshot)
@@ -61,34 +76,40 @@ public struct DurableChange: Hashable, Sendable {
         hasher.combine(promiseSpan)
     }
 
-    /// The first index that the change rewrites: 1 if a snapshot replaces the whole log.
+    /// The first log index that this change rewrites, which is 1 if a snapshot replaces the whole
+    /// log.
+    ///
+    /// It is `nil` if the change writes no log entries and deletes none.
     var firstIndex: LogIndex? { log.map { snapshot == nil ? $0.start : LogIndex(1) } }
 }
 
-/// The state of the state machine after an entry (§7).
+/// A copy of the state machine's state, which replaces the log up to a certain entry (§7).
 public struct Snapshot: Hashable, Sendable {
-    /// The last entry that it replaces: "lastIncludedIndex" and "lastIncludedTerm" (Figure 13).
+    /// The last log entry that the snapshot replaces, which Figure 13 calls "lastIncludedIndex" and
+    /// "lastIncludedTerm".
     public let last: LogPosition
 
-    /// The state, opaque to Raft and to the disk.
+    /// The serialized state, which neither Raft nor the storage layer interprets.
     public let data: [UInt8]
 
-    /// The state after this entry.
+    /// Creates a snapshot of the state that results from applying the log up to `last`.
     public init(last: LogPosition, data: [UInt8]) {
         self.last = last
         self.data = data
     }
 }
 
-/// A change of the log: new entries replace its end.
+/// A change that replaces the end of the log with new entries.
 public struct LogChange: Hashable, Sendable {
-    /// The first index that the change replaces, with all later ones.
+    /// The index of the first entry to replace.
+    ///
+    /// All later entries are replaced as well.
     public let start: LogIndex
 
-    /// The new entries; the first of them is at ``start``.
+    /// The new entries, the first of which belongs at ``start``.
     public private(set) var entries: [LogEntry]
 
-    /// The change that puts these entries at this index.
+    /// Creates a change that replaces the log from `start` onward with `entries`.
     public init(start: LogIndex, entries: [LogEntry]) {
         self.start = start
         self.entries = entries
@@ -96,12 +117,12 @@ public struct LogChange: Hashable, Sendable {
 }
 
 extension Log {
-    /// The log that is on a disk after the disk has saved a change.
+    /// Returns the log that a disk holds after it has saved `change` on top of this log.
     package func saving(_ change: DurableChange) -> Log {
         var log = self
         if let base = change.snapshot?.last {
             // The entries that the change replaces may have a lower term than the snapshot's last
-            // entry. A log with such entries would be invalid, so they are dropped first.
+            // entry. Terms in a log must never decrease, so those entries are dropped first.
             let end = change.log?.start ?? last.index.next
             log = Log(Array(suffix(after: base.index).prefix { $0.index < end }), after: base)
         }
@@ -109,18 +130,22 @@ extension Log {
         return log
     }
 
-    /// Replaces the end of the log by other entries.
+    /// Replaces the end of the log with the entries of `change`.
     package mutating func make(_ change: LogChange) {
-        precondition(
-            change.start > base.index && change.start <= last.index.next, "a log has no gaps")
+        precondition(change.start > base.index, "a log has no gaps")
+        precondition(change.start <= last.index.next, "a log has no gaps")
         removeAll(from: change.start)
         for entry in change.entries { append(entry) }
     }
 }
 
-// A full disk can still save the state, which has its place.
+// A full disk cannot append to the log. It can still save the term and the vote, because their
+// space is already allocated.
 extension DurableChange {
-    /// The part that a full disk has saved; hand it in as ``Event/persisted(_:)``.
+    /// The part of this change that a full disk can save, which is everything except the snapshot
+    /// and the log.
+    ///
+    /// Once that part is saved, pass it to the node in ``Event/persisted(_:)``.
     package var withoutLog: DurableChange {
         var change = self
         change.snapshot = nil
@@ -129,7 +154,8 @@ extension DurableChange {
         return change
     }
 
-    /// The part that is left to save after ``withoutLog``.
+    /// The snapshot and the log entries, which remain to be saved after ``withoutLog`` has been
+    /// saved.
     package var logOnly: DurableChange {
         var change = DurableChange(state: nil, snapshot: snapshot, log: log)
         change.number = number
@@ -137,11 +163,12 @@ extension DurableChange {
     }
 }
 
-// Merges changes, so that a disk can write them together.
+// Consecutive changes can be merged, so that the disk writes them together.
 extension DurableChange {
-    /// A single change with the effect of this one and then of `next`.
+    /// Returns a single change that has the effect of this change followed by `next`.
     ///
-    /// It appends in place, because a change grows with every step while a disk hangs.
+    /// The entries are appended in place, because the merged change grows with every step while a
+    /// disk hangs.
     package consuming func followed(by next: DurableChange) -> DurableChange {
         if let last = next.snapshot?.last { log = log?.cut(after: last.index) }
         if let later = next.log { log = log.take()?.followed(by: later) ?? later }
@@ -154,7 +181,8 @@ extension DurableChange {
         return self
     }
 
-    /// A change without entries, which only tells from where these changes rewrite the log.
+    /// Returns a change without entries that only records the first log index that `changes`
+    /// rewrite.
     static func outline(of changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
         let start = changes.compactMap(\.firstIndex).min()
         var outline = DurableChange(
@@ -165,7 +193,7 @@ extension DurableChange {
 }
 
 extension LogChange {
-    /// The part of this change that remains after a snapshot that ends at `index`.
+    /// Returns the part of this change that is not covered by a snapshot that ends at `index`.
     fileprivate func cut(after index: LogIndex) -> LogChange {
         guard start <= index else { return self }
         return LogChange(start: index.next, entries: Array(entries.drop { $0.index <= index }))

@@ -1,55 +1,73 @@
-/// Everything that can happen to a peer.
+/// An input to a ``RaftNode``, such as a message, the passing of time or a client's command.
 public enum Event: Hashable, Sendable {
-    /// Time has passed; the shell sends this event at the node's ``RaftNode/deadline``.
+    /// Time has passed.
+    ///
+    /// The caller sends this event when its clock reaches ``RaftNode/deadline``.
     case clockAdvanced
 
-    /// A message arrived from a configured peer.
+    /// A message has arrived from a configured peer, with the sequence number from its
+    /// ``Envelope``.
     case received(Message, from: NodeID, sequence: UInt64)
 
-    /// A peer's host refused a datagram, because no process listens there: a hint, no proof.
+    /// A peer's machine refused a datagram because no process listens on the port.
+    ///
+    /// This suggests that the peer's process has died. It is not a proof, because a refusal is easy
+    /// to forge.
     case connectionRefused(by: NodeID)
 
-    /// The leader should hand over: to this peer, or to the best follower if `nil`.
+    /// The leader should transfer its leadership to the given peer.
+    ///
+    /// If the peer is `nil`, the leader chooses the best follower.
     case transferRequested(to: NodeID?)
 
-    /// The peer should not stand for election for a while, unless a leader hands over to it.
+    /// The peer should not start an election for the given duration, unless a leader hands over to
+    /// it.
     case electionCooldown(for: Duration)
 
-    /// Whether the peer wants to lead, until the next such event; if not, it is drained.
+    /// Sets whether the peer wants to lead.
     ///
-    /// A drained peer votes, but it does not take over from a leader. It stands for election only
-    /// if a candidate lacks entries that it has, or if it has led the present term. A drained leader
-    /// leads on until it is asked to hand over (see ``RaftNode/preferredSuccession(at:isPreempting:)``).
+    /// A peer that does not want to lead is called *drained*.
+    ///
+    /// A drained peer still votes, but it does not take over from a leader. It starts an election
+    /// only if it has entries that a candidate lacks, or if it was the leader of the current term.
+    /// A drained leader keeps leading until it is asked to hand over (see
+    /// ``RaftNode/preferredSuccession(at:isPreempting:)``).
     case willingness(Bool)
 
-    /// The operator vouches that this peer has forgotten no promise, so it may vote at once.
+    /// The operator guarantees that this peer has not forgotten any vote or acknowledgement, so the
+    /// peer may vote at once.
     ///
-    /// Either no process has ever run under its id, or its set of peers is the current one (see
-    /// <doc:Safety>).
+    /// The operator can know this if no process has ever run under the peer's id, or if the peer's
+    /// list of members is the current one (see <doc:Safety>).
     case firstRunVouched
 
-    /// Another peer remembers a later term of this peer than this peer's disk had at the start.
+    /// The peer's disk was rolled back to an earlier state, so the peer may have forgotten a vote.
     ///
-    /// So the disk went back to an earlier state, and the peer continues as if the disk were empty.
-    /// A leader has to hand over first.
+    /// The evidence is that another peer remembers this peer in a later term than the one that was
+    /// on the disk at startup. The peer continues as if its disk were empty. A leader ignores this
+    /// event, so it has to hand over first.
     case promisesForgotten
 
-    /// The disk has saved the change of a step, and those of all earlier steps.
+    /// The disk has saved the given change and the changes of all earlier steps.
     ///
-    /// Only then does a candidate count its own vote, a leader count its own entries (dissertation
-    /// §10.2.1), and a follower acknowledge entries.
+    /// Only after this event does a candidate count its own vote, a leader count its own entries
+    /// (dissertation §10.2.1), and a follower acknowledge entries.
     ///
-    /// The shell may handle other events during a slow flush. It must then save the changes in the
-    /// order of the steps. While it saves a term or a vote, it must hold back the promises of later
-    /// steps, and release them in order.
+    /// The caller may deliver other events during a slow flush. It must then save the changes in
+    /// the order of their steps. While it saves a term or a vote, it must also hold back the
+    /// ``Output/Promises`` of later steps, and release them in order afterwards.
     case persisted(DurableChange)
 
-    /// A client proposes a command for the log (§5.3); ``Output/proposal`` has the outcome.
+    /// A client proposes a command for the log (§5.3).
+    ///
+    /// The result is in ``Output/proposal``.
     case proposed(command: [UInt8])
 
-    /// A client proposes adjacent commands; the outcome has the position of the last one.
+    /// A client proposes several commands that must be adjacent in the log.
+    ///
+    /// ``Output/proposal`` has the position of the last command.
     case proposedTogether([[UInt8]])
 
-    /// The shell took a snapshot of the state machine after a committed entry (§7).
+    /// The caller has taken a snapshot of the state machine after applying a committed entry (§7).
     case snapshotTaken(Snapshot)
 }

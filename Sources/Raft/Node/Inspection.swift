@@ -1,18 +1,22 @@
-/// The state of a node for recordings: the "State" box of Figure 2, the timers and the votes.
+/// A read-only summary of a ``RaftNode``, which the simulator records to show a run step by step.
+///
+/// It contains the "State" box of Figure 2, the timers and the votes.
 package struct Inspection: Hashable, Sendable {
-    /// "Each server is in one of three states: leader, follower, or candidate" (§5.1).
+    /// The role of a peer, which is "one of three states: leader, follower, or candidate" (§5.1).
     package enum RoleName: String, Hashable, Sendable { case follower, candidate, leader }
 
-    /// How a follower judges its leader's health; `off` if there is no leader to judge.
+    /// A follower's opinion of its leader's health, which is `off` if the follower is not
+    /// monitoring a leader.
     package enum Health: String, Hashable, Sendable { case off, trusting, probing, suspecting }
 
-    /// How far one follower is, as its leader sees it (Figure 2, "Volatile state on leaders").
+    /// The leader's nextIndex and matchIndex for one follower (Figure 2, "Volatile state on
+    /// leaders").
     package struct Follower: Hashable, Sendable {
         package let peer: NodeID
         package let next, match: LogIndex
     }
 
-    /// The votes for and against a candidate, in the order of the voters' ids.
+    /// The peers that have granted or refused a candidate their vote, sorted by id.
     package struct Votes: Hashable, Sendable {
         package let granted, refused: [NodeID]
 
@@ -24,31 +28,40 @@ package struct Inspection: Hashable, Sendable {
 
     package private(set) var role = RoleName.follower
 
-    /// Figure 2's currentTerm and votedFor, and the leader of that term.
+    /// The peer's current term, which is currentTerm in Figure 2.
     package let term: Term
+    /// The candidate that the peer voted for in this term, which is votedFor in Figure 2.
     package let vote: NodeID?
+    /// The leader of the current term, or `nil` if the peer does not know of one.
     package let leader: NodeID?
 
-    /// Whether the peer has voting rights.
+    /// Whether the peer has ``VotingRights``, which a peer with an empty disk must first obtain
+    /// from the other peers.
     package let mayVote: Bool
 
-    /// Figure 2's commitIndex, and the terms of the entries of log[], the first of them at index 1.
+    /// The index of the last entry that is known to be committed, which is commitIndex in Figure 2.
     package let commit: LogIndex
+    /// The term of each entry in the log, in the order of the entries.
     package let entryTerms: [Term]
 
-    /// The votes in the current election or pre-vote.
+    /// The votes in the peer's current election or pre-vote, or `nil` if neither is in progress.
     package private(set) var votes: Votes?
 
     package let electionDeadline: Instant?
     package private(set) var health = Health.off
 
-    /// Figure 2's nextIndex[] and matchIndex[], for a leader.
+    /// The replication progress of each follower.
+    ///
+    /// It is empty unless the peer is the leader.
     package private(set) var followers: [Follower] = []
 
-    /// When the leader may rely on being the only one, unless a majority answers again.
+    /// The interval in which the leader can be sure that it is the only leader, unless a majority
+    /// extends the interval by replying again.
+    ///
+    /// It is `nil` if the peer has no such lease.
     package private(set) var lease: Range<Instant>?
 
-    /// Describes a node at this instant of its clock.
+    /// Creates a summary of `node` at the time `now` on the node's own clock.
     package init(of node: RaftNode, at now: Instant) {
         term = node.durable.term
         vote = node.durable.vote
@@ -84,16 +97,23 @@ package struct Inspection: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// When a follower or a candidate stands for election, if nothing happens before.
+    /// The time at which this follower or candidate starts an election if nothing else happens
+    /// first.
+    ///
+    /// It is `nil` for a leader.
     package var electionDeadline: Instant? {
         role.follower?.timer.standsAt ?? role.candidate?.electionDeadline
     }
 
-    /// When this peer last heard that its leader still leads; `nil` if it follows nobody.
+    /// The time at which this follower last heard from its leader.
+    ///
+    /// It is `nil` if this peer does not follow a leader.
     package var lastLeaderContact: Instant? {
         role.follower?.leader == nil ? nil : role.follower?.lastContact
     }
 
-    /// Figure 2's matchIndex[], in the order of ``others``; empty, unless this peer leads.
+    /// The leader's matchIndex for each peer in ``others``, in the same order.
+    ///
+    /// It is empty unless this peer is the leader.
     package var matchIndices: [LogIndex] { others.compactMap { role.leader?[$0]?.match } }
 }

@@ -1,15 +1,17 @@
-/// A field of a log line, for programs.
+/// A named value in a structured log line, which programs can read without parsing the message.
 public struct LogField: Hashable, Sendable {
-    /// The value of a field.
+    /// The value of a log field, which is a number or a string.
     public enum Value: Hashable, Sendable {
         case number(UInt64)
         case text(String)
     }
 
-    /// The name of the field, which means the same in every event.
+    /// The name of the field.
+    ///
+    /// A name has the same meaning in every kind of log line.
     public let name: String
 
-    /// The value.
+    /// The value of the field.
     public let value: Value
 
     package static func number(_ name: String, _ number: UInt64) -> LogField {
@@ -20,6 +22,8 @@ public struct LogField: Hashable, Sendable {
         LogField(name: name, value: .text(text))
     }
 
+    /// Returns a field that holds a duration in microseconds, and appends that unit to the field's
+    /// name.
     package static func span(_ name: String, _ span: Duration) -> LogField {
         .number("\(name)Microseconds", UInt64(max(0, span.microseconds)))
     }
@@ -30,7 +34,8 @@ public struct LogField: Hashable, Sendable {
 
     package static func reason(_ word: String) -> LogField { .text("reason", word) }
 
-    /// The reason, in the words of a system, a file or a library.
+    /// Returns a field that holds free-form text about a cause, such as an error message from the
+    /// system or a library.
     package static func detail(_ text: String) -> LogField { .text("detail", text) }
 }
 
@@ -38,10 +43,10 @@ public struct LogField: Hashable, Sendable {
 public enum LogLevel: String, Comparable, Sendable, CaseIterable {
     case error, warning, info, debug
 
-    /// Whether one level is more severe than the other.
+    /// Returns whether the first level is more severe than the second.
     public static func < (one: LogLevel, other: LogLevel) -> Bool { one.rank < other.rank }
 
-    /// The verbosity: 0 for errors, up to 3 for every detail of an election.
+    /// The verbosity of this level, from 0 for errors to 3 for every detail of an election.
     public var rank: Int {
         switch self {
         case .error: 0

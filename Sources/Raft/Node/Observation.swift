@@ -1,51 +1,62 @@
-/// An event inside a peer, in the words of logs, traces, tests and documentation.
+/// Something that happened inside a peer, which the peer reports for use in logs, traces and tests.
 public enum Observation: Hashable, Sendable, CustomStringConvertible {
-    /// An empty peer learned that the cluster is new, so it may vote.
+    /// The peer started with an empty disk and has learned that the cluster is new, so it may vote.
     case bootstrapped
-    /// A peer with an empty disk learned above which term it may vote.
+    /// The peer started with an empty disk and has learned that it may vote in terms above the
+    /// given one.
     case votingRightsRecovered(above: Term)
     /// The leader's heartbeat is late, so the peer probes the leader.
     case heartbeatLate(leader: NodeID)
-    /// The leader answered, or its heartbeat came after all.
+    /// The suspected leader has answered a probe or sent a heartbeat, so the peer trusts it again.
     case suspicionLifted(leader: NodeID)
-    /// The leader seems to be gone.
+    /// The peer suspects that its leader has failed, for the given reason.
     case leaderSuspected(NodeID, ElectionCause)
-    /// The peer asks the others whether they would vote for it in this term.
+    /// The peer has begun to ask the other peers whether they would vote for it in the given term.
     case preVoteStarted(Term, ElectionCause)
+    /// The peer has refused a candidate's request for a pre-vote.
     case preVoteRefused(NodeID, Term, VoteRefusal)
-    /// The peer stands for election.
+    /// The peer has become a candidate in the given term.
     case electionStarted(Term, ElectionCause)
-    /// The peer voted for another one.
+    /// The peer has voted for another peer in the given term.
     case voteGranted(NodeID, Term)
+    /// The peer has refused a candidate's request for a vote.
     case voteRefused(NodeID, Term, VoteRefusal)
-    /// The peer lost its election.
+    /// The peer has lost its election in the given term.
     case electionLost(Term)
-    /// The peer leads.
+    /// The peer has won its election and is now the leader.
     case leadershipWon(Term, votes: Int, of: Int, ElectionCause)
-    /// The peer no longer leads.
+    /// The peer has stepped down as the leader of the given term.
     case leadershipLost(Term, StepDownReason)
-    /// The peer follows a leader, which was elected for this reason.
+    /// The peer has begun to follow a leader.
+    ///
+    /// The cause says why that leader was elected, and is `nil` if the leader did not say.
     case following(NodeID, Term, ElectionCause?)
-    /// The peer saw a higher term.
+    /// The peer has adopted a higher term from another peer's message.
     case termAdvanced(Term, by: NodeID)
-    /// The leader told a follower to take over.
+    /// The leader has begun to transfer its leadership to the given follower.
     case transferStarted(to: NodeID, Term)
-    /// The peer was asked to hand over, and cannot.
+    /// The peer was asked to transfer the leadership, but cannot do so.
     case transferRefused(TransferRefusal)
-    /// A majority always answers too late to renew the lease, unless this timeout is configured.
+    /// A majority repeatedly replies too late for the leader to renew its lease in time.
+    ///
+    /// `timeoutToConfigure` is an election timeout that would be long enough. It is `nil` if no
+    /// allowed timeout is long enough.
     case leaseOutOfReach(roundTrip: Duration, timeoutToConfigure: ClosedRange<Duration>?)
-    /// The peer cannot vote yet. It needs an answer from all others, and these have not answered.
+    /// The peer cannot vote until every other peer has replied to it, and the given peers have not
+    /// replied yet.
     case votingRightsAwaited([NodeID])
-    /// The operator vouched that this peer has forgotten no promise, so it may vote.
+    /// The operator has guaranteed that this peer has not forgotten any vote or acknowledgement, so
+    /// the peer may vote.
     case votingRightsVouched
-    /// Entries up to this index are committed.
+    /// The entries up to the given index are now committed.
     case committed(LogIndex)
-    /// A peer claims to be a second leader of the term, or contradicts committed entries.
+    /// Another peer claims to be a second leader of the term, or has sent entries that conflict
+    /// with committed ones.
     case contradicted(by: NodeID, Term)
 }
 
 extension Observation {
-    /// The kinds of observations, by their names in logs, recordings and programs.
+    /// The kind of an observation, whose raw value names it in logs, recordings and JSON output.
     public enum Kind: String, Hashable, Sendable, CaseIterable {
         case bootstrapped, votingRightsRecovered, votingRightsAwaited, votingRightsVouched
         case heartbeatLate, suspicionLifted, leaderSuspected
@@ -56,7 +67,9 @@ extension Observation {
         case leaseOutOfReach, committed, contradicted
     }
 
-    /// The log line about an observation.
+    /// The parts of the log line that describes an observation.
+    ///
+    /// The message and the fields are computed only when they are needed.
     private struct Account {
         let kind: Kind
         let level: LogLevel
@@ -64,12 +77,12 @@ extension Observation {
         let words: () -> String
 
         init(
-            _ level: LogLevel, _ kind: Kind, _ words: @autoclosure @escaping () -> String,
+            _ level: LogLevel, _ kind: Kind, _ message: @autoclosure @escaping () -> String,
             _ fields: @autoclosure @escaping () -> [LogField] = []
         ) {
             self.kind = kind
             self.level = level
-            self.words = words
+            self.words = message
             self.fields = fields
         }
     }
@@ -170,19 +183,20 @@ extension Observation {
         }
     }
 
-    /// The kind of observation.
+    /// The kind of this observation, without its associated values.
     public var kind: Kind { account.kind }
 
-    /// Its name in logs, recordings and programs.
+    /// The name of this observation in logs, recordings and JSON output.
     public var name: String { kind.rawValue }
 
-    /// The severity.
+    /// The severity at which this observation is logged.
     public var level: LogLevel { account.level }
 
-    /// Whether it appears only in a debug log.
+    /// Whether this observation is logged only at the debug level.
     public var isDetail: Bool { level == .debug }
 
-    /// Whether the leader changed, as far as this peer knows.
+    /// Whether this observation reports that the peer has won or lost the leadership, or has found
+    /// a new leader.
     public var isAboutLeadership: Bool {
         switch self {
         case .leadershipWon, .leadershipLost, .following: true
@@ -190,12 +204,13 @@ extension Observation {
         }
     }
 
-    /// The stages of this peer's own elections, for counters.
+    /// A stage of an election in which this peer is the candidate, as counted in the metrics.
     package enum ElectionOutcome: String, Hashable, Sendable, CaseIterable {
         case started, won, lost
     }
 
-    /// The stage of this peer's own election, if the observation is about one.
+    /// The stage of this peer's own election that the observation reports, or `nil` if it reports
+    /// something else.
     package var election: ElectionOutcome? {
         switch self {
         case .electionStarted: .started
@@ -205,13 +220,17 @@ extension Observation {
         }
     }
 
-    /// The fields of its log line, for programs.
+    /// The machine-readable fields of this observation's log line.
     public var fields: [LogField] { account.fields() }
 
-    /// The text of its log line.
+    /// The human-readable message of this observation's log line.
     public var description: String { account.words() }
 
-    /// Advice for a timing that the round trips do not fit.
+    /// Returns advice for an operator whose network is too slow for the configured election
+    /// timeout.
+    ///
+    /// `timeout` is the election timeout to recommend. Pass `nil` if no allowed timeout is long
+    /// enough.
     public static func advice(_ timeout: ClosedRange<Duration>?) -> String {
         guard let timeout else { return "no timing fits that: bring the peers nearer together" }
         return "in cluster.json, set \"electionTimeoutMilliseconds\": "

@@ -1,26 +1,38 @@
-/// The result of a step: state to save, messages to send, and observations.
+/// The result of one step of a ``RaftNode``: the state to save, the messages to send, and the
+/// observations to log.
 ///
-/// A promise cannot leave before the state that it depends on is saved. Persistent state is
-/// "updated on stable storage before responding to RPCs" (Figure 2).
+/// Figure 2 requires that persistent state is "updated on stable storage before responding to
+/// RPCs". This type enforces the rule: the only way to get the replies is
+/// ``release(afterSavingWith:)``, which saves the state first.
+///
+/// Suppose that peer 2 votes for peer 1 in term 5, sends its reply, and crashes before the vote
+/// reaches the disk. After its restart, peer 2 does not remember the vote, and votes for peer 3 in
+/// the same term. Peers 1 and 3 now each have two of three votes, so term 5 has two leaders. If the
+/// vote is saved first, a crash can only lose the reply, and peer 1 asks again.
 public struct Output: Hashable, Sendable {
     var durableChange: DurableChange?
     var promises = Promises()
 
-    /// The requests to other peers, which leave before the save (dissertation §10.2.1).
+    /// The requests to other peers, which may be sent before the state is saved (dissertation
+    /// §10.2.1).
     public internal(set) var requests: [Envelope] = []
 
-    /// The observations, in order; they may be logged before anything is saved.
+    /// The observations of the step, in order.
+    ///
+    /// They may be logged before the state is saved.
     public internal(set) var observations: [Observation] = []
 
-    /// The outcome of proposed commands, if the event proposed any.
+    /// The outcome of the proposed commands, or `nil` if the event was not a proposal.
     public internal(set) var proposal: ProposalOutcome?
 
-    /// Saves the change, and only then returns the promises that depend on it.
+    /// Calls `save` with the state that the step has changed, and then returns the replies and
+    /// committed entries that depend on that state.
     ///
-    /// Tell the node after `save` has written the change to the disk (``Event/persisted(_:)``). All
-    /// earlier changes are on the disk by then, unless the shell handles events during a flush.
+    /// Once the change is on the disk, report it to the node with ``Event/persisted(_:)``. All
+    /// earlier changes are on the disk by then, unless the caller delivers events during a flush.
     ///
-    /// - Throws: what `save` throws. The promises are then lost, as they must be.
+    /// - Throws: The error that `save` throws. The promises are then discarded, because they must
+    ///   never be sent without the saved state.
     public consuming func release<Failure: Error>(
         afterSavingWith save: (DurableChange) throws(Failure) -> Void
     ) throws(Failure) -> Promises {
@@ -28,15 +40,18 @@ public struct Output: Hashable, Sendable {
         return promises
     }
 
-    /// Everything that leaves a peer only after the state that it depends on is on the disk.
+    /// The results of a step that may leave the peer only after the step's state is on the disk.
     public struct Promises: Hashable, Sendable {
         /// The replies to other peers.
         public internal(set) var replies: [Envelope] = []
 
-        /// The snapshot that replaces the state machine before ``committed`` is applied.
+        /// A snapshot to restore the state machine from before ``committed`` is applied, or `nil`
+        /// if the step installed none.
         public internal(set) var snapshot: Snapshot?
 
-        /// The newly committed entries, in order; a node hands out each entry once.
+        /// The newly committed entries, in order.
+        ///
+        /// A node returns each entry only once.
         public internal(set) var committed: [LogEntry] = []
     }
 }

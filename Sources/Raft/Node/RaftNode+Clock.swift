@@ -1,5 +1,6 @@
 extension RaftNode {
-    /// Does everything that is due.
+    /// Does all the work whose deadline has passed, such as sending heartbeats, repeating requests
+    /// or starting an election.
     mutating func advanceClock(_ step: inout Step) {
         askForRecovery(&step)
         askAfterRestart(&step)
@@ -21,15 +22,17 @@ extension RaftNode {
             return
         }
         if let due = follower.failureDetector.deadline, step.now >= due { watchLeader(&step) }
-        // The call above may have ended the pre-vote by winning it.
+        // Advancing the failure detector may have won the pre-vote, so the role is read again.
         if let preVote = role.follower?.preVote, step.now >= preVote.requests.next {
             askForPreVotes(&step)
         }
     }
 
+    /// Probes the leader, or confirms the suspicion if the grace period after a refused connection
+    /// has ended.
     private mutating func watchLeader(_ step: inout Step) {
         guard case .refused = role.follower?.failureDetector else { return probeLeader(&step) }
-        // The leader did not contradict the refusal in time.
+        // The leader did not reply during the grace period.
         role.follower?.failureDetector = .suspecting(.refused)
         settlePreVote(&step)
     }
@@ -48,7 +51,10 @@ extension RaftNode {
         }
     }
 
-    /// Sends what is due, or steps down without a majority (dissertation §6.2).
+    /// Sends the leader's heartbeats, probes and retries that are due.
+    ///
+    /// The leader steps down instead if no majority has replied for the maximum election timeout
+    /// (dissertation §6.2).
     private mutating func advanceLeader(_ leader: Leader, _ step: inout Step) {
         let contact = quorumContact(of: leader, at: step.now)
         guard step.now < contact + timing.electionTimeout.upperBound else {
@@ -57,8 +63,9 @@ extension RaftNode {
         if let due = leader.failureDetector.deadline, step.now >= due { probeFollowers(&step) }
         if let transfer = leader.transfer, step.now >= transfer.deadline { continueTransfer(&step) }
         guard isLeader else { return }
-        // Going back comes first. Otherwise a heartbeat and a longer request would have one sequence
-        // number, and an earlier version's reply to the heartbeat would count for both.
+        // Rewind to the unanswered entries before sending heartbeats. Otherwise, a heartbeat and a
+        // longer request would share a sequence number, and the reply of an earlier release to the
+        // heartbeat would count for both.
         let unanswered = leader.followers.filter { $0.resendAt.map { $0 <= step.now } ?? false }
         for follower in unanswered { role.leader?[follower.peer]?.goBack() }
         sendHeartbeats(&step)

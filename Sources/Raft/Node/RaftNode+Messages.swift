@@ -1,15 +1,18 @@
 extension RaftNode {
-    /// Handles a message by the box of Figure 2 that it belongs to, if its sender is the named
-    /// member.
+    /// Passes a message to the handler for its type, after adopting the message's term if that term
+    /// is higher.
+    ///
+    /// The message is ignored if its sender is neither a member nor a learner, or if the message
+    /// names another peer as its candidate or leader.
     mutating func receive(_ message: Message, from peer: NodeID, _ step: inout Step) {
-        guard others.contains(peer) || learners.contains(peer),
-            message.claimedSender ?? peer == peer
-        else { return }
+        guard others.contains(peer) || learners.contains(peer) else { return }
+        if let claimedSender = message.claimedSender, claimedSender != peer { return }
         noteReception(&step)
         if case .probe(let probe) = message { noteDamagedPeer(probe, &step) }
         if case .probeReply(let reply) = message {
-            // This comes before the message's term. A higher term ends a bootstrap with unlimited
-            // voting rights, but this reply may show that the cluster is not new.
+            // Handle the reply before adopting its term. Adopting a higher term would complete a
+            // bootstrap and grant unlimited voting rights, although this reply may show that the
+            // cluster is not new.
             handleRecoveryReply(reply, from: peer, &step)
             noteSameTiming(of: peer, &step)
         }
@@ -28,10 +31,11 @@ extension RaftNode {
         }
     }
 
-    /// Whether this peer must adopt the message's term.
+    /// Returns whether the rule "adopt a higher term" applies to `message`.
     ///
-    /// A request for a pre-vote and its grant name a term that no peer has to be in yet. A vote
-    /// request has no effect while a leader is alive.
+    /// There are two exceptions. A pre-vote request and its grant belong to an election that has
+    /// not started, so no peer has to enter its term. A vote request has no effect while this peer
+    /// protects a live leader.
     private func isBindingTerm(of message: Message, _ now: Instant) -> Bool {
         guard case .requestVote(let request) = message else { return !message.grantsPreVote }
         return !request.isPreVote && !isProtected(from: request, at: now)
@@ -53,8 +57,11 @@ extension RaftNode {
         if let deposed { stand(after: deposed, &step) }
     }
 
-    /// The leader that a message of a later term deposes, if no successor is known: this peer if a
-    /// majority heard it until now, or the sender.
+    /// Returns the leader that loses its office through a message with a higher term, when the
+    /// message names no candidate or new leader.
+    ///
+    /// The result is this peer if it was a healthy leader until now, or the sender if this peer was
+    /// following the sender. In all other cases it is `nil`.
     private func leaderDeposed(by message: Message, from peer: NodeID, at now: Instant) -> NodeID? {
         guard message.claimedSender == nil else { return nil }
         if case .probeReply(let reply) = message, reply.isLeader { return nil }
@@ -65,19 +72,20 @@ extension RaftNode {
         }
     }
 
-    /// Plans to ask for pre-votes after a leader was deposed.
+    /// Schedules an early pre-vote, because `leader` no longer leads and no successor is known.
     ///
-    /// The deposed leader asks at once, because it most likely has everything that it needs to be
-    /// elected again. The others wait for their turn and for a round trip, because the leader may
-    /// have handed over to a peer that they do not hear yet.
+    /// If this peer is the former leader, it starts almost at once, because it most likely has
+    /// everything that it needs to be elected again. Any other peer waits for its election slot
+    /// plus one round trip, because the leader may have handed over to a peer that has not been
+    /// heard yet.
     mutating func stand(after leader: NodeID, _ step: inout Step) {
-        let turn =
+        let slot =
             leader == id
             ? step.now + step.draw(from: Timing.turnJitter)
             : turn(after: leader, &step) + Timing.stagger + (role.follower?.roundTrip ?? .zero)
         role.follower?.failureDetector = .suspecting(.deposed)
         role.follower?.lost.unheard = nil
-        role.follower?.timer.turn = turn
+        role.follower?.timer.turn = slot
     }
 
     /// Becomes a follower without a leader; a follower's election timer runs on.

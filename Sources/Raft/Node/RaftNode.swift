@@ -1,142 +1,205 @@
-/// One peer of a Raft cluster, as a value: everything in Figure 2 that it takes to elect a leader,
-/// to lead and to follow.
+/// One peer of a Raft cluster, which implements the rules in Figure 2 of the Raft paper.
 ///
-/// Nothing happens by itself. A shell calls ``handle(_:at:using:)`` when a message arrives or when
-/// ``deadline`` is reached. It saves what the ``Output`` asks it to save, and then sends the
-/// messages. Time, randomness, network and disk are all arguments or results, so the same value
-/// runs in the daemon, in the simulator and in the explorer.
+/// A node is a plain value that has no clock, socket, disk or thread. The caller passes in each
+/// ``Event`` together with the current time, and the node returns an ``Output`` that says what to
+/// save and what to send. One such call is a *step*. Because the same inputs always produce the
+/// same output, the same code runs in `raftd`, in the simulator and in the model checker.
+///
+/// To run a node, repeat the following:
+///
+/// 1. Call ``handle(_:at:using:)`` when a message arrives, when a client proposes a command, or
+///    when the clock reaches ``deadline``.
+/// 2. Send the output's ``Output/requests``.
+/// 3. Save the changed state with ``Output/release(afterSavingWith:)``. Then send the replies and
+///    apply the committed entries that this method returns.
+/// 4. Report the completed save with ``Event/persisted(_:)``.
+///
+/// ## Reading order
+///
+/// The rules are extensions of this type, in the folders of `Sources/Raft`:
+///
+/// 1. `State` has Figure 2's "State" box. Start with ``DurableState``, ``Log`` and ``Role``.
+/// 2. `Elections` has the paper's election, in `RequestVote.swift` and `RulesForServers.swift`.
+/// 3. `Replication` has the AppendEntries receiver, the rules for leaders, and snapshots.
+/// 4. `Elections/Extensions`, `FailureDetection`, `Lease` and `LeadershipTransfer` add pre-vote,
+///    fast failover, the leader's lease and planned hand-overs.
+/// 5. `Members` and `Recovery` handle membership changes, and disks that were lost or damaged.
+///
+/// <doc:Algorithm> lists every deviation from the paper, and <doc:Safety> has the proofs.
 public struct RaftNode: Hashable, Sendable {
     /// The id of this peer.
     public let id: NodeID
 
-    /// All peers of the cluster, including this one.
+    /// The voting members of the cluster, which normally include this peer.
     public internal(set) var membership: Membership
 
-    /// The timeouts and intervals.
+    /// The timeouts and intervals that this peer uses.
     public internal(set) var timing: Timing
 
-    /// How much of the log fits into one request.
+    /// The limits on how much of the log fits into one AppendEntries request.
     public let limits: ReplicationLimits
 
-    /// The other peers, in the order of their ids.
+    /// The voting members other than this peer, sorted by id.
     public internal(set) var others: [NodeID]
 
-    /// The peers that get the log, although they do not vote: "non-voting members" (§6).
+    /// The peers that receive the log but do not vote, which the paper calls "non-voting members"
+    /// (§6).
     package internal(set) var learners: [NodeID] = []
 
-    /// Whether this peer neither votes nor leads, because its cluster may not be the only one.
+    /// Whether this peer neither votes nor leads, because a second cluster with the same name may
+    /// exist.
     package internal(set) var isBarred = false
 
-    /// The disks and the record; `nil` if this peer knows its members only by their ids.
+    /// The membership record, and the id of the disk that each member uses.
+    ///
+    /// It is `nil` if the cluster has a fixed membership that consists only of peer ids.
     var roster: Roster?
 
-    /// What this peer's disk can do.
+    /// Whether this peer's disk is writable, unwritable or damaged.
     package internal(set) var storage = Storage.writable
 
-    /// Whether the id in this peer's vote still names the disk that got the vote.
+    /// Whether this peer may grant its vote again when the candidate that it voted for repeats the
+    /// request.
     ///
-    /// Under one record, an id has one disk.
+    /// A vote names only the candidate's id, and a membership change can give that id to a new
+    /// disk. The vote is therefore repeatable only if this process cast it under the current
+    /// membership record.
     var isVoteRepeatable = true
 
-    /// The term in which this peer may serve although it is drained: the next after its own.
+    /// The one term in which this drained peer may be elected again and run the service, which is
+    /// the term after the one that it led.
+    ///
+    /// It is `nil` unless the peer was drained while it was the leader. See `isLastResort`.
     var reclaimedTerm: Term?
 
-    /// "Persistent state on all servers" (Figure 2): the term and the vote.
+    /// The current term and vote, which are part of the "Persistent state on all servers" in Figure
+    /// 2.
     public internal(set) var durable: DurableState
 
-    /// "Log entries; each entry contains command for state machine, and term when entry was
-    /// received by leader (first index is 1)" (Figure 2).
+    /// The replicated log, in which "each entry contains command for state machine, and term when
+    /// entry was received by leader (first index is 1)" (Figure 2).
     public internal(set) var log: Log
 
-    /// The newest snapshot that this peer has (§7).
+    /// The newest snapshot that this peer has (§7), or `nil` if it has none.
     public internal(set) var snapshot: Snapshot?
 
-    /// A snapshot that this term's leader is sending; another leader may have other bytes for it.
+    /// The partial snapshot that this peer is receiving from the current leader, if any.
+    ///
+    /// It is discarded when the term changes, because another leader may serialize the same state
+    /// into different bytes.
     var incoming: IncomingSnapshot?
 
-    /// The changes that this peer asked to save and that may not be on the disk yet, in order.
+    /// The changes that this peer has asked the caller to save and that may not be on the disk yet,
+    /// oldest first.
     var unsaved: [DurableChange] = []
 
-    /// How many changes this peer has asked to save.
+    /// The number of changes that this peer has asked the caller to save, which is also the serial
+    /// number of the latest change.
     ///
-    /// No number is used twice: a write that found the disk full keeps its number, and may end long
-    /// after this peer has stopped waiting for it.
+    /// A serial number is never reused. A write that found the disk full keeps its number, and may
+    /// complete long after this peer has stopped waiting for it.
     var changeCount = 0
 
-    /// "Index of highest log entry known to be committed" (Figure 2).
+    /// The "index of highest log entry known to be committed" (Figure 2).
     public internal(set) var commitIndex: LogIndex
 
-    /// The role of this peer, with the state that only this role needs.
+    /// Whether this peer is a follower, a candidate or the leader, together with the state of that
+    /// role.
     public internal(set) var role: Role
 
-    /// The questions of a peer without voting rights, until it has them.
+    /// The progress of asking the other peers what this peer may vote for, for example after its
+    /// disk was wiped.
+    ///
+    /// It is `nil` once the peer needs no more replies.
     var recovery: Recovery?
 
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
     package internal(set) var isBootstrapping = false
 
-    /// Whether a majority of empty peers is a new cluster; if not, this peer only joins one.
+    /// Whether this peer may create a new cluster when a majority of the peers have empty disks.
+    ///
+    /// If not, it can only join an existing cluster.
     package internal(set) var mayBootstrap = true
 
-    /// When this peer may send the next heartbeats if it leads.
+    /// The times at which this peer may send its next heartbeats when it is the leader.
     var heartbeats: HeartbeatSchedule
 
-    /// Until when this peer does not stand for election, at its own request.
+    /// The time until which this peer avoids starting elections, as requested by
+    /// ``Event/electionCooldown(for:)``.
     var cooldownUntil = Instant.zero
 
-    /// Whether this peer does not want to lead, until it is told otherwise.
+    /// Whether this peer has been asked to avoid leading, by ``Event/willingness(_:)``.
     public internal(set) var isDrained = false
 
-    /// When this peer last acknowledged a message of a leader, perhaps just before its start.
+    /// The last time at which this peer acknowledged a leader's message, on which that leader's
+    /// lease may rely.
+    ///
+    /// It starts out as the time of startup, because the previous process may have sent an
+    /// acknowledgement just before it stopped. It is `nil` if the cluster is new and the peer has
+    /// acknowledged nothing.
     var lastAcknowledged: Instant?
 
-    /// A promise of an earlier incarnation that may outlast this incarnation's election timeout,
-    /// until it ends.
+    /// The wait that keeps this peer from voting after a restart, if its previous process may have
+    /// supported a lease under a longer election timeout.
+    ///
+    /// It is `nil` if no such wait is in progress.
     var earlierPromise: EarlierPromise?
 
-    /// The current incarnation of the process; replies count only if they answer its requests.
+    /// The identity of this run of the process.
+    ///
+    /// A reply counts only if it answers a request from the same run.
     var incarnation: Incarnation
 
-    /// How long a client or a service may still rely on a lease of this peer, whatever it does.
+    /// How long a client or a service may keep relying on this peer's lease, even if the peer hands
+    /// over.
+    ///
+    /// The caller keeps this value up to date.
     package var leaseUse = LeaseUse.until(.zero)
 
-    /// How well this peer's service would work if it led; the owner keeps it current.
+    /// How well the service would work on this peer if the peer were the leader.
+    ///
+    /// The caller keeps this value up to date.
     package var fitness = Fitness()
 
-    /// The last entry that this peer acknowledges for now, because its state machine is far behind.
+    /// The last entry that this peer may acknowledge while its state machine is far behind.
     ///
-    /// The leader then stops sending, as it does for a slow disk. The owner keeps this current.
+    /// It is `nil` if there is no limit.
+    ///
+    /// The limit makes the leader stop sending entries, as it does for a slow disk. The caller
+    /// keeps this value up to date.
     package var lastAcceptable: LogIndex?
 
-    /// Whether the present flush has taken longer than a heartbeat interval.
+    /// Whether the disk flush that is in progress has taken longer than a heartbeat interval.
     ///
-    /// The owner keeps this current.
+    /// The caller keeps this value up to date.
     package var isFlushSlow = false
 
-    /// How many elections in a row this peer has lost.
+    /// The number of consecutive elections that this peer has lost, which determines its backoff.
     var failedElections = 0
 
     private let inPlace = InPlace()
 
-    /// Starts a peer with the state that it saved before.
+    /// Creates a follower from the state that the peer saved before it last stopped.
     ///
-    /// A peer that remembers anything may have acknowledged a leader just before it stopped. That
-    /// is a promise: it votes for nobody until it hears a leader, or until the minimum election
-    /// timeout has passed (dissertation §4.2.3). A peer with an empty disk cannot know its
-    /// promises, and asks the others first (see ``VotingRights``).
+    /// A peer with saved state may have acknowledged a leader just before it stopped. It therefore
+    /// does not vote until it hears from a leader or the minimum election timeout has passed
+    /// (dissertation §4.2.3). A peer with an empty disk cannot know what it has promised, so it
+    /// asks the other peers before it votes (see ``VotingRights``).
     ///
-    /// The generator must yield different numbers in each incarnation of a peer. Otherwise, a reply
-    /// to a request of an earlier incarnation may count in this one.
+    /// `generator` must produce different numbers each time the peer starts. Otherwise, a delayed
+    /// reply to the previous process could be mistaken for a reply to this one.
     ///
-    /// - Precondition: the membership contains the peer, and the log begins after the snapshot.
+    /// - Precondition: `membership` contains `id`, and `log` begins right after `snapshot`.
     public init(
         _ id: NodeID, in membership: Membership, timing: Timing, limits: ReplicationLimits,
         restoring durable: DurableState, log: Log, snapshot: Snapshot? = nil, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
         precondition(membership.contains(id), "peer \(id) is a member of its cluster")
-        precondition(snapshot?.last ?? log.base == log.base, "a log begins after its snapshot")
-        var chance = SplitMix64(seed: generator.next())
+        if let snapshot {
+            precondition(snapshot.last == log.base, "a log begins after its snapshot")
+        }
+        var random = SplitMix64(seed: generator.next())
         self.id = id
         self.membership = membership
         self.timing = timing
@@ -149,7 +212,7 @@ public struct RaftNode: Hashable, Sendable {
         heartbeats = HeartbeatSchedule(
             from: durable.isEmpty ? now : now + timing.heartbeatPeriod, followers: others.count,
             timing)
-        var follower = Follower(electionDeadline: now + chance.draw(from: timing.electionTimeout))
+        var follower = Follower(electionDeadline: now + random.draw(from: timing.electionTimeout))
         follower.lastContact = durable.isEmpty ? nil : now
         if timing.isProbing, durable.votingRights != nil {
             follower.inquiry = RestartInquiry(requests: RequestSchedule(at: now), missing: others)
@@ -157,16 +220,16 @@ public struct RaftNode: Hashable, Sendable {
         role = .follower(follower)
         lastAcknowledged = now
         recovery = durable.votingRights == nil ? Recovery(at: now) : nil
-        incarnation = Incarnation(epoch: chance.next())
+        incarnation = Incarnation(epoch: random.next())
     }
 
-    /// The sequence number of a request that this peer sends at this instant.
+    /// Returns the sequence number of a request that this peer sends at `instant`.
     package func sequence(at instant: Instant) -> UInt64 { incarnation.sequence(at: instant) }
 
-    /// When this peer sent the request with this number.
+    /// Returns the time at which this peer sent the request with the given sequence number.
     package func instant(of sequence: UInt64) -> Instant { incarnation.instant(of: sequence) }
 
-    /// When the shell should next send ``Event/clockAdvanced``.
+    /// The time at which the caller should next send ``Event/clockAdvanced``.
     public var deadline: Instant {
         let next =
             switch role {
@@ -177,33 +240,40 @@ public struct RaftNode: Hashable, Sendable {
         return next.orEarlier(recovery?.requests.next).orEarlier(earlierPromise?.deadline)
     }
 
-    /// The leader of this term, if this peer knows it; it may be this peer itself.
+    /// The leader of the current term, which may be this peer itself.
+    ///
+    /// It is `nil` if this peer does not know of a leader.
     public var leader: NodeID? { isLeader ? id : role.follower?.leader }
 
-    /// Whether this peer leads, or has heard its leader within the shortest election timeout.
+    /// Returns whether this peer is the leader, or has heard from its leader within the minimum
+    /// election timeout.
     package func hearsLeader(at now: Instant) -> Bool {
-        leader != nil
-            && now < (role.follower?.lastContact ?? now) + timing.electionTimeout.lowerBound
+        guard leader != nil else { return false }
+        let lastContact = role.follower?.lastContact ?? now
+        return now < lastContact + timing.electionTimeout.lowerBound
     }
 
-    /// Why that leader was elected, if known.
+    /// The reason why the current leader was elected, or `nil` if this peer does not know it.
     public var cause: ElectionCause? { role.leader?.cause ?? role.follower?.cause }
 
-    /// Whether this peer leads.
+    /// Whether this peer considers itself the leader.
+    ///
+    /// Another peer may already have been elected in a later term. Use ``lease(at:)`` to be sure
+    /// that there is no other leader.
     public var isLeader: Bool { if case .leader = role { true } else { false } }
 
-    /// Whether this peer has neither a term, a vote nor a record.
+    /// Whether this peer has no saved term, vote or membership record, as is the case with a new
+    /// disk.
     package var isEmpty: Bool { !hasRecord && durable.isEmpty }
 
-    /// Takes one step: handles an event, and returns everything that follows from it.
+    /// Handles one event, and returns the state to save and the messages to send as a result.
     ///
-    /// The peer's clock shows `now`, never earlier than in the previous step. The generator is the
-    /// source of random election timeouts.
+    /// `now` is the time on this peer's own monotonic clock, and must not be earlier than in the
+    /// previous call. `generator` is the source of the random election timeouts.
     public mutating func handle(
         _ event: Event, at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Output {
-        let chance = SplitMix64(seed: generator.next())
-        var step = Step(at: now, in: incarnation, timing, chance)
+        var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         let before = durable
         switch event {
         case .clockAdvanced: advanceClock(&step)
@@ -228,7 +298,10 @@ public struct RaftNode: Hashable, Sendable {
         return finish(&step, since: before)
     }
 
-    /// Ends a step, and asks to save what it has changed.
+    /// Returns the output of `step`, including a request to save everything that the step has
+    /// changed.
+    ///
+    /// `before` is the term and vote from the beginning of the step.
     mutating func finish(_ step: inout Step, since before: DurableState) -> Output {
         if durable != before || step.log != nil || step.snapshot != nil {
             step.output.durableChange = beginSaving(

@@ -1,22 +1,27 @@
-/// Why a peer refuses a vote or a pre-vote.
+/// The reason why a peer refuses a vote or a pre-vote.
 public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
-    /// The candidate's term is over.
+    /// The candidate's term is out of date, because the voter is already in the given term.
     case staleTerm(Term)
-    /// The peer has voted for another candidate in this term (§5.2).
+    /// The voter has already voted for the given candidate in this term (§5.2).
     case alreadyVoted(for: NodeID)
-    /// The candidate's log is less up to date than this position (§5.4.1).
+    /// The candidate's log is less up to date than the given position, which the voter requires
+    /// (§5.4.1).
     case logBehind(LogPosition)
-    /// The peer heard a leader recently (dissertation §4.2.3); `nil` if it has only just started.
+    /// The voter has heard from a leader recently (dissertation §4.2.3).
+    ///
+    /// The leader is `nil` if the voter has only just started, and may have heard from a leader
+    /// before that.
     case leaderIsAlive(NodeID?)
-    /// The peer does not know, or no longer knows, what it may vote for.
+    /// The voter has no right to vote in this term, for example because it may have forgotten an
+    /// earlier vote.
     case noVotingRights
 
-    /// The reasons as single words, for programs.
+    /// The kind of a vote refusal, whose raw value names it in machine-readable output.
     public enum Kind: String, Hashable, Sendable, CaseIterable {
         case staleTerm, alreadyVoted, logBehind, leaderIsAlive, noVotingRights
     }
 
-    /// The reason in one word.
+    /// The kind of this refusal, without its associated value.
     public var kind: Kind {
         switch self {
         case .staleTerm: .staleTerm
@@ -27,7 +32,7 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The reason, in plain words.
+    /// The reason as a phrase for a log message.
     public var description: String {
         switch self {
         case .staleTerm(let term): "it is already in term \(term)"
@@ -40,25 +45,27 @@ public enum VoteRefusal: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Why a leader stepped down.
+/// The reason why a leader stepped down.
 public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
-    /// Another peer is in a later term (§5.1).
+    /// The given peer is in a later term (§5.1).
     case higherTerm(Term, NodeID)
-    /// No majority answered within an election timeout (dissertation §6.2), or the leader may no
-    /// longer count on its members.
+    /// No majority has replied within an election timeout (dissertation §6.2), or the leader can no
+    /// longer rely on its list of members.
     case lostQuorum
-    /// The leader told this follower to take over, and the follower did.
+    /// The leader asked the given follower to take over, and the follower did.
     case transferred(to: NodeID)
-    /// The follower that should have taken over did not do so in time.
+    /// The leader asked the given follower to take over, but the follower did not do so in time.
     case transferFailed(to: NodeID)
 
-    /// The reasons as single words, for programs; the leader history has the same words as `cause`.
+    /// The kind of a step-down, whose raw value names it in machine-readable output.
+    ///
+    /// `raftctl history` uses the same raw values in its `cause` field.
     public enum Kind: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
         case higherTerm, lostQuorum
         case transferred = "handover"
         case transferFailed = "handoverFailed"
 
-        /// The reason in plain words, without the peer and the term.
+        /// The reason as a phrase that names neither a peer nor a term.
         public var description: String {
             switch self {
             case .higherTerm: "another peer is in a higher term"
@@ -69,7 +76,7 @@ public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The reason in one word.
+    /// The kind of this reason, without its associated values.
     public var kind: Kind {
         switch self {
         case .higherTerm: .higherTerm
@@ -79,7 +86,7 @@ public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The reason, in plain words.
+    /// The reason as a phrase for a log message.
     public var description: String {
         switch self {
         case .higherTerm(let term, let peer): "peer \(peer) is in term \(term)"
@@ -90,23 +97,29 @@ public enum StepDownReason: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Why a leadership transfer does not begin.
+/// The reason why a peer cannot begin a leadership transfer.
 public enum TransferRefusal: Hashable, Sendable, CustomStringConvertible {
-    /// Only a leader can hand over; this is the known leader, if any.
+    /// This peer is not the leader.
+    ///
+    /// The associated value is the current leader, or `nil` if none is known.
     case notLeader(NodeID?)
-    /// No follower answered recently, or the named one did not.
+    /// The requested follower has not replied recently.
+    ///
+    /// If the value is `nil`, no particular follower was requested and none has replied recently.
     case noLiveFollower(NodeID?)
-    /// No follower that answered recently wants to lead, or the named one does not.
+    /// The requested follower does not want to lead.
+    ///
+    /// If the value is `nil`, none of the followers that replied recently wants to lead.
     case unwilling(NodeID?)
-    /// A transfer to this peer is already under way.
+    /// A transfer to the given peer is already in progress.
     case underWay(to: NodeID)
 
-    /// The reasons as single words, for programs.
+    /// The kind of a transfer refusal, whose raw value names it in machine-readable output.
     public enum Kind: String, Hashable, Sendable, CaseIterable {
         case notLeader, noLiveFollower, unwilling, underWay
     }
 
-    /// The reason in one word.
+    /// The kind of this refusal, without its associated value.
     public var kind: Kind {
         switch self {
         case .notLeader: .notLeader
@@ -116,7 +129,7 @@ public enum TransferRefusal: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The reason, in plain words.
+    /// The reason as a phrase for a log message.
     public var description: String {
         switch self {
         case .notLeader(let leader): leader.map { "peer \($0) leads" } ?? "no leader is known"
@@ -130,25 +143,32 @@ public enum TransferRefusal: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Why a peer stood for election, as in datagrams and in `raftctl --json`.
+/// The reason why a peer started an election.
+///
+/// The raw values appear in datagrams and in the output of `raftctl --json`.
 public enum ElectionCause: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
-    /// The cluster is new, or this peer has restarted and all others are down or have no leader.
+    /// The cluster is new, or this peer has restarted and every other peer is down or has no
+    /// leader.
     case firstStart = "start"
-    /// No leader was heard for an election timeout (§5.2).
+    /// The peer did not hear from a leader for an election timeout (§5.2).
     case timeout
-    /// The leader's heartbeat was late and its probes went unanswered.
+    /// The leader's heartbeat was late, and the leader did not answer any probe.
     case silent
-    /// The leader's process died: its guard says so, or its host refused a datagram.
+    /// The leader's process died.
+    ///
+    /// Either the guard process that outlives it reported the death, or its machine refused a
+    /// datagram.
     case refused
     /// The leader answered a probe and said that it no longer leads.
     case deposed
-    /// The leader ordered it when it handed over (dissertation §3.10).
+    /// The leader asked this peer to take over (dissertation §3.10).
     case leadershipTransfer = "handover"
 
-    /// Whether an election with this cause may begin with a `TimeoutNow` of the leader or its guard.
+    /// Whether an election with this cause may have been triggered by a ``TimeoutNow`` request from
+    /// the leader or its guard process.
     package var mayFollowTimeoutNow: Bool { self == .refused || self == .leadershipTransfer }
 
-    /// The text in logs.
+    /// The cause as a phrase for a log message.
     public var description: String {
         switch self {
         case .firstStart: "no peer knew a leader"

@@ -1,56 +1,69 @@
-/// A step that a node is taking: its time, its randomness, and its results so far.
+/// The context in which a node handles one event: the current time, a source of randomness, and the
+/// output so far.
+///
+/// `RaftNode.handle` creates a step and passes it to every rule that the event triggers. The rules
+/// use it to send messages, save log entries and report observations.
 struct Step {
-    /// The peer's clock, read once for the whole step.
+    /// The time on the peer's clock, which is read once for the whole step.
     let now: Instant
 
-    /// The sequence number of the message that the step handles, or of the request that it answers.
+    /// The sequence number of the message that this step handles.
+    ///
+    /// Any reply that the step sends repeats this number.
     var sequence: UInt64 = 0
 
-    /// How long ago the request arrived that the step answers.
+    /// How long the request that this step answers has been waiting, for example for the disk.
+    ///
+    /// It is zero if the request has just arrived.
     private(set) var held = Duration.zero
 
     var output = Output()
 
-    /// The changes that the step must save.
+    /// The change to the log that this step must save, if any.
     private(set) var log: LogChange?
+    /// The snapshot that this step must save, if any.
     private(set) var snapshot: Snapshot?
 
     private let incarnation: Incarnation
     private let oldestRequest: Instant
     private var chance: SplitMix64
 
-    init(at now: Instant, in incarnation: Incarnation, _ timing: Timing, _ chance: SplitMix64) {
+    init(at now: Instant, in incarnation: Incarnation, _ timing: Timing, _ generator: SplitMix64) {
         self.now = now
         self.incarnation = incarnation
-        self.chance = chance
+        self.chance = generator
         oldestRequest = now - timing.answerLimit
     }
 
-    /// When the request was sent that this step's message answers; `nil` if the reply does not
-    /// count.
+    /// The time at which this peer sent the request that the current message replies to.
     ///
-    /// This rejects requests of an earlier incarnation, of the future, and those that are too old
-    /// to matter.
+    /// It is `nil` if the reply must be ignored, because the request came from an earlier run of
+    /// the process, appears to lie in the future, or is too old to matter.
     var asked: Instant? {
         let instant = incarnation.instant(of: sequence)
         return oldestRequest <= instant && instant <= now ? instant : nil
     }
 
+    /// Adds a request to the output, with a sequence number that encodes the current time.
     mutating func send(_ request: Message, to peer: NodeID) {
         let sequence = incarnation.sequence(at: now)
         output.requests.append(Envelope(to: peer, sequence: sequence, message: request))
     }
 
-    /// Turns to a request that arrived in an earlier step.
+    /// Prepares this step to reply to a request that arrived in an earlier step.
     mutating func resume(_ request: HeldRequest) {
         sequence = request.sequence
         held = now - request.arrival
     }
 
+    /// Adds a reply to the output.
+    ///
+    /// The reply is sent only after the step's state has been saved.
     mutating func answer(_ reply: Message, to peer: NodeID) {
         output.promises.replies.append(Envelope(to: peer, sequence: sequence, message: reply))
     }
 
+    /// Adds an observation to the output, for the caller to log.
     mutating func observe(_ observation: Observation) { output.observations.append(observation) }
 
     mutating func save(_ change: LogChange) {
@@ -60,13 +73,14 @@ struct Step {
 
     mutating func save(_ snapshot: Snapshot) { self.snapshot = snapshot }
 
-    /// Saves a snapshot that replaces the whole log, and hands it to the state machine.
+    /// Saves a snapshot that replaces the whole log, and passes the snapshot on to the state
+    /// machine.
     mutating func install(_ snapshot: Snapshot) {
         save(snapshot)
         save(LogChange(start: snapshot.last.index.next, entries: []))
         output.promises.snapshot = snapshot
     }
 
-    /// A random span from a range, in whole microseconds; all are equally likely.
+    /// Returns a uniformly distributed random duration from `range`, in whole microseconds.
     mutating func draw(from range: ClosedRange<Duration>) -> Duration { chance.draw(from: range) }
 }

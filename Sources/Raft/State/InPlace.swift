@@ -1,6 +1,8 @@
-/// Keeps the large struct that has it at its address when that is passed to a function.
+/// A marker property that makes the compiler pass the enclosing struct by address instead of
+/// copying it.
 ///
-/// The compiler copies a plain struct for many calls, but not one with an existential.
+/// The compiler copies a large plain struct for many calls, but it does not copy a struct that
+/// contains an existential.
 package struct InPlace: Hashable, Sendable {
     private var nothing: (any Sendable)?
 

@@ -1,55 +1,62 @@
-/// A reading of one peer's own monotonic clock; those of two peers cannot be compared.
+/// A reading of one peer's own monotonic clock.
+///
+/// Readings from different peers cannot be compared.
 public struct Instant: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// Microseconds since this clock's zero.
+    /// The number of microseconds since the clock's origin.
     public let microseconds: UInt64
 
-    /// The clock's zero.
+    /// The origin of the clock.
     public static let zero = Instant(microseconds: 0)
 
-    /// The reading after this many microseconds.
+    /// Creates the instant that lies the given number of microseconds after the clock's origin.
     public init(microseconds: UInt64) { self.microseconds = microseconds }
 
-    /// Whether one reading is earlier than the other.
+    /// Returns whether the first instant is earlier than the second.
     public static func < (one: Instant, other: Instant) -> Bool {
         one.microseconds < other.microseconds
     }
 
-    /// The instant a span later; the clock's zero if that would be before it.
+    /// Adds a duration to an instant.
+    ///
+    /// The result is never earlier than ``zero``.
     public static func + (instant: Instant, span: Duration) -> Instant {
         let sum = Int64(instant.microseconds) + span.microseconds
         return Instant(microseconds: UInt64(max(0, sum)))
     }
 
-    /// The instant a span earlier; the clock's zero if that would be before it.
+    /// Subtracts a duration from an instant.
+    ///
+    /// The result is never earlier than ``zero``.
     public static func - (instant: Instant, span: Duration) -> Instant {
         let difference = Int64(instant.microseconds) - span.microseconds
         return Instant(microseconds: UInt64(max(0, difference)))
     }
 
-    /// The span between two readings; negative if `later` is in fact the earlier one.
+    /// Returns the time from `earlier` to `later`, which is negative if `later` is actually the
+    /// earlier instant.
     public static func - (later: Instant, earlier: Instant) -> Duration {
         .microseconds(Int64(later.microseconds) - Int64(earlier.microseconds))
     }
 
-    /// The earlier of this instant and another one, if there is another one.
+    /// Returns the earlier of this instant and `other`, or this instant if `other` is `nil`.
     @inlinable package func orEarlier(_ other: Instant?) -> Instant { min(self, other ?? self) }
 
-    /// The number and its unit.
+    /// The instant in microseconds, such as `1500 µs`.
     public var description: String { "\(microseconds) µs" }
 }
 
 extension Duration {
-    /// The duration in whole microseconds; fractions are cut off.
+    /// The duration in whole microseconds, rounded toward zero.
     public var microseconds: Int64 {
-        // Up to 9 s, this needs no division of 128 bits.
+        // For durations of up to 9 seconds, this avoids a slow 128-bit division.
         if let short = Int64(exactly: self.attoseconds) { return short / 1_000_000_000_000 }
         let (seconds, attoseconds) = components
         return seconds * 1_000_000 + attoseconds / 1_000_000_000_000
     }
 
-    /// The duration in whole milliseconds; fractions are cut off.
+    /// The duration in whole milliseconds, rounded toward zero.
     public var milliseconds: Int64 { microseconds / 1_000 }
 
-    /// Half of the duration, without a division, which is slow.
+    /// Half of this duration, computed with a shift because dividing a duration is slow.
     var half: Duration { Duration(attoseconds: attoseconds >> 1) }
 }

@@ -1,103 +1,123 @@
-/// "Command for state machine, and term when entry was received by leader" (Figure 2).
+/// An entry in the replicated log, which "contains command for state machine, and term when entry
+/// was received by leader" (Figure 2).
 public struct LogEntry: Hashable, Sendable {
     /// The term in which a leader received the command.
     public let term: Term
 
-    /// Where in the log it stands.
+    /// The index of the entry in the log.
     public let index: LogIndex
 
-    /// The command for the state machine; opaque to Raft.
+    /// The command for the state machine, which Raft does not interpret.
     public let command: [UInt8]
 
-    /// An entry of these parts.
+    /// Creates an entry that holds `command` at the given term and index.
     public init(term: Term, index: LogIndex, command: [UInt8]) {
         self.term = term
         self.index = index
         self.command = command
     }
 
-    /// The approximate size in bytes.
+    /// The approximate size of the entry in bytes, including its term and index.
     package var bytes: Int { command.count + 24 }
 
     /// The term and the index of the entry.
     public var position: LogPosition { LogPosition(term: term, index: index) }
 }
 
-/// The position of an entry, or the end of a log; the greater of two logs is more up to date.
+/// The term and index of a log entry.
+///
+/// Comparing the positions of two logs' last entries shows which log is more up to date.
 ///
 /// "If the logs have last entries with different terms, then the log with the later term is more
-/// up-to-date. If the logs end with the same term, then whichever log is longer is more
-/// up-to-date" (§5.4.1).
+/// up-to-date. If the logs end with the same term, then whichever log is longer is more up-to-date"
+/// (§5.4.1).
+///
+/// Suppose that peer 1 appended entries 6 to 9 in term 2 while it was cut off. Meanwhile, peers 2
+/// and 3 committed a different entry 6 in term 3. Peer 1 has the longer log, but it must not win an
+/// election, because it would overwrite the committed entry. Comparing the terms first makes peers
+/// 2 and 3 refuse their votes.
 public struct LogPosition: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// The term of the last entry.
+    /// The term of the entry.
     public let term: Term
 
-    /// The index of the last entry.
+    /// The index of the entry.
     public let index: LogIndex
 
-    /// The end of an empty log.
+    /// The position at which an empty log ends.
     public static let zero = LogPosition(term: .zero, index: .zero)
 
-    /// The position of an entry of this term at this index.
+    /// Creates the position of the entry with the given term and index.
     public init(term: Term, index: LogIndex) {
         self.term = term
         self.index = index
     }
 
-    /// Whether a log that ends here is less up to date (§5.4.1).
+    /// Returns whether a log that ends at the first position is less up to date than a log that
+    /// ends at the second (§5.4.1).
     public static func < (one: LogPosition, other: LogPosition) -> Bool {
         (one.term, one.index) < (other.term, other.index)
     }
 
-    /// The index and the term.
+    /// The position as a phrase, such as `entry 7 of term 3`.
     public var description: String { "entry \(index) of term \(term)" }
 }
 
-/// A log in memory: entries with consecutive indexes, beginning after its base.
+/// The in-memory copy of a peer's log.
+///
+/// Its entries have consecutive indexes, starting right after ``base``.
 public struct Log: Hashable, Sendable {
-    /// The last entry that was removed because a snapshot has it; ``LogPosition/zero`` if none was.
+    /// The last entry that was discarded because a snapshot covers it, or ``LogPosition/zero`` if
+    /// no entry was discarded.
     ///
-    /// This is "lastIncludedIndex" and "lastIncludedTerm" (§7). All removed entries are committed.
+    /// The paper calls this "lastIncludedIndex" and "lastIncludedTerm" (§7). All discarded entries
+    /// are committed.
     public private(set) var base: LogPosition
 
-    /// All entries after the base, in order.
+    /// The entries after ``base``, in order.
     public private(set) var entries: [LogEntry]
 
     /// The approximate size of all entries in bytes.
     package private(set) var bytes = 0
 
-    /// A leader keeps this many bytes of entries for slow followers although a snapshot has them.
+    /// The log size in bytes up to which a leader keeps entries for slow followers, even though a
+    /// snapshot already covers those entries.
     static let longestTail = 1 << 24
 
-    /// A log with these entries.
+    /// Creates a log whose entries follow the position `base`.
     ///
-    /// - Precondition: the indexes continue from the base without a gap, and no term is lower than
-    ///   the one before it.
+    /// - Precondition: The indexes continue from `base` without a gap, and the terms never
+    ///   decrease.
     public init(_ entries: [LogEntry] = [], after base: LogPosition = .zero) {
         self.base = base
         self.entries = []
         for entry in entries { append(entry) }
     }
 
-    /// The position of the last entry, or the base if there is none.
+    /// The position of the last entry, or ``base`` if the log has no entries.
     public var last: LogPosition { entries.last?.position ?? base }
 
-    /// The term of the entry at this index, or of the base; `nil` elsewhere.
+    /// Returns the term of the entry at `index`, which may be the index of ``base``.
+    ///
+    /// The result is `nil` if the log has no such entry.
     public func term(at index: LogIndex) -> Term? {
         index == base.index ? base.term : self[index]?.term
     }
 
-    /// Whether the log has this entry, or had it before a snapshot replaced it.
+    /// Returns whether the log has the entry at `position`, or had it before a snapshot replaced
+    /// it.
     ///
-    /// Entries before the base are committed, so every leader has the same ones.
+    /// An entry before the base always counts as present, because it is committed and every leader
+    /// therefore has the same entry.
     func contains(_ position: LogPosition) -> Bool {
         position.index < base.index || term(at: position.index) == position.term
     }
 
-    /// Where a leader should continue if its entry at this index is not in this log (§5.3).
+    /// Returns the index from which the leader should resend entries, given that its entry at
+    /// `index` does not match this log (§5.3).
     ///
-    /// That skips the conflicting term, and at least 256 entries: a round trip for each of many
-    /// short terms takes longer than sending their entries. Committed entries are never skipped.
+    /// The result skips back over the whole conflicting term, and over at least 256 entries. With
+    /// many short terms, resending those entries is faster than spending a round trip on each term.
+    /// The result never skips back over committed entries.
     func firstConflict(before index: LogIndex, committed: LogIndex) -> LogIndex {
         guard let term = self[index]?.term else { return last.index.next }
         var first = index
@@ -109,7 +129,7 @@ public struct Log: Hashable, Sendable {
         return first
     }
 
-    /// The entry at this index, if there is one.
+    /// The entry at `index`, or `nil` if that entry was discarded or does not exist yet.
     public subscript(index: LogIndex) -> LogEntry? {
         guard index > base.index, index <= last.index else { return nil }
         return entries[offset(after: index.previous)]
@@ -121,7 +141,7 @@ public struct Log: Hashable, Sendable {
 
     private func offset(after index: LogIndex) -> Int { Int(index.number - base.index.number) }
 
-    /// Adds an entry at the end.
+    /// Adds an entry to the end of the log.
     public mutating func append(_ entry: LogEntry) {
         precondition(entry.index == last.index.next, "indexes run without a gap")
         precondition(entry.term >= last.term, "terms in a log never go down")
@@ -129,7 +149,7 @@ public struct Log: Hashable, Sendable {
         bytes += entry.bytes
     }
 
-    /// Removes the entries up to this one, because a snapshot has them.
+    /// Discards the entries up to and including `index`, which a snapshot has replaced.
     mutating func removeAll(through index: LogIndex) {
         guard let last = self[index] else { return }
         let count = offset(after: index)
@@ -138,7 +158,7 @@ public struct Log: Hashable, Sendable {
         base = last.position
     }
 
-    /// Deletes the entry at this index "and all that follow it" (Figure 2, AppendEntries 3).
+    /// Deletes the entry at `index` "and all that follow it" (Figure 2, AppendEntries rule 3).
     public mutating func removeAll(from index: LogIndex) {
         precondition(index > base.index, "what a snapshot has is never deleted")
         guard index <= last.index else { return }
@@ -148,26 +168,28 @@ public struct Log: Hashable, Sendable {
     }
 }
 
-/// How much of a log fits into one AppendEntries request, as its encoding allows.
+/// The limits on how much of the log fits into one AppendEntries request, which depend on the wire
+/// format.
 public struct ReplicationLimits: Hashable, Sendable {
-    /// The size of all entries of a request together, in bytes.
+    /// The maximum total size of the entries in one request, in bytes.
     public let requestBytes: Int
 
-    /// The size of an entry without its command, in bytes.
+    /// The encoded size of an entry without its command, in bytes.
     public let entryBytes: Int
 
-    /// Limits for one encoding.
+    /// Creates the limits for a wire format with the given sizes.
     public init(requestBytes: Int, entryBytes: Int) {
         self.requestBytes = requestBytes
         self.entryBytes = entryBytes
     }
 
-    /// The size of the longest command, in bytes: its entry fills a request.
+    /// The size in bytes of the longest allowed command, whose entry fills a whole request.
     public var commandBytes: Int { requestBytes - entryBytes }
 
-    /// The first of these entries, as many as fit into one request.
+    /// Returns the longest prefix of `entries` that fits into one request.
     ///
-    /// That is at least one, because no leader accepts a command that does not fit.
+    /// The first entry always fits, because a leader rejects commands that are too long for a
+    /// request.
     package func fitting(_ entries: ArraySlice<LogEntry>) -> ArraySlice<LogEntry> {
         var room = requestBytes
         return entries.prefix { entry in
@@ -176,7 +198,8 @@ public struct ReplicationLimits: Hashable, Sendable {
         }
     }
 
-    /// Whether these entries fill over half a request, which is then longer than a client's query.
+    /// Returns whether `entries` fill more than half of a request, which makes the datagram longer
+    /// than a client's query.
     func areLong(_ entries: ArraySlice<LogEntry>) -> Bool {
         entries.reduce(0) { $0 + entryBytes + $1.command.count } * 2 > requestBytes
     }

@@ -1,18 +1,25 @@
-/// The peers whose votes count, in a fixed order.
+/// The voting members of a cluster, their priorities as leaders, and the rule for what counts as a
+/// majority.
 public struct Membership: Hashable, Sendable {
-    /// All peers, sorted by their ids.
+    /// The ids of all voting members, in ascending order.
     public let members: [NodeID]
 
-    /// In the order of ``members``.
+    /// The priority of each member, in the order of ``members``.
     private let priorities: [Int]
 
-    /// The sets that each need their own quorum: two during a change of the members, otherwise one.
+    /// The sets of voters that must each reach their own quorum.
+    ///
+    /// There are two sets during a membership change, and one otherwise.
     private let halves: [Half]
 
-    /// The members of which another disk answers at present; they count as silent.
+    /// The members whose id is currently used by a different disk than the recorded one.
+    ///
+    /// They count as not replying.
     package let vacancies: [NodeID]
 
-    /// The old or the new members of a joint consensus (§6), or the only ones.
+    /// A set of voters and the size of its quorum.
+    ///
+    /// During joint consensus (§6), the old members and the new members each form one set.
     package struct Half: Hashable, Sendable {
         let voters: [NodeID]
         let quorum: Int
@@ -23,15 +30,18 @@ public struct Membership: Hashable, Sendable {
         }
     }
 
-    /// The allowed priorities.
+    /// The range of valid leader priorities.
     public static let priorityRange = 0...100
 
-    /// The priority of a peer if none is configured.
+    /// The priority of a peer that has no configured priority.
     public static let defaultPriority = 1
 
-    /// A cluster of these members; `priorities` has those that differ from the default.
+    /// Creates a membership in which a simple majority of `members` decides.
     ///
-    /// - Precondition: at least one member, no two the same, and no priority out of range.
+    /// A member that is missing from `priorities` gets ``defaultPriority``.
+    ///
+    /// - Precondition: `members` is not empty and has no duplicates, and every priority is in
+    ///   ``priorityRange``.
     public init(_ members: [NodeID], priorities: [NodeID: Int] = [:]) {
         precondition(!members.isEmpty, "a cluster has at least one peer")
         self.members = members.sorted()
@@ -45,31 +55,37 @@ public struct Membership: Hashable, Sendable {
         vacancies = []
     }
 
-    /// A cluster in which every decision needs a quorum of each half.
+    /// Creates a membership in which every decision needs a quorum from each set of voters.
     package init(halves: [Half], vacancies: [NodeID], priorities: [NodeID: Int]) {
-        self.halves = halves.map { half in
-            Half(half.voters.filter { !vacancies.contains($0) }, quorum: half.quorum)
+        self.halves = halves.map { set in
+            Half(set.voters.filter { !vacancies.contains($0) }, quorum: set.quorum)
         }
         self.vacancies = vacancies
         members = Set(self.halves.flatMap(\.voters)).sorted()
         self.priorities = members.map { priorities[$0] ?? Membership.defaultPriority }
     }
 
-    /// The size of a majority of the *configured* peers, reachable or not (§5.2).
+    /// The size of a majority of all *configured* peers, whether or not they are reachable (§5.2).
     public var quorum: Int { halves[0].quorum }
 
-    /// Whether these peers may decide: "agreement (for elections and entry commitment) requires
+    /// Returns whether the peers that satisfy the predicate form a majority.
+    ///
+    /// During a membership change, "agreement (for elections and entry commitment) requires
     /// separate majorities from both the old and new configurations" (§6).
-    package func isQuorum(where isAmong: (NodeID) -> Bool) -> Bool {
-        halves.allSatisfy { $0.voters.count(where: isAmong) >= $0.quorum }
+    package func isQuorum(where isIncluded: (NodeID) -> Bool) -> Bool {
+        halves.allSatisfy { $0.voters.count(where: isIncluded) >= $0.quorum }
     }
 
-    /// The greatest value that a quorum has reached, among `count` peers; `nil` if there is none.
+    /// Returns the highest value that a majority of the peers have reached or exceeded, or `nil` if
+    /// no majority has a value.
+    ///
+    /// `report` returns a peer and its value for each index below `count`. For example, if three
+    /// peers have the match indexes 9, 7 and 4, the result is 7.
     func reached<Value: Comparable>(
         among count: Int, _ report: (Int) -> (peer: NodeID, value: Value?)
     ) -> Value? {
         var least: Value?
-        for half in halves {
+        for voterSet in halves {
             var best: Value?
             for index in 0..<count {
                 guard let value = report(index).value, best.map({ value > $0 }) ?? true else {
@@ -77,9 +93,9 @@ public struct Membership: Hashable, Sendable {
                 }
                 let reaching = (0..<count).count { other in
                     let (peer, reached) = report(other)
-                    return reached.map { $0 >= value } == true && half.voters.contains(peer)
+                    return reached.map { $0 >= value } == true && voterSet.voters.contains(peer)
                 }
-                if reaching >= half.quorum { best = value }
+                if reaching >= voterSet.quorum { best = value }
             }
             guard let best else { return nil }
             least = min(least ?? best, best)
@@ -87,41 +103,52 @@ public struct Membership: Hashable, Sendable {
         return least
     }
 
-    /// Whether both need the same votes, whatever their priorities are.
+    /// Returns whether this membership and `other` have the same voters and quorums, ignoring
+    /// priorities.
     func hasSameQuorums(as other: Membership) -> Bool { halves == other.halves }
 
-    /// Whether this peer belongs to the cluster.
+    /// Returns whether the given peer is a voting member.
     public func contains(_ member: NodeID) -> Bool { members.contains(member) }
 
-    /// The priority of this peer as a leader; 0 for a witness, which should not lead.
+    /// Returns a member's priority as a leader.
+    ///
+    /// The priority is 0 for a witness, which votes but should not lead.
     public func priority(of member: NodeID) -> Int {
         members.firstIndex(of: member).map { priorities[$0] } ?? 0
     }
 
-    /// How many members stand for election before this one after `leader` is gone.
+    /// Returns how many members get to start an election before `member` does, once `leader` has
+    /// failed.
     ///
-    /// Members of higher priority come first. Among equals, the order is that of the ids, beginning
-    /// after the leader and going round. The leader comes last, and so does a peer that is not a
-    /// member.
+    /// Members with a higher priority go first. Members with equal priority go in the order of
+    /// their ids, starting after the leader and wrapping around. For example, if peer 2 of three
+    /// equal peers fails, peer 3 has rank 0 and peer 1 has rank 1. The failed leader goes last, as
+    /// does a peer that is not a member.
     func rank(of member: NodeID, after leader: NodeID?) -> Int {
         guard contains(member) else { return members.count }
         guard member != leader else { return members.count - 1 }
         let own = priority(of: member)
         let distance = distance(from: leader, to: member)
         return zip(members, priorities).count { other, priority in
-            guard other != leader, priority == own else { return other != leader && priority > own }
+            guard other != leader else { return false }
+            guard priority == own else { return priority > own }
             return self.distance(from: leader, to: other) < distance
         }
     }
 
-    /// How many members come between two members; the first one after `other` has distance 0.
+    /// Returns how many members lie between `other` and `member` in the order of their ids,
+    /// wrapping around at the end.
+    ///
+    /// If `other` is `nil`, the count starts at the first member.
     private func distance(from other: NodeID?, to member: NodeID) -> Int {
         guard let end = members.firstIndex(of: member) else { return members.count }
         guard let other, let start = members.firstIndex(of: other) else { return end }
         return (end - start - 1 + members.count) % members.count
     }
 
-    /// Why an even number of peers is no better than one less; `nil` if the number is odd.
+    /// A warning that an even number of peers tolerates no more failures than one peer fewer would.
+    ///
+    /// It is `nil` if the number of peers is odd.
     public var evenNumberAdvice: String? {
         guard members.count.isMultiple(of: 2) else { return nil }
         return "\(members.count) peers survive the loss of no more peers than "

@@ -1,80 +1,106 @@
-/// "Each server is in one of three states: leader, follower, or candidate" (§5.1); each role owns
-/// the state that no other role needs.
+/// The role of a peer, together with the state that only this role needs.
+///
+/// "Each server is in one of three states: leader, follower, or candidate" (§5.1).
 public enum Role: Hashable, Sendable {
     case follower(Follower)
     case candidate(Candidate)
     case leader(Leader)
 
-    /// The state of a follower, for changes in place; `nil` in another role.
+    /// The follower's state, which can be modified in place.
+    ///
+    /// It is `nil` if the peer has another role.
     var follower: Follower? {
         get { if case .follower(let follower) = self { follower } else { nil } }
         set { if let newValue { self = .follower(newValue) } }
     }
 
+    /// The candidate's state, which can be modified in place.
+    ///
+    /// It is `nil` if the peer has another role.
     var candidate: Candidate? {
         get { if case .candidate(let candidate) = self { candidate } else { nil } }
         set { if let newValue { self = .candidate(newValue) } }
     }
 
+    /// The leader's state, which can be modified in place.
+    ///
+    /// It is `nil` if the peer has another role.
     var leader: Leader? {
         get { if case .leader(let leader) = self { leader } else { nil } }
         set { if let newValue { self = .leader(newValue) } }
     }
 }
 
-/// "Respond to RPCs from candidates and leaders" (Figure 2, Followers).
+/// The state of a follower, whose job is to "respond to RPCs from candidates and leaders" (Figure
+/// 2, Followers).
 public struct Follower: Hashable, Sendable {
-    /// Whom a follower follows, or has lost.
+    /// What a follower knows about the leader of its current term.
     enum Allegiance: Hashable, Sendable {
+        /// The follower has heard from the leader of the current term.
         case following(Following)
 
-        /// No leader of this term is known.
+        /// The follower knows of no leader in the current term.
         ///
-        /// No vote is expected from an earlier leader that is `suspected`. One that is `unheard`
-        /// may still say that it no longer leads.
+        /// `suspected` is a former leader that seems to have failed, so no vote is expected from
+        /// it. `unheard` is a former leader that has not yet confirmed that it stepped down.
         case leaderless(suspected: NodeID?, unheard: NodeID?)
     }
 
     var allegiance = Allegiance.leaderless(suspected: nil, unheard: nil)
     var timer: ElectionTimer
     var failureDetector = FailureDetector.off
+    /// The pre-vote that this follower is conducting, or `nil` if none is in progress.
     var preVote: Campaign?
 
-    /// The newest sign of life of a leader; after a restart, the start counts as one.
+    /// The last time at which this follower heard from a leader.
+    ///
+    /// After a restart, the time of startup counts as such a contact.
     var lastContact: Instant?
 
-    /// The round trip to the leader, as the leader measured it.
+    /// The round-trip time to the leader, as measured by the leader.
     ///
-    /// After a lost election or a restart, it is the round trip to the slowest peer that answered.
+    /// It is `nil` until a measurement is available.
+    ///
+    /// After a lost election or a restart, it is the round-trip time to the slowest peer that
+    /// replied.
     var roundTrip: Duration?
 
-    /// How much later than usual recent heartbeats came.
+    /// How much later than scheduled the leader's recent heartbeats have arrived.
     var jitter: Duration = .zero
 
-    /// The question of a peer that has restarted, until it hears a leader.
+    /// The probes with which a restarted peer asks the other peers whether they have a leader.
+    ///
+    /// It is `nil` once the peer has heard from a leader or has stopped asking.
     var inquiry: RestartInquiry?
 
-    /// Whether this peer has to stand, because a candidate lacks its entries.
+    /// Whether this peer has to run for election even if it does not want to lead, because it has
+    /// entries that a candidate lacks.
     var isNeeded = false
 
     init(electionDeadline: Instant) { timer = ElectionTimer(deadline: electionDeadline) }
 
-    /// The leader of the current term, once this peer has heard it.
+    /// The leader of the current term, or `nil` if this peer has not heard from one.
     public var leader: NodeID? { following?.leader }
 
-    /// Why that leader was elected, if it says so.
+    /// The reason why the current leader was elected, or `nil` if the leader has not reported one.
     public var cause: ElectionCause? { following?.cause }
 
+    /// The state that belongs to the current leader, which can be modified in place.
+    ///
+    /// It is `nil` if no leader is known.
     var following: Following? {
         get { if case .following(let following) = allegiance { following } else { nil } }
         set { if let newValue { allegiance = .following(newValue) } }
     }
 
-    /// The earlier leaders, as long as no leader of this term is known.
+    /// The leaders of earlier terms that this follower still keeps track of, as described in
+    /// `LeaderStatus.leaderless`.
+    ///
+    /// Both are `nil` once the current term has a known leader.
     var lost: (suspected: NodeID?, unheard: NodeID?) {
         get {
-            if case .leaderless(let one, let other) = allegiance {
-                (one, other)
+            if case .leaderless(let suspected, let unheard) = allegiance {
+                (suspected, unheard)
             } else {
                 (nil, nil)
             }
@@ -85,118 +111,145 @@ public struct Follower: Hashable, Sendable {
         }
     }
 
-    /// Follows the leader of the current term, and forgets the earlier ones.
+    /// Starts to follow `leader` in the current term, and forgets what was known about earlier
+    /// leaders.
     mutating func follow(_ leader: NodeID) {
-        (following, lastContact, roundTrip) = (Following(leader: leader), nil, nil)
+        following = Following(leader: leader)
+        lastContact = nil
+        roundTrip = nil
     }
 
-    /// Resets the election timer, and drops every plan to stand earlier.
+    /// Restarts the election timer with a new random timeout, and cancels any pre-vote or early
+    /// election.
     mutating func resetTimer(_ timing: Timing, _ step: inout Step) {
         timer = ElectionTimer(deadline: step.now + step.draw(from: timing.electionTimeout))
         preVote = nil
     }
 
-    /// The next instant at which there is something to do.
+    /// The next time at which one of this follower's timers expires.
     var deadline: Instant {
         timer.standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next)
             .orEarlier(inquiry?.requests.next).orEarlier(following?.gap?.due)
     }
 }
 
-/// The state of a follower that ends with the term of its leader.
+/// The state that a follower keeps about its current leader, and discards when the term ends.
 struct Following: Hashable, Sendable {
     let leader: NodeID
     var cause: ElectionCause?
 
-    /// Whether the leader has contradicted a refusal of its host, so that others do not count.
+    /// Whether refused connections to the leader are ignored, because the leader proved to be alive
+    /// after an earlier refusal.
     var isRefusalDoubted = false
 
-    /// The last entry that the leader is known to have as well.
+    /// The index up to which this follower's log is known to match the leader's log.
     var agreed = LogIndex.zero
 
-    /// Entries that overtook earlier ones, by the position that they follow.
+    /// Entries that arrived before their predecessors, keyed by the position of the entry that they
+    /// follow.
     var early: [LogPosition: [LogEntry]] = [:]
 
-    /// What this follower waits for, because later requests have arrived.
+    /// The missing data that this follower is waiting for because later requests arrived first, or
+    /// `nil` if nothing is missing.
     var gap: Gap?
 
-    /// The last entry that the leader has called committed.
+    /// The commit index that the leader last reported.
     var commit = LogIndex.zero
 
-    /// A committed entry that this follower has lacked, and when it learned of it.
+    /// A committed entry that this follower lacks, which is tracked to measure how far the follower
+    /// lags.
+    ///
+    /// It is `nil` if the follower has all committed entries.
     var arrears: Arrears?
 
-    /// The reply to the leader that waits for the disk.
+    /// The reply that this follower sends to the leader once the new entries are on its disk, or
+    /// `nil` if no reply is waiting.
     var owed: OwedReply?
 }
 
-/// When a follower stands for election.
+/// The timer that decides when a follower tries to start an election.
 struct ElectionTimer: Hashable, Sendable {
-    /// When the timer runs out "without receiving AppendEntries RPC from current leader or granting
-    /// vote to candidate" (Figure 2, Followers).
+    /// The time at which the election timeout elapses "without receiving AppendEntries RPC from
+    /// current leader or granting vote to candidate" (Figure 2, Followers).
     var deadline: Instant
 
-    /// This peer's turn to stand earlier, because the leader is gone or the cluster is new.
+    /// This peer's election slot, which is an earlier time to start when the leader is known to be
+    /// gone or the cluster is new.
+    ///
+    /// It is `nil` if the peer waits for the full timeout.
     var turn: Instant?
 
-    /// Until when this peer lets another candidate go first; `nil` if it has not yielded yet.
+    /// The time until which this peer lets another candidate go first, or `nil` if it has not
+    /// yielded to one.
     var yieldedUntil: Instant?
 
+    /// The time at which the timer expires, taking the election slot and any yielding into account.
     var standsAt: Instant { max(deadline.orEarlier(turn), yieldedUntil ?? .zero) }
 }
 
-/// "On conversion to candidate, start election" (Figure 2, Candidates).
+/// The state of a candidate, which is a peer that has started an election (Figure 2, Candidates).
 public struct Candidate: Hashable, Sendable {
     var campaign: Campaign
 
-    /// Whether the candidate's own vote is on its disk; before that, it cannot win.
+    /// Whether the candidate's vote for itself is on its disk.
+    ///
+    /// The candidate cannot win before then.
     var hasSavedVote = false
 
-    /// When this election ends without an outcome.
+    /// The time at which this election times out.
     var electionDeadline: Instant
 
-    /// The order of the leader that asked for this election, if any (dissertation §3.10).
+    /// The former leader's request that started this election (dissertation §3.10), or `nil` if the
+    /// election is not part of a leadership transfer.
     var transfer: TimeoutNow?
 
-    /// When every lease has expired that this candidate or a voter acknowledged.
+    /// The time by which every lease that this candidate or one of its voters has supported will
+    /// have expired.
     var leaseFreeFrom: Instant
 
-    /// The slowest round trip before this election: to the former leader, or in the pre-vote.
+    /// The slowest round-trip time that was known before this election, either to the former leader
+    /// or from the pre-vote.
     var roundTrip: Duration
 
-    /// The slowest round trip so far, in this election or before.
+    /// The slowest round-trip time that was measured during this election or before it.
     var slowestRoundTrip: Duration { max(roundTrip, campaign.slowestReply) }
 
     var deadline: Instant { min(electionDeadline, campaign.requests.next) }
 }
 
-/// "Upon election: send initial empty AppendEntries RPCs (heartbeat) to each server; repeat during
-/// idle periods to prevent election timeouts (§5.2)" (Figure 2, Leaders).
+/// The state of a leader, which replicates its log and sends heartbeats "to prevent election
+/// timeouts (§5.2)" (Figure 2, Leaders).
 public struct Leader: Hashable, Sendable {
-    /// When it was elected.
+    /// The time at which this leader won its election.
     var since: Instant
 
-    /// Why it was elected.
+    /// The reason why this leader's election was started.
     public internal(set) var cause: ElectionCause
 
-    /// When every lease of an earlier leader has expired (see <doc:Safety>).
+    /// The time by which the leases of all earlier leaders will have expired (see <doc:Safety>).
     var leaseFreeFrom: Instant
 
-    /// The progress of each other peer; one that is added during the term comes last.
+    /// The replication progress of each other peer.
+    ///
+    /// A peer that joins during the term is added at the end.
     var followers: [Progress]
 
-    /// Whether it was elected although it does not want to lead, because only it had its log.
+    /// Whether this peer was elected although it does not want to lead, because no other peer had
+    /// an up-to-date log.
     var isCaretaker = false
 
-    /// How this leader judges its own hearing.
+    /// The detector with which this leader notices that it no longer receives any messages.
     var failureDetector = FailureDetector.off
 
+    /// The leadership transfer that is in progress, if any.
     var transfer: LeadershipTransfer?
 
-    /// How many rounds in a row a majority has answered too late to renew the lease in time.
+    /// The number of consecutive heartbeat rounds that a majority answered too late to renew the
+    /// lease in time.
     var lateRounds = 0
 
-    /// The progress of this follower; `nil` if it is not one of the other members.
+    /// The replication progress of the given follower, or `nil` if the leader does not replicate to
+    /// that peer.
     subscript(follower: NodeID) -> Progress? {
         get { followers.first { $0.peer == follower } }
         set {
@@ -206,33 +259,36 @@ public struct Leader: Hashable, Sendable {
         }
     }
 
-    /// The next instant at which there is something to do: the next heartbeat at the latest.
+    /// Returns the next time at which one of this leader's timers expires, which is no later than
+    /// `heartbeat`.
     func deadline(heartbeat: Instant) -> Instant {
         followers.reduce(heartbeat) { $0.orEarlier($1.resendAt) }
             .orEarlier(failureDetector.deadline).orEarlier(transfer?.deadline)
     }
 }
 
+/// The state of a leader's attempt to hand its leadership over to a follower (dissertation §3.10).
 struct LeadershipTransfer: Hashable, Sendable {
     /// The follower that should take over.
     var target: NodeID
 
-    /// Whether the leader chose the target itself, so that it may choose a better one.
+    /// Whether the leader chose the target itself, in which case it may switch to a better target.
     let isOwnChoice: Bool
 
-    /// The followers that had the order before, and did not take over.
+    /// The followers that were the target earlier in this transfer, and did not take over.
     var passedOver: [NodeID] = []
 
-    /// When the current target was first sent the order.
+    /// The time at which the leader began to send `TimeoutNow` to the current target.
     var since: Instant
 
-    /// When the leader gives up and steps down.
+    /// The time at which the leader gives up on the transfer and steps down.
     var limit: Instant
 
     var nextRequest: Instant
 
-    /// Whether any follower was sent the order yet.
+    /// Whether the leader has sent `TimeoutNow` to any follower yet.
     var isTold = false
 
+    /// The request to send, without the remaining lease time, which is filled in for each attempt.
     let order: TimeoutNow
 }

@@ -1,33 +1,46 @@
 /// The timeouts and intervals of a peer (§5.2, §5.6).
 public struct Timing: Hashable, Sendable {
-    /// The interval between two heartbeats of a leader, at least 100 ms.
+    /// The interval between a leader's heartbeats, which is at least 100 ms.
     public let heartbeatInterval: Duration
 
-    /// How long a follower waits for a leader before it stands (§5.2), drawn for each wait.
+    /// The range of times that a follower waits for a leader before it starts an election (§5.2).
+    ///
+    /// A new random timeout is drawn for every wait.
     public let electionTimeout: ClosedRange<Duration>
 
-    /// Whether a follower probes a leader whose heartbeat is late, and may then suspect it.
+    /// Whether a follower probes a leader whose heartbeat is late, so that it can detect a failure
+    /// before the election timeout.
     public package(set) var isProbing: Bool
 
-    /// How long before its end a lease must be renewed: a service needs time to stop.
+    /// How long before its expiry a lease must be renewed, so that the service has time to stop if
+    /// the renewal fails.
     public var leaseNotice = Duration.zero
 
-    /// The actual interval: 2 % longer, so that a peer gets at most ten heartbeats a second.
+    /// The actual time between heartbeats.
+    ///
+    /// It is 2 % longer than ``heartbeatInterval``, so that no peer receives more than ten
+    /// heartbeats per second.
     let heartbeatPeriod: Duration
 
-    /// The span in which a leader sends its last two rounds of heartbeats.
+    /// The length of a time window that covers the leader's last two rounds of heartbeats.
     let lastTwoRounds: Duration
 
-    /// How long a leader may rely on a round that a majority answered, counted from the sending.
+    /// How long a leader may assume that it is the only leader after sending heartbeats that a
+    /// majority then acknowledges.
     ///
-    /// This is the minimum election timeout less 1 %, because the leader's clock may run slow.
+    /// The duration is 1 % shorter than the minimum election timeout, because the leader's clock
+    /// may run slow.
     let leaseDuration: Duration
 
-    /// How long a new leader waits until every earlier lease has certainly expired: the minimum
-    /// election timeout plus 1 %, because its clock may run fast.
+    /// How long a new leader must wait to be sure that every earlier leader's lease has expired.
+    ///
+    /// The wait is 1 % longer than the minimum election timeout, because the new leader's clock may
+    /// run fast.
     let leaseWait: Duration
 
-    /// A timing with these spans; the defaults are those of `cluster.json`.
+    /// Creates a timing with the given intervals.
+    ///
+    /// The defaults are the same as those of `cluster.json`.
     public init(
         heartbeatInterval: Duration = .milliseconds(100),
         electionTimeout: ClosedRange<Duration> = .milliseconds(300) ... .milliseconds(600),
@@ -36,7 +49,7 @@ public struct Timing: Hashable, Sendable {
         self.heartbeatInterval = heartbeatInterval
         self.electionTimeout = electionTimeout
         self.isProbing = isProbing
-        // Stored, because every step needs them and the division of a duration is slow.
+        // These values are stored because every step needs them, and dividing a duration is slow.
         heartbeatPeriod = heartbeatInterval + heartbeatInterval / 50
         lastTwoRounds = heartbeatPeriod * 3 / 2
         leaseDuration = electionTimeout.lowerBound * 99 / 100
@@ -44,71 +57,90 @@ public struct Timing: Hashable, Sendable {
     }
 }
 
-// Silence proves nothing, so a longer timeout lets the service survive a longer pause.
+// A silent peer may only be slow, so a longer election timeout lets the service survive a longer
+// outage.
 extension Timing {
-    /// The shortest election timeout of a new cluster on real machines.
+    /// The minimum election timeout that is recommended for a new cluster on real machines.
     package static let recommendedTimeout = Duration.seconds(3)
 
-    /// The timing of `raftctl init` for this shortest election timeout.
+    /// Creates the timing that `raftctl init` configures for the given minimum election timeout.
     ///
-    /// If it can, the longest timeout leaves half a second of ``longestTimeout`` for the election.
+    /// Where possible, the maximum election timeout stays half a second below ``longestTimeout``,
+    /// which leaves time for the election itself.
     package init(shortestTimeout: Duration) {
         let shortest = shortestTimeout.milliseconds
         let longest = max(min(shortest * 2, 4_500), (shortest * 3 + 1) / 2)
         self.init(electionTimeout: .milliseconds(shortest) ... .milliseconds(longest))
     }
 
-    /// The longest pause of machines or of a local network that never ends the service.
+    /// The longest time for which the machines or a local network can stall without causing the
+    /// service to stop.
     ///
-    /// A fifth of the timeout is for the service's stop and the clocks' rates. A heartbeat interval
-    /// may pass before the pause, and another one after it. The last 200 ms are a margin.
+    /// The calculation starts from the minimum election timeout. A fifth of it is reserved for
+    /// stopping the service and for clock drift. One heartbeat interval may pass before the outage
+    /// and another one after it, and a further 200 ms are a safety margin.
     package var survivedPause: Duration {
-        let span = electionTimeout.lowerBound * 4 / 5 - heartbeatInterval * 2 - .milliseconds(200)
-        return .milliseconds(max(0, span.milliseconds) / 100 * 100)
+        let outage = electionTimeout.lowerBound * 4 / 5 - heartbeatInterval * 2 - .milliseconds(200)
+        return .milliseconds(max(0, outage.milliseconds) / 100 * 100)
     }
 
-    /// The next shortest election timeout, in steps of 100 ms, whose ``survivedPause`` is enough.
-    package func longerTimeout(surviving pause: Duration) -> Duration? {
+    /// Returns the smallest minimum election timeout that improves ``survivableOutage`` and covers
+    /// `outage`.
+    ///
+    /// The timeout is a multiple of 100 ms. The result is `nil` if no allowed timeout is long
+    /// enough.
+    package func longerTimeout(surviving outage: Duration) -> Duration? {
         (1...Self.longestPromise.milliseconds / 100).map { Duration.milliseconds($0 * 100) }.first {
             let timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: $0...$0)
-            return timing.survivedPause > survivedPause && timing.survivedPause >= pause
+            return timing.survivedPause > survivedPause && timing.survivedPause >= outage
         }
     }
 
-    /// How long a leader must be silent before a follower suspects it.
+    /// How long a leader must be silent before a follower suspects that it has failed.
     var toleratedSilence: Duration { electionTimeout.lowerBound - Self.electionHeadStart }
 
-    /// How long before the end of a silent leader's lease its followers may begin an election.
+    /// How long before a silent leader's lease expires its followers may start an election.
     ///
-    /// A successor has to wait for the lease anyway, and this is enough to elect one.
+    /// Starting earlier would gain nothing. The new leader has to wait for the old lease to expire
+    /// anyway, and this is enough time for an election.
     package static let electionHeadStart = Duration.milliseconds(300)
 
-    /// How long a service has to stop when its lease runs out, with this shortest election timeout.
+    /// Returns how long a service is given to stop before its lease expires, for the given minimum
+    /// election timeout.
     package static func stopTime(at timeout: Duration) -> Duration {
         .microseconds(max(50_000, timeout.microseconds / 6))
     }
 }
 
 extension Timing {
-    /// The interval between the turns of two followers that suspect their leader at the same
-    /// moment.
+    /// The time between the election slots of two followers, which keeps them from starting
+    /// elections at the same moment.
     ///
-    /// It is a few round trips of a local network, so the first follower has won before the second
-    /// begins. If the peers are farther apart, the second one yields when it hears of the first.
+    /// The interval covers a few round trips on a local network, so the first follower has won
+    /// before the second one starts. If the peers are farther apart, the second follower yields
+    /// when it receives the first one's request.
     static let stagger = Duration.milliseconds(10)
 
-    /// How much a turn varies; even the first one is not immediate, because the leader may answer.
+    /// The random delay that is added to an election slot.
+    ///
+    /// Even the first slot is delayed a little, because the leader may still reply.
     package static let turnJitter = stagger / 8...stagger / 4
 
-    /// The least time that a voter's disk has to save a vote after another voter refused.
+    /// The minimum time that a candidate gives the remaining voters to save their votes, once one
+    /// voter has refused.
     static let votePatience = Duration.milliseconds(100)
 
-    /// How old a request may be if its reply still counts; by then, an election is over.
+    /// The maximum age of a request whose reply still counts.
+    ///
+    /// An election timeout has certainly elapsed by then.
     var answerLimit: Duration { electionTimeout.upperBound }
 
-    /// How long to wait for a lease that a leader or a voter reported.
+    /// Returns how long to wait for an earlier lease whose remaining time a leader or a voter has
+    /// reported.
     ///
-    /// That is 2 % longer than the report, because the rates of both clocks may differ.
+    /// The wait is 2 % longer than reported, because the two peers' clocks may run at different
+    /// rates. If `lease` is `nil`, the result is the full `leaseWait`, which is also the upper
+    /// limit.
     func leaseWait(after lease: Duration?) -> Duration {
         lease.map { min($0 * 102 / 100, leaseWait) } ?? leaseWait
     }
@@ -116,25 +148,30 @@ extension Timing {
     /// The longest election timeout that may be configured.
     public static let longestTimeout = Duration.seconds(5)
 
-    /// The longest minimum election timeout that may be configured: two thirds of the longest.
+    /// The largest value that may be configured for the minimum election timeout, which is two
+    /// thirds of ``longestTimeout``.
     package static let longestPromise = Duration.milliseconds(longestTimeout.milliseconds * 2 / 3)
 
-    /// Whether a leader with this round trip renews its lease in time, ``leaseNotice`` before its
-    /// end.
+    /// Returns whether a leader with the given round-trip time can renew its lease at least
+    /// ``leaseNotice`` before the lease expires.
     ///
-    /// The leader renews it one heartbeat and one round trip after the sending of the last one.
+    /// A lease starts when heartbeats are sent, and is renewed one heartbeat interval and one round
+    /// trip later.
     public func fits(roundTrip: Duration) -> Bool {
         heartbeatInterval + roundTrip + leaseNotice <= electionTimeout.lowerBound * 9 / 10
     }
 
-    /// The election timeout to configure for this round trip, in steps of 10 ms; `nil` if no
-    /// allowed one is long enough.
+    /// Returns the election timeout to recommend for the given round-trip time, in multiples of 10
+    /// ms.
     ///
-    /// Two lost rounds in a row cost no lease, if the longest timeout allows for that.
+    /// The result is `nil` if no allowed timeout is long enough.
+    ///
+    /// If ``longestTimeout`` permits it, the recommended timeout lets the lease survive two lost
+    /// rounds of heartbeats in a row.
     public func electionTimeout(forRoundTrip roundTrip: Duration) -> ClosedRange<Duration>? {
         let wanted = ((heartbeatInterval + roundTrip) * 3 + leaseNotice).milliseconds
         let longest = Self.longestTimeout.milliseconds
-        // The longest timeout of a range is at least 1.5 times the shortest.
+        // The maximum election timeout must be at least 1.5 times the minimum.
         let shortest = min((wanted + 9) / 10, longest * 2 / 3 / 10) * 10
         let timeout = Duration.milliseconds(shortest) ... .milliseconds(min(2 * shortest, longest))
         var timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: timeout)
@@ -145,26 +182,30 @@ extension Timing {
         return timing.fits(roundTrip: roundTrip) ? timeout : nil
     }
 
-    /// How long a transfer may take before the leader gives up and steps down.
+    /// How long a leadership transfer may take before the leader gives up and steps down.
     var transferLimit: Duration { electionTimeout.lowerBound }
 
-    /// The pause between two orders to take over.
+    /// The interval at which a leader repeats `TimeoutNow` during a leadership transfer.
     static let transferPause = Duration.milliseconds(10)
 
-    /// The longest pause between two requests of a peer that may not vote yet.
+    /// The longest backoff between the probes of a peer that is waiting to obtain its voting
+    /// rights.
     static let recoveryPause = Duration.milliseconds(500)
 }
 
-/// When a peer repeats a request to those that have not answered it.
+/// The schedule on which a peer repeats a request to the peers that have not replied.
 ///
-/// The pause doubles, so a lost datagram costs a few round trips, and a dead peer costs little.
+/// The backoff doubles after each attempt. A lost datagram therefore delays the reply by only a few
+/// round trips, while a dead peer causes little traffic.
 struct RequestSchedule: Hashable, Sendable {
-    /// When the first request left; replies to older requests do not count.
+    /// The time at which the first request was sent.
+    ///
+    /// Replies to older requests do not count.
     var started: Instant
 
     var next: Instant
 
-    /// How long to wait after the next request.
+    /// How long to wait for replies after the next request has been sent.
     var pause = RequestSchedule.firstPause
 
     init(at now: Instant) {
@@ -172,26 +213,31 @@ struct RequestSchedule: Hashable, Sendable {
         next = now
     }
 
+    /// Schedules the next attempt for a request that was sent at `now`, and doubles the backoff up
+    /// to the given limit.
     mutating func noteSent(at now: Instant, longestPause: Duration) {
         next = now + pause
         pause = max(pause, min(pause * 2, longestPause))
     }
 
-    /// A few round trips of a local network.
+    /// The delay before the first retry, which covers a few round trips on a local network.
     static let firstPause = Duration.milliseconds(5)
 
-    /// The first pause in a new cluster, whose processes are starting and creating their files.
+    /// The delay before the first retry in a new cluster, whose processes are still starting and
+    /// creating their files.
     static let startPause = Duration.milliseconds(25)
 }
 
-/// A small random number generator (Steele, Lea and Flood, 2014), on which nothing secret depends.
+/// A small, seedable random number generator (Steele, Lea and Flood, 2014).
+///
+/// It is not cryptographically secure, and must not be used for secrets.
 public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     private var state: UInt64
 
-    /// A generator with this seed.
+    /// Creates a generator whose sequence is determined by `seed`.
     public init(seed: UInt64) { state = seed }
 
-    /// The next 64 bits.
+    /// Returns the next 64 random bits.
     public mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
         var mixed = state
@@ -202,7 +248,7 @@ public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
 }
 
 extension SplitMix64 {
-    /// A random span from a range, in whole microseconds; all are equally likely.
+    /// Returns a uniformly distributed random duration from `range`, in whole microseconds.
     package mutating func draw(from range: ClosedRange<Duration>) -> Duration {
         let spread = UInt64((range.upperBound - range.lowerBound).microseconds) + 1
         return range.lowerBound + .microseconds(Int64(next() % spread))

@@ -1,62 +1,77 @@
-/// Applies committed entries to a state machine, each once and in order: "if commitIndex > lastApplied:
-/// increment lastApplied, apply log[lastApplied] to state machine" (Figure 2, All Servers).
+/// Applies committed log entries to a state machine, in order and exactly once.
 ///
-/// Give it ``Output/Promises/snapshot`` if there is one, and then ``Output/Promises/committed``.
+/// This is the rule "if commitIndex > lastApplied: increment lastApplied, apply log[lastApplied] to
+/// state machine" (Figure 2, All Servers).
+///
+/// After each step of the node, pass ``Output/Promises/snapshot`` to ``restore(_:)`` if there is
+/// one. Then pass each entry of ``Output/Promises/committed`` to ``apply(_:)``. The applier
+/// reassembles commands that were split over several entries (see ``EntryKind``), so the state
+/// machine only ever sees complete commands.
 public struct Applier: Hashable, Sendable {
-    /// The state machine.
+    /// The state machine to which the entries are applied.
     public private(set) var machine: any StateMachine
 
     private var cursor = ApplyCursor()
 
-    /// "Index of highest log entry applied to state machine" (Figure 2), and its term.
+    /// The term and the "index of highest log entry applied to state machine" (Figure 2).
     public var lastApplied: LogPosition { cursor.lastApplied }
 
     /// The approximate size of the entries applied since the last snapshot, in bytes.
     public var bytes: Int { cursor.bytes }
 
-    /// The size of the longest command, in bytes.
+    /// The maximum size of a command, in bytes.
     public static let longestCommand = 160 << 10
 
-    /// Applies entries to this state machine in its initial state, or to a snapshot; `nil` if this
-    /// kind of state machine cannot read the snapshot.
-    public init?(_ machine: any StateMachine, restoring snapshot: Snapshot? = nil) {
-        self.machine = machine
+    /// Creates an applier for a state machine that is in its initial state, and restores `snapshot`
+    /// if one is given.
+    ///
+    /// The initializer fails if the state machine cannot read the snapshot.
+    public init?(_ stateMachine: any StateMachine, restoring snapshot: Snapshot? = nil) {
+        self.machine = stateMachine
         if let snapshot, !restore(snapshot) { return nil }
     }
 
-    /// Continues with a state machine that has applied the entries before this cursor.
-    package init(_ machine: some StateMachine, at cursor: ApplyCursor) {
-        self.machine = machine
+    /// Creates an applier for a state machine that has already applied the log up to `cursor`.
+    package init(_ stateMachine: some StateMachine, at cursor: ApplyCursor) {
+        self.machine = stateMachine
         self.cursor = cursor
     }
 
-    /// Replaces the state by a snapshot; false if this kind of state machine cannot read it.
+    /// Replaces the state machine's state with a snapshot, and returns `false` if the state machine
+    /// cannot read the snapshot.
     public mutating func restore(_ snapshot: Snapshot) -> Bool {
-        guard let machine = type(of: machine).init(snapshot: snapshot.data) else { return false }
-        self.machine = machine
+        guard let restored = type(of: machine).init(snapshot: snapshot.data) else { return false }
+        machine = restored
         cursor = ApplyCursor(after: snapshot.last)
         return true
     }
 
-    /// Applies the next entry, and returns the command that this entry completes, if any.
+    /// Applies the next committed entry, and returns the command that the entry completes.
+    ///
+    /// The result is `nil` if the entry holds no command or only the beginning of one.
     public mutating func apply(_ entry: LogEntry) -> AppliedCommand? {
         cursor.apply(entry, to: &machine)
     }
 
-    /// Whether every command that has begun is complete.
+    /// Whether the applier is not waiting for further parts of a command that was split over
+    /// several entries.
     public var isBetweenCommands: Bool { cursor.isBetweenCommands }
 
-    /// A snapshot for ``Event/snapshotTaken(_:)``; a copy can take it on another thread.
+    /// Returns a snapshot of the state machine, to be passed to the node in
+    /// ``Event/snapshotTaken(_:)``.
     ///
-    /// It cannot hold a part of a command, so it ends before a command that is not complete.
+    /// A copy of the applier can take the snapshot on another thread. A snapshot cannot hold part
+    /// of a command, so it ends before any command that is still incomplete.
     public func snapshot() -> Snapshot {
         Snapshot(last: cursor.snapshotEnd, data: machine.snapshot())
     }
 
-    /// Resets ``bytes``, because a snapshot is being taken.
+    /// Resets ``bytes`` to zero.
+    ///
+    /// Call this method when you begin to take a snapshot.
     public mutating func noteSnapshot() { cursor.bytes = 0 }
 
-    /// Whether both have applied the same entries to equal state machines.
+    /// Returns whether two appliers have applied the same entries and have equal state machines.
     public static func == (one: Applier, other: Applier) -> Bool {
         one.lastApplied == other.lastApplied && one.cursor.parts == other.cursor.parts
             && AnyHashable(one.machine) == AnyHashable(other.machine)
@@ -69,31 +84,38 @@ public struct Applier: Hashable, Sendable {
     }
 }
 
-/// How far the log is applied to a state machine of any type.
+/// The position up to which the log has been applied, together with any command that is only partly
+/// committed.
+///
+/// The cursor is separate from the state machine, so that it works with a state machine of any
+/// type.
 package struct ApplyCursor: Hashable, Sendable {
     package private(set) var lastApplied: LogPosition
 
     /// The approximate size of the entries applied since the last snapshot, in bytes.
     package var bytes = 0
 
-    /// The first parts of a command whose last part is not committed yet.
+    /// The bytes so far of a command whose last part has not been committed yet.
     fileprivate var parts: [UInt8] = []
 
-    /// The last entry before those parts.
+    /// The position of the last entry before `partialCommand` began.
     private var beforeParts = LogPosition.zero
 
     package init(after position: LogPosition = .zero) { lastApplied = position }
 
     package var isBetweenCommands: Bool { parts.isEmpty }
 
-    /// The last entry of a snapshot that is taken now.
+    /// The last entry that a snapshot would cover if it were taken now.
     package var snapshotEnd: LogPosition { parts.isEmpty ? lastApplied : beforeParts }
 
-    /// Applies the next entry, and returns the command that this entry completes, if any.
+    /// Applies the next committed entry, and returns the command that the entry completes.
+    ///
+    /// The result is `nil` if the entry holds no command or only the beginning of one.
     package mutating func apply(
-        _ entry: LogEntry, to machine: inout some StateMachine
+        _ entry: LogEntry, to stateMachine: inout some StateMachine
     ) -> AppliedCommand? {
-        // If a leader dies before it has sent all parts of a command, the rest never comes.
+        // If a leader dies before it has replicated all parts of a command, the remaining parts
+        // never arrive.
         if entry.term != lastApplied.term { parts = [] }
         if parts.isEmpty { beforeParts = lastApplied }
         lastApplied = entry.position
@@ -106,7 +128,7 @@ package struct ApplyCursor: Hashable, Sendable {
             parts += entry.command.dropFirst()
             let command = parts
             parts = []
-            let response = machine.apply(command, at: entry.position)
+            let response = stateMachine.apply(command, at: entry.position)
             return AppliedCommand(position: entry.position, command: command, response: response)
         case .empty, nil: return nil
         }
