@@ -2,18 +2,20 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
 
-/// Finds out where a peer has to listen, without blocking the event loop.
+/// Resolves host names in the background to determine the addresses on which a peer has to listen.
 ///
-/// It looks up the peer's own name. The other peers may resolve that name differently, so it looks
-/// up their names too: the routes to them show which addresses of this machine they may have.
+/// The search resolves the peer's own host name. Other machines may resolve that name differently,
+/// so the search also resolves the names of the other peers. The routes to those peers show which
+/// of this machine's addresses they are likely to use.
 struct AddressSearch {
     struct Outcome {
         let place: ListeningPlace
-        /// Why some peers cannot reach each other, a sentence each.
+        /// Explanations of why some peers cannot reach each other, with one sentence per problem.
         let problems: [String]
     }
 
-    /// How long to wait for the names of the other peers.
+    /// How long to wait for the host names of the other peers to resolve before going on without
+    /// them.
     static let patience = Duration.seconds(1)
 
     private let id: NodeID
@@ -25,9 +27,11 @@ struct AddressSearch {
     private var lookups: [PeerAddress: NameLookup] = [:]
     private var answers: [PeerAddress: NameLookup.Answer] = [:]
 
-    /// Starts to look up the names; the arguments are those of a ``ListeningPlace``.
+    /// Starts resolving the host names.
     ///
-    /// - Throws: `SystemError`, if this process has too many open files or threads.
+    /// The parameters have the same meaning as in the initializer of ``ListenAddresses``.
+    ///
+    /// - Throws: `SystemError` if this process has too many open files or threads.
     init(
         _ id: NodeID, of configuration: ClusterConfiguration, and unlisted: [PeerAddress] = [],
         listening: PeerAddress?, isAlone: Bool = false
@@ -42,39 +46,41 @@ struct AddressSearch {
         }
     }
 
-    /// The names that decide where the peer listens.
+    /// The host names that must be resolved to decide where the peer listens.
     ///
-    /// An IPv6 address whose interface is not there counts as a name, which cannot be resolved.
+    /// An IPv6 address that refers to a missing interface counts as a name that cannot be resolved.
     private var names: [PeerAddress] {
         let own = configuration.peer(id)?.address
-        let isFree = listening?.literal?.isWildcard ?? (listening == nil)
-        guard isFree, let own, own.mayDiffer else {
+        let mayChooseAddress = listening?.literal?.isWildcard ?? (listening == nil)
+        guard mayChooseAddress, let own, own.mayDiffer else {
             return [listening ?? own].compactMap(\.self).filter { $0.literal == nil }
         }
         return (configuration.peers.map(\.address) + unlisted).filter(\.isName)
     }
 
-    /// The outcome; `nil` while the search goes on.
+    /// Collects the finished lookups, and returns the result of the search, or `nil` if it is still
+    /// in progress.
     ///
-    /// - Throws: ``HostFailure/unknownAddress(_:)``, if the name has no address.
+    /// - Throws: ``HostFailure/unknownAddress(_:)`` if the name that the peer should listen on
+    ///   cannot be resolved.
     mutating func outcome(at now: Instant) throws(HostFailure) -> Outcome? {
         for (address, lookup) in lookups {
             guard let answer = lookup.answer() else { continue }
             answers[address] = answer
             lookups[address] = nil
         }
-        guard let decisive = listening ?? configuration.peer(id)?.address,
-            lookups[decisive] == nil, lookups.isEmpty || now >= limit
-        else { return nil }
-        if case .failure(let failure)? = answers[decisive] { throw .unknownAddress(failure) }
-        let place = try HostFailure.calling { () throws(SystemError) in
+        guard let ownAddress = listening ?? configuration.peer(id)?.address else { return nil }
+        let isDoneWaitingForOthers = lookups.isEmpty || now >= limit
+        guard lookups[ownAddress] == nil, isDoneWaitingForOthers else { return nil }
+        if case .failure(let failure)? = answers[ownAddress] { throw .unknownAddress(failure) }
+        let addresses = try HostFailure.calling { () throws(SystemError) in
             try ListeningPlace(
                 of: id, in: configuration, and: unlisted, listening: listening, isAlone: isAlone,
                 lookUp: lookUp)
         }
-        return place.map { place in
-            let problems = place.problems(of: id, in: configuration, lookUp: lookUp)
-            return Outcome(place: place, problems: problems)
+        return addresses.map { addresses in
+            let problems = addresses.problems(of: id, in: configuration, lookUp: lookUp)
+            return Outcome(place: addresses, problems: problems)
         }
     }
 
@@ -82,7 +88,9 @@ struct AddressSearch {
         address.literal.map { [$0] } ?? (try? answers[address]?.get()) ?? []
     }
 
-    /// Waits for the outcome; `nil` if the peer is asked to stop meanwhile.
+    /// Blocks until the search has finished, and returns its result.
+    ///
+    /// The result is `nil` if the peer is asked to stop first.
     mutating func wait(unless isStopped: () -> Bool) throws(HostFailure) -> Outcome? {
         while true {
             if let outcome = try outcome(at: .now) { return outcome }

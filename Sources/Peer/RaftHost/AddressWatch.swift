@@ -2,40 +2,51 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
 
-/// Notices that a peer has to listen elsewhere: the other peers have changed, or the machine's address.
+/// Detects when a running peer has to listen on different addresses.
 ///
-/// It searches at once after a change of the peers, and otherwise only while no other peer is heard.
+/// That happens if the machine's own address changes, or if a new peer can be reached only through
+/// another interface. The watch starts an `AddressSearch` as soon as the set of peers changes.
+/// Otherwise, it searches only while nothing is being received from any other peer.
 package struct AddressWatch {
+    /// A result of an address search that the peer has to act on or log.
     enum Finding: Equatable {
-        /// No other peer is heard, and the peer has to listen here from now on.
+        /// No other peer is responding, and the peer has to move to these addresses.
         case moved(ListeningPlace)
-        /// The other peers have changed, and the peer has to listen here for them.
+        /// The set of peers has changed, and the peer has to listen on these addresses to reach
+        /// them.
         case needed(ListeningPlace)
-        /// The machine no longer has this address, and no better one is known.
+        /// The machine no longer has this address, and no replacement was found.
         case lost(SocketAddress)
-        /// A new file has this mistake, which the previous file did not have.
+        /// A reloaded cluster file has this problem, which the previous file did not have.
         case mistake(String)
     }
 
-    /// How long the other peers must be silent before a search, and the pause between two searches.
+    /// How long all other peers must be silent before an address search starts, and also the
+    /// interval between such searches.
     static let patience = Duration.seconds(3)
 
     let id: NodeID
 
-    /// The latest file that has this peer at the address of its start.
+    /// The most recent cluster file that still lists this peer at the address it started with.
     var configuration: ClusterConfiguration
     let listening: PeerAddress?
 
-    /// Where the peer listens; the caller sets it when the sockets have followed a finding.
+    /// The addresses on which the peer currently listens.
+    ///
+    /// The caller updates them after it has moved the sockets.
     var place: ListeningPlace
 
-    /// The other members in the record, which a file may omit.
+    /// The addresses of the other members according to the saved membership record, which may
+    /// include peers that the cluster file omits.
     var recorded: [PeerAddress] = []
 
-    /// The other peers in a file that omits or moves this one.
+    /// The addresses of the other peers in the most recent cluster file, if that file omits this
+    /// peer or gives it a new address.
+    ///
+    /// Otherwise, the array is empty.
     var listed: [PeerAddress] = []
 
-    /// The mistakes that the log has named.
+    /// The configuration problems that have already been logged, which a reload does not log again.
     var mistakes: [String] = []
 
     var search: AddressSearch?
@@ -45,7 +56,9 @@ package struct AddressWatch {
 
     private var others: [PeerAddress] { configuration.addresses(besides: id) + recorded + listed }
 
-    /// Takes the peers of a reloaded file; this peer's own address changes only with a restart.
+    /// Updates the set of peers from a reloaded cluster file, and schedules an address search.
+    ///
+    /// A change of this peer's own address takes effect only after a restart.
     mutating func follow(_ file: ClusterConfiguration) {
         guard file.cluster == configuration.cluster else { return }
         if file.peer(id)?.address == configuration.peer(id)?.address {
@@ -58,7 +71,8 @@ package struct AddressWatch {
         havePeersChanged = true
     }
 
-    /// Takes the other members of a new record.
+    /// Updates the set of peers from a new membership record, and schedules an address search if
+    /// any of them is new.
     mutating func follow(recorded members: [PeerAddress]) {
         if !members.allSatisfy(others.contains) {
             search = nil
@@ -67,10 +81,11 @@ package struct AddressWatch {
         recorded = members
     }
 
-    /// Starts or continues a search, if one is due.
-    mutating func look(heard: Instant, at now: Instant) -> [Finding] {
-        guard havePeersChanged || now >= max(heard, lastLook) + Self.patience && !others.isEmpty
-        else { return [] }
+    /// Starts or continues an address search if one is due, and returns the findings once the
+    /// search has finished.
+    mutating func look(heard lastHeard: Instant, at now: Instant) -> [Finding] {
+        var isIsolated: Bool { now >= max(lastHeard, lastLook) + Self.patience && !others.isEmpty }
+        guard havePeersChanged || isIsolated else { return [] }
         do {
             if search == nil {
                 search = try AddressSearch(
@@ -81,7 +96,7 @@ package struct AddressWatch {
             defer { endSearch(at: now) }
             return newMistakes(among: outcome.problems) + [judge(outcome.place)].compactMap(\.self)
         } catch {
-            // The name server may be down: the next search tries again.
+            // The name server may be down, so leave it to the next search to try again.
             endSearch(at: now)
             return []
         }
@@ -100,14 +115,20 @@ package struct AddressWatch {
         return all.filter { !mistakes.contains($0) }.map(Finding.mistake)
     }
 
-    /// A place that only lacks some of the present addresses is no move: a name server may be down.
-    private mutating func judge(_ other: ListeningPlace) -> Finding? {
-        guard let own = try? SocketAddress.ownAddresses() else { return nil }
-        let isNew = other.addresses.contains { !place.addresses.contains($0) }
-        if isNew, other.isHere(among: own) {
-            return havePeersChanged ? .needed(other) : .moved(other)
+    /// Compares newly found listen addresses with the current ones, and returns a finding if the
+    /// peer has to move or has lost its address.
+    ///
+    /// A result that merely lacks some of the current addresses does not cause a move, because a
+    /// name server may be down.
+    private mutating func judge(_ found: ListeningPlace) -> Finding? {
+        guard let machineAddresses = try? SocketAddress.ownAddresses() else { return nil }
+        let isNew = found.addresses.contains { !place.addresses.contains($0) }
+        if isNew, found.isHere(among: machineAddresses) {
+            return havePeersChanged ? .needed(found) : .moved(found)
         }
-        defer { isLost = !place.isHere(among: own) }
-        return place.isHere(among: own) || isLost ? nil : .lost(place.addresses[0])
+        let wasLost = isLost
+        isLost = !place.isHere(among: machineAddresses)
+        guard isLost, !wasLost else { return nil }
+        return .lost(place.addresses[0])
     }
 }

@@ -5,12 +5,14 @@ package import RaftServer
 internal import RaftStorage
 internal import RaftWire
 
-// What a file means for one peer, at its start and at a reload.
+// Combines the cluster file with what a peer's data directory says, at start-up and on a reload.
 extension ClusterConfiguration {
-    /// This file with the peer that owns a data directory, if the file omits that peer and the
-    /// directory knows its address; otherwise `nil`.
+    /// Returns this configuration with the owner of a data directory added, if the cluster file no
+    /// longer lists that peer.
     ///
-    /// A peer that leaves gets the new file too, and must still be able to start.
+    /// A peer that is being removed gets the new cluster file too, and must still be able to start.
+    /// Its address then comes from the membership record in its data directory. The result is `nil`
+    /// if the file lists the peer, or if the directory has no address for a peer of this cluster.
     package func includingOwner(of directory: String) -> (id: NodeID, file: ClusterConfiguration)? {
         guard let (owner, bytes) = Storage.examineRecord(directory, in: LocalFiles()),
             owner.cluster == cluster, peer(owner.id) == nil,
@@ -20,14 +22,17 @@ extension ClusterConfiguration {
         return (owner.id, adding(owner.id, at: address, priority: member.priority))
     }
 
-    /// The peer of this cluster that owns a data directory; `nil` if there is none.
+    /// Returns the id of the peer that owns a data directory, or `nil` if the directory does not
+    /// belong to a peer of this cluster.
     package func owner(of directory: String) -> NodeID? {
         Storage.examineOwner(directory, in: LocalFiles()).flatMap {
             $0.cluster == cluster ? $0.id : nil
         }
     }
 
-    /// The addresses of the other members in the record of a data directory, if it has one.
+    /// Returns the addresses of the other voting members in a data directory's membership record.
+    ///
+    /// The result is empty if the directory has no such record.
     package static func recordedPeers(in directory: String) -> [PeerAddress] {
         guard let (owner, bytes) = Storage.examineRecord(directory, in: LocalFiles()) else {
             return []
@@ -35,7 +40,10 @@ extension ClusterConfiguration {
         return MembershipRecord(bytes: bytes)?.addresses(besides: owner.id) ?? []
     }
 
-    /// Whether no other peer has this peer's entries; a record knows that better than the file.
+    /// Returns whether the peer is the cluster's only member, in which case no other peer has a
+    /// copy of its log.
+    ///
+    /// The membership record in the data directory takes precedence over the cluster file.
     package func isOnlyMember(_ id: NodeID, in directory: String) -> Bool {
         let bytes = Storage.examineRecord(directory, in: LocalFiles())?.record
         return bytes.flatMap(MembershipRecord.init).map { $0.ids == [id] } ?? (peers.count == 1)
@@ -45,12 +53,14 @@ extension ClusterConfiguration {
         peers.filter { $0.id != id }.map(\.address)
     }
 
-    /// Whether a data directory has a record of the members, so that an old file is harmless.
+    /// Returns whether a data directory contains a membership record, in which case an outdated
+    /// cluster file is harmless.
     package static func hasRecord(in directory: String) -> Bool {
         Storage.examineRecord(directory, in: LocalFiles()) != nil
     }
 
-    /// What a peer that was started with this file must know about a reloaded one.
+    /// Compares the configuration that a peer started with to a reloaded one, and returns the
+    /// change to pass to the server.
     package func change(to other: ClusterConfiguration, for id: NodeID) -> ConfigurationChange {
         ConfigurationChange(
             restartKeys: keysToRestart(id, for: other),
@@ -59,6 +69,7 @@ extension ClusterConfiguration {
 }
 
 extension MembershipRecord {
+    /// Returns the addresses of all voting members except the given one.
     func addresses(besides id: NodeID) -> [PeerAddress] {
         members.filter { $0.votes && $0.id != id }.compactMap { try? PeerAddress($0.address) }
     }

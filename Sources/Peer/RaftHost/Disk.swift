@@ -3,21 +3,36 @@ internal import Raft
 internal import RaftServer
 internal import RaftStorage
 
-/// Saves on a thread of its own, so that a disk that stalls for seconds delays no heartbeat.
+/// Writes a peer's durable state on a separate thread, so that a disk that stalls for seconds does
+/// not delay heartbeats.
 ///
-/// The same thread inspects the files, so that an idle peer notices their loss, or a hung disk.
+/// The event loop queues jobs with the `save` methods, waits on `descriptor`, and collects the
+/// results in order with `nextResult()`.
+///
+/// The same thread inspects the data directory every two seconds, so that even an idle peer notices
+/// deleted files or a hung disk.
+///
+/// If the disk is temporarily unwritable, for example because it was remounted read-only, the
+/// thread keeps the change and retries it with each inspection. To the server, that write is simply
+/// still in progress.
 struct Disk {
-    /// The result of one save.
+    /// The result of one write to the data directory.
     enum Answer: Sendable {
-        /// The change is on the disk, except for the log if the disk is full.
+        /// The change to the Raft state is on disk.
+        ///
+        /// If the disk is full, the outcome says so, and only the log entries are missing.
         case saved(WriteOutcome)
-        /// The change will never be on the disk.
+        /// The change to the Raft state failed permanently, and will not be retried.
         case failed(StorageError)
-        /// The memory of the other peers is written, unless there is an error.
+        /// The write of the `ClusterMemory`, this peer's notes about the other peers, has finished.
+        ///
+        /// The error is `nil` if the write succeeded.
         case remembered(SystemError?)
-        /// The membership record is on the disk, and so is the copy of the log at this path, if any.
+        /// The membership record is on disk.
+        ///
+        /// If a backup of the log was made first, `copy` is its path.
         case recorded(copy: String?)
-        /// The membership record may not be on the disk.
+        /// Saving the membership record failed, so the record may not be on disk.
         case unrecorded(StorageError)
     }
 
@@ -41,37 +56,42 @@ struct Disk {
 
     private var inspection = Inspection.due(.now + Self.inspectionPause)
 
-    /// The pause between two inspections, and between two attempts to save despite an obstacle.
+    /// The interval between inspections of the data directory, which is also the interval between
+    /// retries while the disk is unwritable.
     private static let inspectionPause = Duration.seconds(2)
 
-    /// Starts the thread, and gives it the storage.
+    /// Starts the disk thread, which takes ownership of the storage.
     init(_ storage: consuming Storage) throws(HostFailure) {
-        let keeper = StorageKeeper(storage)
+        let runner = StorageKeeper(storage)
         worker = try HostFailure.calling { () throws(SystemError) in
-            try Worker { job in keeper.run(job) }
+            try Worker { job in runner.run(job) }
         }
     }
 
-    /// The descriptor to wait on: readable when a job is done.
+    /// The descriptor that becomes readable when the disk thread has finished a job.
     var descriptor: CInt { worker.descriptor }
 
-    /// Starts to save a change.
+    /// Starts saving a change to the Raft state in the background.
     func save(_ change: DurableChange) throws(HostFailure) {
         try HostFailure.calling { () throws(SystemError) in try worker.give(.save(change)) }
     }
 
-    /// Starts to save the memory of the other peers; it may fail, because no reply depends on it.
+    /// Starts saving what this peer remembers about the other peers.
+    ///
+    /// A failure is tolerable, because no reply to another peer depends on this data.
     func save(_ memory: ClusterMemory) { try? worker.give(.remember(memory)) }
 
-    /// Starts to save the membership record, and before it a copy of the log if that is asked for.
+    /// Starts saving the membership record.
+    ///
+    /// If `settingLogAside` is `true`, a backup copy of the log is made first.
     func save(record: [UInt8], settingLogAside: Bool) throws(SystemError) {
         try worker.give(.record(record, setsLogAside: settingLogAside))
     }
 
-    /// Waits for the last save, and closes the storage.
+    /// Waits for all queued writes to finish, and closes the storage.
     func close() { worker.finish() }
 
-    /// The result of the oldest save; `nil` if it is not done.
+    /// Returns the result of the next finished write, or `nil` if no write has finished.
     mutating func nextAnswer() throws(HostFailure) -> Answer? {
         let worker = worker
         while let report = try HostFailure.calling(worker.answer) {
@@ -85,9 +105,11 @@ struct Disk {
         return nil
     }
 
-    /// Starts an inspection if it is due, and returns the news about the files.
+    /// Starts an inspection of the data directory if one is due, and returns any new events about
+    /// the disk's health.
     ///
-    /// Call this in every turn; a server's own timers are frequent enough.
+    /// Call this method in every iteration of the event loop. It needs no deadline, because the
+    /// server's own timers wake the loop often enough.
     mutating func advance(to now: Instant) -> [ServerInput] {
         if case .due(let next) = inspection, now >= next, (try? worker.give(.inspect)) != nil {
             inspection = .underWay(since: now)
@@ -100,18 +122,28 @@ struct Disk {
     }
 }
 
-/// The storage, which only the worker thread uses: that makes `@unchecked Sendable` safe.
+/// Runs the jobs of a `DiskThread` against the storage.
+///
+/// Only the disk thread uses this object, which makes `@unchecked Sendable` safe.
 private final class StorageKeeper: @unchecked Sendable {
     private var storage: Storage
 
-    /// The change that met an obstacle; to the server, its write is still under way.
+    /// The change that could not be saved because the disk is unwritable, and that each inspection
+    /// retries.
+    ///
+    /// The server regards this write as still in progress.
     private var waiting: DurableChange?
 
-    /// What the server was last told.
+    /// The reason why the disk is unwritable, as last reported to the server.
+    ///
+    /// The value is `nil` if the disk was writable.
     private var obstacle: StorageError?
+    /// The shortage of disk space that was last reported to the server, or `nil` if there was
+    /// enough space.
     private var room: DiskRoom?
 
-    /// Only a write shows that a disk hangs, so an idle disk gets one after this pause.
+    /// How long the disk may be idle before it gets a test write, since only a write reveals that a
+    /// disk hangs.
     private static let probePause = Duration.seconds(20)
     private var lastWrite = Instant.now
 
@@ -122,9 +154,10 @@ private final class StorageKeeper: @unchecked Sendable {
         case .save(let change):
             let size = storage.logCapacity
             let answer = save(change)
-            // Only a log that grows, or another program, can make the room short.
-            let news = takeNews(measuringRoom: room != nil || storage.logCapacity != size)
-            return Disk.Report(answer: answer, news: news, isInspection: false)
+            // Space runs out only if the log grows or another program writes. Inspections catch the
+            // latter.
+            let events = takeNews(measuringRoom: room != nil || storage.logCapacity != size)
+            return Disk.Report(answer: answer, news: events, isInspection: false)
         case .remember(let memory):
             return Disk.Report(answer: save(memory), news: [], isInspection: false)
         case .record(let record, let setsLogAside):
@@ -168,19 +201,20 @@ private final class StorageKeeper: @unchecked Sendable {
         }
     }
 
+    /// Returns the changes in the disk's health that have not been reported to the server yet.
     private func takeNews(measuringRoom: Bool = true) -> [DiskNews] {
-        var news: [DiskNews] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
+        var events: [DiskNews] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
         storage.rewritten = []
         if storage.obstacle != obstacle {
             obstacle = storage.obstacle
-            news.append(
+            events.append(
                 obstacle.map { .unwritable($0.problem, isReadOnly: $0.isReadOnly) } ?? .writable)
         }
-        guard measuringRoom || storage.isFull else { return news }
-        let present = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }
-        if present != room { news.append(.room(present)) }
-        room = present
-        return news
+        guard measuringRoom || storage.isFull else { return events }
+        let currentSpace = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }
+        if currentSpace != room { events.append(.room(currentSpace)) }
+        room = currentSpace
+        return events
     }
 }
 

@@ -1,7 +1,20 @@
 public import Raft
 public import RaftServer
 
-/// The process and the machine around a server, as its event loop needs them.
+/// The environment in which a server's event loop runs, which provides the clock, the network, the
+/// disk and the log.
+///
+/// A server only makes decisions, and `EventLoop` puts their effects in order. A host makes the
+/// system calls. `raftd` and the RaftPeer library each have a host, and both use ``PeerIO`` for the
+/// sockets and the disk.
+///
+/// ``runLoop(_:using:)`` repeats three steps until the server stops:
+///
+/// 1. Let the server handle the pending inputs, and carry out the effects: send datagrams, start a
+///    write, and perform the actions that no longer have to wait for the disk.
+/// 2. Wait for an input, or for the server's next deadline.
+/// 3. Collect the outcome of a finished write, a limited number of datagrams, and all local inputs.
+///    The limit keeps a flood of datagrams from delaying heartbeats.
 @usableFromInline
 package protocol Host: ~Copyable {
     associatedtype Composition: Server
@@ -9,46 +22,48 @@ package protocol Host: ~Copyable {
 
     var now: Instant { get }
 
-    /// Waits for an input, or for the deadline.
+    /// Blocks until an input is available or the deadline has passed.
     mutating func wait(until deadline: Instant) throws(Failure)
 
-    /// Takes the oldest input from the network; `nil` if there is none.
+    /// Returns the next input from the network, or `nil` if none is waiting.
     mutating func nextFromNetwork() throws(Failure) -> ServerInput?
 
-    /// Takes all other inputs, such as signals, local clients and resolved names.
+    /// Returns all pending inputs that do not come from the network, such as signals, requests of
+    /// local clients and resolved host names.
     mutating func takeFromElsewhere(for server: Composition) throws(Failure)
         -> [Composition.Input]
 
-    /// Sends datagrams, and returns the failures.
+    /// Sends datagrams, and returns an input for each one that could not be sent.
     mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput]
 
-    /// Starts to save a change.
+    /// Starts saving a change to the Raft state in the background.
     ///
-    /// - Precondition: the change before it is saved.
+    /// - Precondition: The previous change has been saved.
     mutating func save(_ change: DurableChange) throws(Failure)
 
-    /// The outcome of the present save; `nil` if it is not done.
+    /// Returns the outcome of the write that ``save(_:)`` started, or `nil` if no write has
+    /// finished.
     mutating func takeSaved() throws(Failure) -> WriteOutcome?
 
-    /// Performs actions that do not have to wait for the disk any longer.
+    /// Performs actions of the server, after any state that they depend on has been saved.
     ///
-    /// - Returns: The inputs that result at once, such as failures.
+    /// - Returns: The inputs that result immediately, such as failures.
     mutating func perform(_ actions: Composition.Actions, of server: Composition)
         -> [Composition.Input]
 
     mutating func write(_ lines: [LogLine])
 
-    /// Whether the loop ends after these actions.
+    /// Returns whether the event loop should exit after performing these actions.
     func isLast(_ actions: Composition.Actions) -> Bool
 }
 
 extension Host where Self: ~Copyable {
-    /// Runs a server until it ends, and returns its last actions.
+    /// Runs the event loop until the server stops, and returns the server's final actions.
     ///
-    /// If there are keys, the generator must be the system's: it makes the names of sessions, which
-    /// must be impossible to guess.
+    /// If the cluster has keys, `generator` must be the system's secure generator, because it
+    /// produces session ids that must be impossible to guess.
     ///
-    /// - Throws: if the disk or a system call failed for good.
+    /// - Throws: The host's error if the disk or a system call fails permanently.
     @inlinable
     package mutating func turn(
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
@@ -71,7 +86,9 @@ extension Host where Self: ~Copyable {
         loop.add(inputs)
     }
 
-    /// Carries out the effects of a turn, and returns the last actions if it was the last turn.
+    /// Carries out all pending effects of the event loop.
+    ///
+    /// The result is the server's final actions if it has stopped, and `nil` otherwise.
     @inlinable
     mutating func carryOut(
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator

@@ -2,18 +2,19 @@ package import RaftPOSIX
 package import RaftConfiguration
 package import RaftStorage
 
-/// Why a peer cannot start, or has to end.
+/// An error that keeps a peer from starting, or forces it to stop.
 package enum HostFailure: Error, CustomStringConvertible {
-    /// The data directory is damaged, another's or in use, or the disk failed.
+    /// The disk has failed, or the data directory is damaged, is locked or belongs to another peer.
     case storage(StorageError)
-    /// The system refused a call for good.
+    /// A system call has failed permanently.
     case system(SystemError)
     /// The key file cannot be used.
     case keys(ConfigurationError)
-    /// The name that the peer should listen at has no address on this machine.
+    /// The host name that the peer should listen on cannot be resolved on this machine.
     case unknownAddress(ResolveError)
 
-    /// Makes system calls, and converts their errors.
+    /// Runs a closure that makes system calls, and wraps any error that it throws in a
+    /// `HostFailure`.
     package static func calling<Success: ~Copyable>(
         _ body: () throws(SystemError) -> Success
     ) throws(HostFailure) -> Success {
@@ -28,7 +29,7 @@ package enum HostFailure: Error, CustomStringConvertible {
         }
     }
 
-    /// The problem and its remedy, in one line.
+    /// A one-line message that describes the problem and how to fix it.
     package var description: String {
         switch self {
         case .storage(let error): "\(error)"

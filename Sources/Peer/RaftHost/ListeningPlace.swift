@@ -3,26 +3,39 @@ package import Raft
 package import RaftConfiguration
 internal import RaftServer
 
-/// The addresses where a peer listens, beginning with the one that the other peers probably have.
+/// The local addresses on which a peer listens, starting with the one that the other peers most
+/// likely send to.
 ///
-/// A machine may resolve its own name differently from the others: Debian writes `127.0.1.1 db1` into
-/// the `/etc/hosts` of db1. Such a peer also listens at the address from which it reaches the others.
+/// A peer may need several addresses, because a machine can resolve its own name differently from
+/// other machines.
+///
+/// Suppose that the cluster file lists peer 1 as `db1:7001`, which peers 2 and 3 resolve to
+/// 10.0.0.1. On db1 itself, Debian has written `127.0.1.1 db1` to `/etc/hosts`. If peer 1 listened
+/// only on 127.0.1.1, the other peers could never reach it. So peer 1 looks up its routes to peers
+/// 2 and 3, finds the source address 10.0.0.1, and listens on 10.0.0.1:7001 as well as on
+/// 127.0.1.1:7001.
 package struct ListeningPlace: Hashable, Sendable {
-    /// At least one; a wildcard address is the last.
+    /// The addresses to listen on, of which there is at least one.
+    ///
+    /// If a wildcard address is among them, it comes last.
     package let addresses: [SocketAddress]
 
     package init(_ addresses: [SocketAddress]) { self.addresses = addresses }
 
-    /// Finds out where a peer has to listen, from this machine's present addresses and routes.
+    /// Determines where a peer has to listen, based on this machine's current addresses and routes.
+    ///
+    /// The result is `nil` if the configuration has no such peer, or if no address for it is known.
     ///
     /// - Parameters:
-    ///   - id: The peer.
-    ///   - configuration: Its cluster.
+    ///   - id: The id of the peer.
+    ///   - configuration: The configuration of the peer's cluster.
     ///   - unlisted: The addresses of other members, which the configuration may omit.
-    ///   - listening: The address of `--listen`; `nil` for the one in the configuration.
-    ///   - isAlone: Whether the peer has listened before and heard no other peer.
-    ///   - lookUp: Resolves an address on this machine; empty if it cannot.
-    /// - Throws: `SystemError`, if the system cannot list this machine's addresses.
+    ///   - listening: The address given with `--listen`, or `nil` to use the one in the
+    ///     configuration.
+    ///   - isAlone: Whether the peer has already been listening without hearing from any other
+    ///     peer.
+    ///   - lookUp: Resolves an address on this machine, and returns an empty array on failure.
+    /// - Throws: `SystemError` if this machine's addresses cannot be listed.
     package init?(
         of id: NodeID, in configuration: ClusterConfiguration, and unlisted: [PeerAddress] = [],
         listening: PeerAddress?,
@@ -44,23 +57,26 @@ package struct ListeningPlace: Hashable, Sendable {
         addresses = facts.place
     }
 
-    /// Whether this machine has the first address.
+    /// Returns whether the first listen address is a wildcard or is one of the machine's addresses.
     func isHere(among own: [SocketAddress]) -> Bool {
         addresses[0].isWildcard || addresses[0].isLocal(among: own)
     }
 
-    /// The addresses to show to people: a wildcard address stands for all others.
+    /// The addresses to show in logs and messages.
+    ///
+    /// If there is a wildcard address, only that one is shown, because it covers the others.
     package var shown: [SocketAddress] {
         addresses.last.flatMap { $0.isWildcard ? [$0] : nil } ?? addresses
     }
 
-    /// IPv6 if the peer can reach addresses of both versions, IPv4 if only those of IPv4.
+    /// The address family that the peer can send to, where `ipv6` means both IPv6 and IPv4.
     package var family: SocketAddress.Family {
-        let isBoth = addresses[0].family == .ipv6 || shown[0].family == .ipv6
-        return isBoth ? .ipv6 : .ipv4
+        let reachesBothFamilies = addresses[0].family == .ipv6 || shown[0].family == .ipv6
+        return reachesBothFamilies ? .ipv6 : .ipv4
     }
 
-    /// Why some peers cannot reach each other if this one listens here, a sentence each.
+    /// Returns one sentence for each reason why some peers could not reach each other if the given
+    /// peer listened on these addresses.
     package func problems(
         of id: NodeID, in configuration: ClusterConfiguration,
         lookUp: (PeerAddress) -> [SocketAddress]
@@ -81,53 +97,60 @@ package struct ListeningPlace: Hashable, Sendable {
 }
 
 extension PeerAddress {
-    /// Whether other machines may have another address for this host.
+    /// Whether the host is a name that other machines may resolve to a different address than this
+    /// machine does.
     var mayDiffer: Bool { isName && !isLocalhost }
 }
 
-/// The facts that decide where a peer listens.
+/// Chooses a peer's listen addresses from facts about its machine, without making any system calls.
 struct AddressFacts {
-    /// The addresses of `--listen`; `nil` if it was not given.
+    /// The resolved addresses of the `--listen` option, or `nil` if the option was not given.
     var listening: [SocketAddress]?
-    /// The peer's address in the configuration, as this machine resolves it.
+    /// The peer's address in the cluster file, as this machine resolves it.
     var own: [SocketAddress]
-    /// Whether the configuration has a name, which the other machines may resolve differently.
+    /// Whether the cluster file gives this peer a host name, which other machines may resolve
+    /// differently.
     var isOwnName: Bool
-    /// The addresses of this machine, with port 0.
+    /// The addresses of all network interfaces of this machine, with port 0.
     var machine: [SocketAddress]
-    /// The addresses from which this machine reaches the other peers, with port 0.
+    /// The source addresses of this machine's routes to the other peers, with port 0.
     var routes: [SocketAddress]
-    /// Whether no other peer has been heard so far.
+    /// Whether the peer has been listening without hearing from any other peer.
     var isAlone: Bool
 
-    /// The addresses to listen at, in the order of a ``ListeningPlace``; empty if none is known.
+    /// The addresses to listen on, with the most likely one first and any wildcard address last.
+    ///
+    /// The array is empty if no address is known.
     var place: [SocketAddress] {
         guard let listening = listening?.first else { return known(isAlone: isAlone) }
         guard listening.isWildcard else { return [listening] }
-        // The other peers accept datagrams only from the address that they have for this one.
+        // The other peers accept this peer's datagrams only from the address that they know it by,
+        // so a wildcard alone is not enough.
         let here = known(isAlone: true).filter {
             !$0.isWildcard && $0.port == listening.port && $0.isLocal(among: machine)
         }
         return here + [listening]
     }
 
-    /// The addresses that the other peers may have for this one, the likeliest first.
+    /// Returns the addresses by which the other peers may know this peer, the most likely one
+    /// first.
     private func known(isAlone: Bool) -> [SocketAddress] {
         guard let first = own.first else { return [] }
         let routes = routes.map { $0.withPort(first.port) }
         let here = own.filter { $0.isLocal(among: machine) }
         guard isOwnName, !routes.isEmpty, let any = here.first else { return [first] }
-        // This machine reaches the others from this address, so they have it for this peer too.
+        // The name resolves to the source address of a route to the other peers, so they use it
+        // too.
         if let certain = here.first(where: routes.contains) { return [certain] }
-        // Here the name leads only to a loopback address, as on Debian. The others may have any
-        // address from which this machine reaches them.
+        // If the name resolves only to a loopback or link-local address, as on Debian, the other
+        // peers may use the source address of any route to them.
         guard let real = here.first(where: { !$0.isLoopback && !$0.isLinkLocal }) else {
             return routes + [any]
         }
         // The other peers may resolve the name to an address of the other family.
         guard routes.contains(where: { $0.family == real.family }) else { return routes + [real] }
-        // Usually the other peers resolve the name to this address too. If they are silent, they
-        // may have one of the routes' addresses.
+        // The other peers usually resolve the name to this address too. If they are silent, they
+        // may be using the source address of one of the routes instead.
         return isAlone ? [real] + routes : [real]
     }
 }

@@ -7,10 +7,14 @@ internal import RaftServer
 struct NameLookups {
     private var underWay: [(id: NodeID, lookup: NameLookup)] = []
 
-    /// The descriptors to wait on.
+    /// The descriptors of the pending lookups, each of which becomes readable when its lookup has
+    /// finished.
     var descriptors: [CInt] { underWay.map { $0.lookup.descriptor } }
 
-    /// Starts to look up the name of a peer; returns an input if the outcome is known at once.
+    /// Starts resolving a peer's address.
+    ///
+    /// If the result is known immediately, as for a numeric address, it is returned as an input for
+    /// the server.
     mutating func start(_ id: NodeID, at name: String) -> ServerInput? {
         guard let address = try? PeerAddress(name) else {
             return .lookupFailed(id, "that is no address")
@@ -26,7 +30,7 @@ struct NameLookups {
         }
     }
 
-    /// Takes the answers that have arrived.
+    /// Removes the lookups that have finished, and returns their results as inputs for the server.
     mutating func answers() -> [ServerInput] {
         var answers: [ServerInput] = []
         underWay.removeAll { entry in

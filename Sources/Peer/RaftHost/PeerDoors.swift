@@ -5,16 +5,26 @@ package import RaftServer
 package import RaftStorage
 internal import RaftWire
 
-/// The system's side of a peer: its sockets, its disk, the names of the others, and its snapshots.
+/// Performs the I/O that every peer needs, whether it runs in `raftd` or in the RaftPeer library.
 ///
-/// A ``Host`` adds its own descriptors to the same wait.
+/// This type combines the peer's UDP sockets, its disk thread, host name lookups, and background
+/// snapshot jobs. It also moves the sockets if the machine's address changes. None of these block
+/// the event loop.
+///
+/// A ``Host`` waits for its own descriptors in the same `poll` call. In each iteration, it calls
+/// ``beginWait()``, adds its descriptors with ``watch(_:)``, and calls ``wait(until:)``.
+/// Afterwards, it collects the peer's inputs, and asks ``isReady(_:)`` about its own descriptors.
 package struct PeerDoors: ~Copyable {
     package var sockets: PeerSockets
     private var disk: Disk
     private var lookups = NameLookups()
     private var addresses: AddressWatch?
-    /// The latest file, if it omits or moves this peer, and the peer's signpost for that file.
+    /// The most recent cluster file, if it omits this peer or gives it a new address.
+    ///
+    /// Otherwise, the value is `nil`.
     private var displacingFile: ClusterConfiguration?
+    /// An abstract socket name that tells clients on this machine where the peer listens, while the
+    /// cluster file does not.
     private var signpost: LocalName?
     private var snapshots = Jobs<SnapshotJob, ServerInput> { $0.run() }
     private var isMemoryUnsaved = false
@@ -22,10 +32,11 @@ package struct PeerDoors: ~Copyable {
     private var lines: [LogLine] = []
     private var recordSaved: ServerInput?
 
-    /// When to tell the server the time of day again, because the clock may have been set.
+    /// When to report the wall-clock time to the server again, in case the system clock has been
+    /// changed.
     private var nextWallClock = Instant.zero
 
-    /// The descriptors of the last wait, and their states.
+    /// The descriptors of the most recent wait, and which of them were ready.
     private var watched = PollList()
 
     package init(
@@ -39,13 +50,14 @@ package struct PeerDoors: ~Copyable {
         if let file = addresses?.configuration.asListed { putUpSignpost(for: file) }
     }
 
-    /// Forgets the descriptors of the last wait.
+    /// Clears the list of watched descriptors, in preparation for the next wait.
     package mutating func beginWait() { watched.removeAll() }
 
     /// Adds one of the host's descriptors to the next wait.
     package mutating func watch(_ descriptor: CInt?) { watched.add(descriptor) }
 
-    /// Waits for an input of the peer, for one of the host's descriptors, or for the deadline.
+    /// Blocks until the peer has an input, one of the host's descriptors is ready, or the deadline
+    /// has passed.
     package mutating func wait(until deadline: Instant) throws(HostFailure) {
         watched.add(disk.descriptor)
         watched.add(snapshots.descriptor)
@@ -62,7 +74,8 @@ package struct PeerDoors: ~Copyable {
         try sockets.next(&watched)
     }
 
-    /// Takes the resolved names, the news about the files, and a finished snapshot.
+    /// Returns the results of background work, such as resolved host names, disk events and a
+    /// finished snapshot job, as inputs for the server.
     package mutating func takeResults() -> [ServerInput] {
         let now = Instant.now
         let findings = addresses?.look(heard: sockets.lastHeard, at: now) ?? []
@@ -77,13 +90,15 @@ package struct PeerDoors: ~Copyable {
         return inputs
     }
 
-    /// Takes a reloaded file, whose peers may reach this one at another address of the machine.
+    /// Updates the peer's addressing after a reload of the cluster file, whose new peers may reach
+    /// this machine at a different address.
     package mutating func follow(_ file: ClusterConfiguration) {
         addresses?.follow(file)
         putUpSignpost(for: file)
     }
 
-    /// Tells this machine's clients where the peer listens, unless this file does.
+    /// Advertises the peer's actual address to clients on this machine, if the given cluster file
+    /// omits the peer or lists a different address.
     private mutating func putUpSignpost(for file: ClusterConfiguration) {
         displacingFile = nil
         signpost = nil
@@ -91,41 +106,44 @@ package struct PeerDoors: ~Copyable {
             file.peer(id)?.address != addresses?.configuration.peer(id)?.address
         else { return }
         displacingFile = file
-        // Without it, clients still find the peer through the others.
+        // A failure is harmless, because clients can still find this peer through the other peers.
         signpost = try? LocalName(Signpost(id, at: address).name(for: file))
     }
 
     private mutating func act(on finding: AddressWatch.Finding) -> ServerInput? {
         switch finding {
-        case .moved(let place):
-            return listen(at: place, isHeard: false, .addressChanged(to: place.shown))
-        case .needed(let place):
-            return listen(at: place, isHeard: true, .addressAdded(to: place.shown))
+        case .moved(let found):
+            return listen(at: found, isHeard: false, .addressChanged(to: found.shown))
+        case .needed(let found):
+            return listen(at: found, isHeard: true, .addressAdded(to: found.shown))
         case .lost(let address): lines.append(.addressLost(address))
         case .mistake(let sentence): lines.append(.misconfigured(sentence))
         }
         return nil
     }
 
-    /// Moves the sockets; after a failure, the next search finds the same place again.
+    /// Moves the sockets to new addresses, and logs the given line on success.
+    ///
+    /// After a failure, the next address search finds the same addresses, which causes a retry.
     private mutating func listen(
-        at place: ListeningPlace, isHeard: Bool, _ news: LogLine
+        at newAddresses: ListeningPlace, isHeard keepingSourceAddresses: Bool,
+        _ successLine: LogLine
     ) -> ServerInput? {
         do throws(SystemError) {
-            try sockets.listen(at: place.addresses, keepingOrigins: isHeard)
+            try sockets.listen(at: newAddresses.addresses, keepingOrigins: keepingSourceAddresses)
         } catch {
             if !isPlaceRefused { lines.append(.misconfigured("\(HostFailure.system(error))")) }
             isPlaceRefused = true
             return nil
         }
-        addresses?.place = place
+        addresses?.place = newAddresses
         if let file = displacingFile { putUpSignpost(for: file) }
         isPlaceRefused = false
-        lines.append(news)
-        return .socketsReach(place.family)
+        lines.append(successLine)
+        return .socketsReach(newAddresses.family)
     }
 
-    /// Takes what the doors have to say in the log.
+    /// Removes and returns the log lines that the I/O layer has produced since the last call.
     package mutating func takeLines() -> [LogLine] {
         guard !lines.isEmpty else { return sockets.takeLines() }
         defer { lines = [] }
@@ -140,6 +158,8 @@ package struct PeerDoors: ~Copyable {
         try disk.save(change)
     }
 
+    /// Handles the disk thread's finished jobs, and returns the outcome of a write of the Raft
+    /// state if one has finished.
     package mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
         guard watched.isReady(disk.descriptor) else { return nil }
         while let answer = try disk.nextAnswer() {
@@ -156,7 +176,8 @@ package struct PeerDoors: ~Copyable {
         return nil
     }
 
-    /// Performs the peer's actions, and returns the inputs that result at once.
+    /// Sends the datagrams and starts the background jobs that the server has asked for, and
+    /// returns any inputs that result immediately.
     package mutating func perform(_ actions: ServerActions) -> [ServerInput] {
         var inputs = send(actions.datagrams)
         inputs += actions.snapshotJobs.compactMap { snapshots.start($0) }
@@ -175,29 +196,35 @@ package struct PeerDoors: ~Copyable {
         return inputs
     }
 
-    /// Waits for the last write, and unlocks the data directory.
+    /// Waits for all queued writes to finish, and unlocks the data directory.
     package borrowing func closeDisk() { disk.close() }
 
-    /// Logs the first of several failures in a row to save the memory of the other peers.
+    /// Logs a failure to save what this peer remembers about the other peers, unless the previous
+    /// attempt also failed.
     private mutating func noteMemory(_ failure: SystemError?) {
         if let failure, !isMemoryUnsaved { lines.append(.memoryUnsaved("\(failure)")) }
         isMemoryUnsaved = failure != nil
     }
 }
 
-/// Runs jobs on a thread that starts with the first one, because a large snapshot takes 100 ms.
+/// Runs slow jobs one at a time on a background thread, so that they do not block the event loop.
+///
+/// A large snapshot, for example, takes 100 ms. The thread is started when the first job arrives.
 package struct Jobs<Job: Sendable, Result: Sendable> {
     private let run: @Sendable (Job) -> Result
     private var worker: Worker<Job, Result>?
 
     package init(_ run: @escaping @Sendable (Job) -> Result) { self.run = run }
 
-    /// The descriptor to wait on; `nil` before the first job.
+    /// The descriptor that becomes readable when a job has finished.
+    ///
+    /// The value is `nil` before the first job.
     package var descriptor: CInt? { worker?.descriptor }
 
-    /// Starts a job.
+    /// Starts a job on the background thread, or runs it synchronously if no thread is available.
     ///
-    /// - Returns: Its result, at once, if the system refuses a thread; otherwise `nil`.
+    /// - Returns: The job's result if it ran synchronously. Otherwise `nil`, and ``nextResult()``
+    ///   returns the result later.
     package mutating func start(_ job: Job) -> Result? {
         do throws(SystemError) {
             if worker == nil { worker = try Worker(run) }
@@ -208,7 +235,7 @@ package struct Jobs<Job: Sendable, Result: Sendable> {
         }
     }
 
-    /// The result of a finished job; `nil` if there is none.
+    /// Returns the result of the next finished job, or `nil` if no job has finished.
     package func next() -> Result? { try? worker?.answer() }
 }
 

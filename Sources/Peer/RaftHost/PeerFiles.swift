@@ -6,8 +6,7 @@ package import RaftServer
 package import RaftStorage
 internal import RaftWire
 
-/// The files of a peer that does not listen yet: its configuration, its keys and its locked data
-/// directory.
+/// The configuration, keys and locked data directory of a peer that has not opened its sockets yet.
 package struct PeerFiles: ~Copyable {
     package let id: NodeID
     package let configuration: ClusterConfiguration
@@ -15,28 +14,30 @@ package struct PeerFiles: ~Copyable {
     private let record: MembershipRecord?
     package var storage: Storage
 
-    /// Locks the data directory, and reads the peer's state.
+    /// Locks the data directory, and reads the peer's saved state.
     ///
     /// - Parameters:
-    ///   - id: The peer, which is one of those in the configuration.
-    ///   - configuration: Its cluster.
+    ///   - id: The id of the peer, which must be in the configuration.
+    ///   - configuration: The configuration of the peer's cluster.
     ///   - directory: The path of the data directory, which is created if it is missing.
-    ///   - keys: The keys of the cluster, if it has any.
-    ///   - patience: How long to wait if another process has locked the directory.
-    /// - Throws: the first problem that keeps the peer from starting.
+    ///   - keys: The cluster's signing keys, or `nil` if it has none.
+    ///   - lockTimeout: How long to wait if another process has locked the directory.
+    /// - Throws: The first problem that keeps the peer from starting.
     package init(
         _ id: NodeID, of configuration: ClusterConfiguration, directory: String, keys: KeyRing?,
-        patience: Duration
+        patience lockTimeout: Duration
     ) throws(HostFailure) {
         let owner = Owner(cluster: configuration.cluster, id: id)
-        let storage = try Self.open(directory, owner, patience)
+        let storage = try Self.open(directory, owner, lockTimeout)
         let record = storage.record.flatMap(MembershipRecord.init)
-        // A record without a disk id comes from another directory than the state does.
-        guard (record == nil) == (storage.record == nil), record == nil || storage.disk != nil
-        else {
+        let isRecordUnreadable = storage.record != nil && record == nil
+        // A membership record without a disk id comes from a different directory than the saved
+        // state.
+        let isRecordMisplaced = record != nil && storage.disk == nil
+        guard !isRecordUnreadable, !isRecordMisplaced else {
             throw .storage(.damaged(file: "\(directory)/identity", offset: 0, .members))
         }
-        // No other peer has the entries of the only member.
+        // A damaged log cannot be repaired from other peers if this peer is the only member.
         if let damage = storage.damage, configuration.isOnlyMember(id, in: directory) {
             throw .storage(damage)
         }
@@ -47,7 +48,7 @@ package struct PeerFiles: ~Copyable {
         self.storage = storage
     }
 
-    /// The settings of the peer, from its configuration and from what it has saved.
+    /// The server's settings, which combine the cluster file with the state in the data directory.
     package var settings: ServerSettings {
         var settings = ServerSettings(
             cluster: configuration.cluster, id: id,
@@ -65,10 +66,12 @@ package struct PeerFiles: ~Copyable {
         return settings
     }
 
-    /// The addresses of the other members in the record, which the file may omit.
+    /// The addresses of the other members according to the saved membership record, which may
+    /// include peers that the cluster file omits.
     fileprivate var recorded: [PeerAddress] { record?.addresses(besides: id) ?? [] }
 
-    /// The facts about the start at this place, for the log.
+    /// Returns what the server logs when it starts: the bound addresses, any repairs of the data
+    /// directory, and warnings.
     package func startup(at binding: borrowing Binding, warnings: [String] = []) -> Startup {
         let shown = ListeningPlace(binding.sockets.addresses).shown
         return Startup(
@@ -76,7 +79,7 @@ package struct PeerFiles: ~Copyable {
             warnings: warnings + binding.problems)
     }
 
-    /// Hands the sockets and the data directory to the doors of the running peer.
+    /// Combines the data directory and the bound sockets into the I/O layer of a running peer.
     package consuming func open(with binding: consuming Binding) throws(HostFailure) -> PeerDoors {
         let addresses = AddressWatch(
             id: id, configuration: configuration, listening: binding.listening,
@@ -86,6 +89,7 @@ package struct PeerFiles: ~Copyable {
         return try PeerDoors(binding.sockets, storage, watching: addresses)
     }
 
+    /// Loads the key file at the given path, or returns `nil` if there is no path.
     package static func keys(in path: String?) throws(HostFailure) -> KeyRing? {
         guard let path else { return nil }
         do throws(ConfigurationError) {
@@ -95,12 +99,14 @@ package struct PeerFiles: ~Copyable {
         }
     }
 
-    /// Opens the data directory; if its log is damaged, nothing is written.
+    /// Opens and locks the data directory, retrying while another process holds the lock.
+    ///
+    /// If the Raft log is damaged, nothing is written to the directory.
     private static func open(
-        _ directory: String, _ owner: Owner, _ patience: Duration
+        _ directory: String, _ owner: Owner, _ lockTimeout: Duration
     ) throws(HostFailure) -> Storage {
         do throws(StorageError) {
-            return try retrying(for: patience) { error in
+            return try retrying(for: lockTimeout) { error in
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
                 try Storage.open(
@@ -113,25 +119,28 @@ package struct PeerFiles: ~Copyable {
     }
 }
 
-/// The sockets of a peer, and where they listen.
+/// A peer's freshly bound UDP sockets, together with the addresses on which they listen.
 package struct Binding: ~Copyable {
     package var sockets: PeerSockets
     package let place: ListeningPlace
     fileprivate let listening: PeerAddress?
     fileprivate let problems: [String]
 
-    /// Finds out where a peer has to listen, and binds its sockets.
+    /// Determines where a peer has to listen, and binds its sockets there.
     ///
     /// - Parameters:
-    ///   - files: The peer's files.
-    ///   - listening: Where the operator wants it to listen; `nil` for its configured address.
-    ///   - patience: How long to wait if another process has the address.
-    ///   - isStopped: Whether the peer was asked to stop.
-    /// - Returns: `nil` if the peer is asked to stop while its name is looked up.
-    /// - Throws: if the name has no address, or the system refuses the address.
+    ///   - files: The peer's configuration and data directory.
+    ///   - listening: The address that the operator chose, or `nil` to use the one in the cluster
+    ///     file.
+    ///   - timeout: How long to wait if another process is using the address.
+    ///   - isStopped: Returns whether the peer has been asked to stop.
+    /// - Returns: The sockets, or `nil` if the peer was asked to stop while its host name was being
+    ///   resolved.
+    /// - Throws: ``HostFailure`` if the host name cannot be resolved or the address cannot be
+    ///   bound.
     package static func bind(
         _ files: borrowing PeerFiles, listening: PeerAddress? = nil,
-        patience: Duration, unless isStopped: () -> Bool
+        patience timeout: Duration, unless isStopped: () -> Bool
     ) throws(HostFailure) -> Binding? {
         let id = files.id
         let configuration = files.configuration
@@ -140,11 +149,11 @@ package struct Binding: ~Copyable {
             try AddressSearch(id, of: configuration, and: recorded, listening: listening)
         }
         guard let found = try search.wait(unless: isStopped) else { return nil }
-        // The wildcard address is bound first and alone, so that the system refuses it if another
-        // process has the port at any address.
+        // A wildcard address is bound first and exclusively, so that the bind fails if another
+        // process uses the port on any address.
         let first = found.place.shown[0]
         let socket = try HostFailure.calling { () throws(SystemError) in
-            try retrying(for: patience) { error in
+            try retrying(for: timeout) { error in
                 error.number == .addressInUse
             } _: { () throws(SystemError) in
                 try UDPSocket(boundTo: first)
@@ -156,17 +165,18 @@ package struct Binding: ~Copyable {
     }
 }
 
-/// Repeats a call that fails because another process still holds the lock or the address.
+/// Repeats a call until it succeeds or the timeout expires, as long as it fails only because
+/// another process holds a lock or an address.
 private func retrying<Success: ~Copyable, Failure: Error>(
-    for patience: Duration, while isHeld: (Failure) -> Bool,
+    for timeout: Duration, while isHeld: (Failure) -> Bool,
     _ body: () throws(Failure) -> Success
 ) throws(Failure) -> Success {
-    let limit = Instant.now + patience
+    let deadline = Instant.now + timeout
     while true {
         do throws(Failure) {
             return try body()
         } catch {
-            guard isHeld(error), Instant.now < limit else { throw error }
+            guard isHeld(error), Instant.now < deadline else { throw error }
             Poll.pause(for: .milliseconds(5))
         }
     }

@@ -3,29 +3,33 @@ internal import Raft
 internal import RaftServer
 internal import RaftWire
 
-/// The connected sockets: one for each other peer that this one has sent something to.
+/// A connected UDP socket for each peer that this peer has sent datagrams to.
 ///
-/// If this peer has only a wildcard address, the system chooses the source address of the datagrams
-/// to each peer, and may choose another one later. The connected socket then hears nothing. So a
-/// socket that hears nothing for a second, or cannot send, is closed. A listener replaces it for a
-/// second, and then the peer gets a new one.
+/// If this peer listens only on a wildcard address, the kernel chooses the source address for each
+/// connection, and that choice can become outdated. The connected socket then receives nothing. So
+/// such a socket is closed if it receives nothing for a second, or if it cannot send. An
+/// unconnected listener socket takes over for a second, and then a new connection is made.
 struct Connections {
-    /// A socket that is connected to one peer.
+    /// A UDP socket that is connected to one other peer.
     final class Connection {
         let peer: NodeID
         let address: SocketAddress
-        /// The source address; `nil` if the system chooses it.
+        /// The local address that datagrams are sent from, or `nil` if the kernel chooses it.
         let origin: SocketAddress?
         let socket: UDPSocket
+        /// Whether the other peer is known to accept datagrams from this socket's source address.
         var isCertain: Bool
         var isAnswered = false
         var heard = Instant.now
 
-        /// Whether datagrams may leave joined: the system can do that, and the path lets them pass.
+        /// Whether batches of datagrams may be sent with UDP segmentation offload.
+        ///
+        /// This requires kernel support, and a network path that does not drop such packets.
         var hasSegments: Bool
         var segments = SegmentWatch()
 
-        /// The datagrams that were taken from the socket, and wait for their turn.
+        /// The datagrams that were read from the socket in one batch, and have not been passed to
+        /// the server yet.
         var arrived: ArraySlice<RaftPOSIX.Datagram> = []
 
         var descriptor: CInt { socket.descriptor }
@@ -45,14 +49,19 @@ struct Connections {
 
     private(set) var all: [Connection] = []
     private var origins: PeerOrigins
+    /// When the connection to each peer last failed, so that reconnecting can be delayed.
     private var refusedAt: [NodeID: Instant] = [:]
     private let buffer = ReceiveBuffer()
 
-    /// When another peer was last heard; at first, when the sockets were made.
+    /// When a datagram last arrived from any other peer.
+    ///
+    /// Initially, this is the time at which the sockets were created.
     private(set) var lastHeard = Instant.now
 
-    /// How long to wait after a connection has failed, and how long a connection may hear nothing
-    /// if its origin is not certain.
+    /// How long to wait before reconnecting after a failure.
+    ///
+    /// It is also how long a connection with an unconfirmed source address may stay silent before
+    /// it is replaced.
     private static let pause = Duration.seconds(1)
 
     init(from addresses: [SocketAddress]) { origins = PeerOrigins(addresses) }
@@ -61,10 +70,13 @@ struct Connections {
 
     subscript(address: SocketAddress) -> Connection? { all.first { $0.address == address } }
 
-    /// Sends from these addresses from now on.
-    mutating func move(to addresses: [SocketAddress], keepingOrigins: Bool) {
+    /// Switches to a new set of source addresses, and closes the existing connections.
+    ///
+    /// If `keepingConfirmed` is `true`, connections on which the peer has responded stay open and
+    /// keep their source address.
+    mutating func move(to addresses: [SocketAddress], keepingOrigins keepingConfirmed: Bool) {
         origins = PeerOrigins(addresses)
-        all.removeAll { !keepingOrigins || !$0.isAnswered }
+        all.removeAll { !keepingConfirmed || !$0.isAnswered }
         for connection in all {
             if let origin = connection.origin { origins.prove(origin, for: connection.address) }
         }
@@ -76,16 +88,19 @@ struct Connections {
         refusedAt[connection.peer] = .now
     }
 
-    /// The connected socket for a peer at this address; `nil` if a listener has to send.
+    /// Returns the connected socket for a peer, creating or replacing it if necessary.
+    ///
+    /// The result is `nil` if there is no usable connection, in which case the caller sends through
+    /// a listener socket.
     mutating func connection(
         to peer: NodeID, at address: SocketAddress, beside listeners: Listeners
     ) -> Connection? {
         if let known = all.first(where: { $0.peer == peer }) {
             if known.address == address {
-                let isDeaf = !known.isCertain && .now >= known.heard + Self.pause
-                guard isDeaf else { return known }
-                // A deaf socket has the wrong source address: try the next one. If the system
-                // chooses the address, let a listener send for a while.
+                let isSilent = !known.isCertain && .now >= known.heard + Self.pause
+                guard isSilent else { return known }
+                // A silent socket probably has the wrong source address, so try the next one. If
+                // the kernel chose the address, let a listener send for a while instead.
                 guard known.origin == nil || origins.tryNext(for: known.address) else {
                     return known
                 }
@@ -93,7 +108,7 @@ struct Connections {
             all.removeAll { $0 === known }
             if known.address == address, known.origin == nil { refusedAt[peer] = .now }
         }
-        guard refusedAt[peer].map({ .now >= $0 + Self.pause }) ?? true else { return nil }
+        if let failureTime = refusedAt[peer], .now < failureTime + Self.pause { return nil }
         return connect(to: peer, at: address, beside: listeners)
     }
 
@@ -120,7 +135,11 @@ struct Connections {
         }
     }
 
-    /// Learns which address a peer has for this one: the address that it sent a datagram to.
+    /// Learns which local address a peer knows this machine by, from a datagram that the peer sent
+    /// to a listener socket.
+    ///
+    /// If the connection to that peer was trying a different source address, it is closed, so that
+    /// the next connection uses the right one.
     mutating func noteSpeaker(_ source: SocketAddress, toldOf host: SocketAddress.Host) {
         guard let connection = self[source] else { return }
         lastHeard = .now
@@ -131,7 +150,9 @@ struct Connections {
         all.removeAll { $0 === connection }
     }
 
-    /// The next input from a peer; a broken socket is closed, and a listener replaces it.
+    /// Returns the next datagram or delivery failure on a connection, or `nil` if there is none.
+    ///
+    /// If the socket is broken, it is closed, and a listener socket takes over.
     mutating func next(of connection: Connection, _ ready: inout PollList) -> ServerInput? {
         if connection.arrived.isEmpty, ready.isReady(connection.descriptor) {
             if let failure = connection.socket.nextFailure(&ready) { return failure }
@@ -144,7 +165,8 @@ struct Connections {
             }
             ready.settle(connection.descriptor, isReadable: hasMore)
             connection.arrived = datagrams[...]
-            // A peer answers the question of a founder at any address, so that proves no address.
+            // Before it bootstraps a cluster, a peer queries the other peers like a client. They
+            // reply to any source address, so such a reply does not confirm the address.
             if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) {
                 noteHeard(connection)
             }

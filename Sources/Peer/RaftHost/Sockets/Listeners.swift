@@ -2,9 +2,10 @@ internal import RaftPOSIX
 internal import RaftServer
 internal import RaftWire
 
-/// The sockets that receive from every source: one at each address of this peer.
+/// The unconnected UDP sockets of a peer, one for each listen address, which receive datagrams from
+/// any sender.
 struct Listeners {
-    /// A socket that receives from every source.
+    /// An unconnected UDP socket that receives datagrams from any sender.
     final class Listener {
         let socket: UDPSocket
 
@@ -14,47 +15,53 @@ struct Listeners {
         init(_ socket: consuming UDPSocket) { self.socket = socket }
     }
 
-    /// A datagram at a listener: the reply must leave from the address that received it.
+    /// Records where a datagram arrived, so that a reply can be sent from the same local address.
     private struct Question {
         let source: SocketAddress
         let listener: Listener
         let destination: SocketAddress.Host?
     }
 
-    /// In the order of a ``ListeningPlace``.
+    /// The listener sockets, with the most likely address first and any wildcard address last.
     private(set) var all: [Listener]
 
-    /// The listener of the first address at the start; it stays open, because the guard shares it.
+    /// The listener for the first address that the peer started with.
+    ///
+    /// It is never closed, because the guard process shares its socket.
     private let original: Listener
 
-    /// The last datagrams, the newest last: as many as may wait for their replies.
+    /// The routes of the most recently received datagrams, newest last.
     private var questions: [Question] = []
+    /// The number of reply routes to keep, which is as many datagrams as may be waiting for a
+    /// reply.
     private static let mostQuestions = 256
 
     init(_ first: consuming UDPSocket, and others: [SocketAddress]) {
-        let widest = Listener(first)
-        var more: [Listener] = []
+        let primary = Listener(first)
+        var additional: [Listener] = []
         for address in others {
             do throws(SystemError) {
                 let socket = try UDPSocket(
-                    beside: widest.socket, more.map(\.descriptor),
-                    at: address.withPort(widest.address.port), connectedTo: nil)
-                more.append(Listener(socket))
+                    beside: primary.socket, additional.map(\.descriptor),
+                    at: address.withPort(primary.address.port), connectedTo: nil)
+                additional.append(Listener(socket))
             } catch {
                 continue
             }
         }
-        all = widest.address.isWildcard ? more + [widest] : [widest] + more
+        all = primary.address.isWildcard ? additional + [primary] : [primary] + additional
         original = all[0]
     }
 
     var addresses: [SocketAddress] { all.map(\.address) }
     var descriptors: [CInt] { all.map(\.descriptor) }
 
-    /// Listens at these addresses from now on, and at the earlier ones that the machine still has.
+    /// Starts listening on the given addresses, and keeps listening on earlier ones that the
+    /// machine still has.
     ///
-    /// - Returns: The addresses that datagrams can leave from.
-    /// - Throws: if the system refuses the first address; then nothing has changed.
+    /// - Returns: The addresses that datagrams can be sent from.
+    /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
+    ///   changed.
     mutating func listen(at addresses: [SocketAddress], beside connected: [CInt])
         throws(SystemError) -> [SocketAddress]
     {
@@ -69,7 +76,7 @@ struct Listeners {
         let wildcard = earlier.filter(\.address.isWildcard)
         let usable = next + wildcard
         all = usable.contains { $0 === original } ? usable : next + [original] + wildcard
-        questions.removeAll { [all] question in !all.contains { $0 === question.listener } }
+        questions.removeAll { [all] route in !all.contains { $0 === route.listener } }
         return usable.map(\.address)
     }
 
@@ -83,15 +90,15 @@ struct Listeners {
     }
 
     func send(_ bytes: [UInt8], to destination: SocketAddress) -> SendOutcome {
-        if let question = questions.last(where: { $0.source == destination }) {
-            return question.listener.socket.send(
-                bytes, to: destination, from: question.destination)
+        if let route = questions.last(where: { $0.source == destination }) {
+            return route.listener.socket.send(
+                bytes, to: destination, from: route.destination)
         }
         let listener = all.first { $0.socket.reaches(destination.family) } ?? all[0]
         return listener.socket.send(bytes, to: destination)
     }
 
-    /// The next datagram at a listener; `nil` if none is left.
+    /// Returns the next datagram that a listener has received, or `nil` if none is waiting.
     mutating func receive(at listener: Listener, _ ready: inout PollList) throws(HostFailure)
         -> RaftPOSIX.Datagram?
     {

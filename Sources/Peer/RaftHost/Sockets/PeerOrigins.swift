@@ -1,34 +1,44 @@
 internal import RaftPOSIX
 
-/// Chooses the source address of the datagrams to each other peer.
+/// Chooses the local address from which datagrams are sent to each of the other peers.
 ///
-/// A peer accepts datagrams only from the address that it has for this one. If that may be one of
-/// several addresses, each is tried in turn until the peer answers.
+/// A peer accepts datagrams only from the address that it knows the sender by. If this machine has
+/// several candidates, each is tried in turn until the peer responds.
+///
+/// Suppose that peer 1 listens on 10.0.0.1 and 192.168.0.1, and that peer 2 resolves peer 1's name
+/// to 192.168.0.1. Peer 1 first sends from 10.0.0.1, and peer 2 ignores those datagrams. After a
+/// second of silence, peer 1 tries 192.168.0.1. Peer 2 now responds, which confirms the address,
+/// and peer 1 keeps using it for peer 2.
 struct PeerOrigins {
     private let addresses: [SocketAddress]
     private var proven: [SocketAddress: SocketAddress] = [:]
     private var turns: [SocketAddress: Int] = [:]
 
-    /// The addresses where a peer listens, in the order of a ``ListeningPlace``.
+    /// Creates a selector that chooses among the peer's listen addresses, which are tried in the
+    /// given order.
     init(_ addresses: [SocketAddress]) { self.addresses = addresses }
 
     /// Whether there is only one address to choose from.
     private var isFixed: Bool { addresses.count == 1 && !addresses[0].isWildcard }
 
-    /// The source address for datagrams to a peer; `nil` to let the system choose.
+    /// Returns the local address from which to send datagrams to a peer, or `nil` to let the kernel
+    /// choose.
     func origin(for peer: SocketAddress) -> SocketAddress? {
         if let known = proven[peer] { return known }
         let candidates = candidates(for: peer)
         return candidates.isEmpty ? nil : candidates[turns[peer, default: 0] % candidates.count]
     }
 
-    /// Whether it is certain which address the peer has for this one.
+    /// Returns whether the source address for a peer is settled, because it was confirmed or
+    /// because there is no alternative.
     func isCertain(for peer: SocketAddress) -> Bool { isFixed || proven[peer] != nil }
 
-    /// Records the address that a peer has for this one.
+    /// Records that a peer knows this machine by the given address, which is used for that peer
+    /// from now on.
     mutating func prove(_ origin: SocketAddress, for peer: SocketAddress) { proven[peer] = origin }
 
-    /// Moves on to the next address; false if there is no other.
+    /// Switches to the next candidate source address for a peer, and returns `false` if there is no
+    /// other candidate to try.
     mutating func tryNext(for peer: SocketAddress) -> Bool {
         guard !isCertain(for: peer), candidates(for: peer).count > 1 else { return false }
         turns[peer, default: 0] += 1

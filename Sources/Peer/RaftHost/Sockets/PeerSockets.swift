@@ -3,59 +3,76 @@ internal import Raft
 internal import RaftServer
 internal import RaftWire
 
-/// The sockets of this peer: a listener at each of its addresses, and a connected socket for each
-/// other peer that it has sent something to.
+/// All UDP sockets of a peer: a listener on each of its addresses, and a connected socket for each
+/// peer that it sends to.
 ///
-/// So each peer's datagrams have a receive buffer of their own, and a flood from other sources
-/// fills only the listeners' buffers. The sockets are read in turn: no source gets more than its
-/// share.
+/// The connected sockets give each peer's datagrams their own receive buffer, so a flood from other
+/// senders fills only the listeners' buffers. The sockets are read round-robin, so no sender gets
+/// more than its share.
+///
+/// All sockets share one port. Datagrams for a peer are sent through its connected socket, in
+/// batches where possible. Replies to clients go through a listener, as do datagrams for a peer
+/// that currently has no working connection.
 package struct PeerSockets: ~Copyable {
     private var listeners: Listeners
     private var connections: Connections
     private var lines: [LogLine] = []
     private var turn = 0
 
-    /// Listens at these addresses.
+    /// Takes over a bound socket, and opens additional listeners on the same port.
     ///
     /// - Parameters:
-    ///   - first: The socket that was bound alone: at the wildcard address, if there is one.
-    ///   - others: More addresses of this machine to listen at, with the same port. An address that
-    ///     another process has is left out.
+    ///   - first: The socket that was bound exclusively. If the peer listens on a wildcard address,
+    ///     this is the socket for that address.
+    ///   - others: More addresses of this machine to listen on. An address that another process is
+    ///     using is skipped.
     package init(_ first: consuming UDPSocket, and others: [SocketAddress] = []) {
         listeners = Listeners(first, and: others)
         connections = Connections(from: listeners.addresses)
     }
 
-    /// Listens at these addresses from now on, and at the earlier ones that the machine still has.
+    /// Starts listening on the given addresses, and keeps listening on earlier ones that the
+    /// machine still has.
     ///
     /// - Parameters:
-    ///   - addresses: Those of a ``ListeningPlace`` with the same port and wildcard as before.
-    ///   - keepingOrigins: Whether the peers that have answered go on to hear the same address.
-    /// - Throws: if the system refuses the first address; then nothing has changed.
+    ///   - addresses: The new ``ListenAddresses``, with the same port and wildcard address as
+    ///     before.
+    ///   - keepingOrigins: Whether peers that have responded keep getting datagrams from the same
+    ///     source address.
+    /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
+    ///   changed.
     mutating func listen(at addresses: [SocketAddress], keepingOrigins: Bool) throws(SystemError) {
         let usable = try listeners.listen(at: addresses, beside: connections.descriptors)
         connections.move(to: usable, keepingOrigins: keepingOrigins)
     }
 
-    /// When another peer was last heard; at first, when the sockets were made.
+    /// When a datagram last arrived from any other peer.
+    ///
+    /// Initially, this is the time at which the sockets were created.
     var lastHeard: Instant { connections.lastHeard }
 
-    /// The addresses where it listens, in the order of a ``ListeningPlace``.
+    /// The addresses on which the peer listens, with the most likely one first and any wildcard
+    /// address last.
     var addresses: [SocketAddress] { listeners.addresses }
 
-    /// All descriptors, beginning with that of the first address.
+    /// The descriptors of all sockets, starting with the listener for the first address.
     package var descriptors: [CInt] { listeners.descriptors + connections.descriptors }
 
-    /// Adds the descriptors to wait on, without making an array in each turn.
+    /// Adds the descriptors of all sockets to a poll list, without allocating an array in every
+    /// iteration of the event loop.
     func add(to list: inout PollList) {
         for listener in listeners.all { list.add(listener.descriptor) }
         for connection in connections.all { list.add(connection.descriptor) }
     }
 
-    /// Whether datagrams wait that no descriptor announces.
+    /// Whether datagrams have been read from a socket but not yet passed to the server.
+    ///
+    /// `poll` does not report such datagrams, so the event loop must not block while there are any.
     var hasArrivals: Bool { connections.all.contains { !$0.arrived.isEmpty } }
 
-    /// Sends datagrams in order, those to one peer together, and returns what went wrong.
+    /// Sends datagrams in order, and returns the outcomes of those that failed.
+    ///
+    /// Consecutive datagrams for the same peer are sent as one batch.
     mutating func send(_ datagrams: [OutgoingDatagram]) -> [SendOutcome] {
         var rest = datagrams[...]
         var failures: [SendOutcome] = []
@@ -81,7 +98,8 @@ package struct PeerSockets: ~Copyable {
         return failures
     }
 
-    /// Stops joining the datagrams for a peer if its path drops them.
+    /// Turns off UDP segmentation offload for a peer if the network path to that peer drops
+    /// segmented packets.
     private mutating func watchSegments(
         of batch: ArraySlice<OutgoingDatagram>, to destination: SocketAddress
     ) {
@@ -94,7 +112,7 @@ package struct PeerSockets: ~Copyable {
         lines.append(.segmentsDropped(to: connection.peer))
     }
 
-    /// Takes what the sockets have to say in the log.
+    /// Removes and returns the log lines that the sockets have produced since the last call.
     mutating func takeLines() -> [LogLine] {
         defer { lines = [] }
         return lines
@@ -119,7 +137,9 @@ package struct PeerSockets: ~Copyable {
         return listeners.send(datagram.bytes, to: destination)
     }
 
-    /// The next input, from each ready socket in turn; `nil` if none is left.
+    /// Returns the next datagram or delivery failure, reading the ready sockets round-robin.
+    ///
+    /// The result is `nil` if nothing is waiting.
     mutating func next(_ ready: inout PollList) throws(HostFailure) -> ServerInput? {
         let count = listeners.all.count + connections.all.count
         for _ in 0..<count {

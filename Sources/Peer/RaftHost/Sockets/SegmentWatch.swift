@@ -1,18 +1,28 @@
 internal import Raft
 internal import RaftServer
 
-/// Notices a path that drops datagrams in silence if they leave joined, as segments of one packet.
+/// Detects a network path that silently drops datagrams sent with UDP segmentation offload, which
+/// passes a batch to the kernel as one large packet.
 ///
-/// After a loss, a leader sends everything again from the first datagram that its follower lacks.
-/// So its next request shows whether the first of the joined datagrams has arrived.
+/// After a loss, a leader resends everything from the first entry that its follower lacks. So the
+/// point at which the leader starts again shows whether the first datagram of a batch arrived.
+///
+/// Suppose that peer 1 sends entries 11 to 20 to peer 2 as one large packet. If peer 1 later starts
+/// again at entry 15, the beginning of the packet got through, and the count of losses is reset. If
+/// it starts again at entry 11, although peer 2 has responded in the meantime, the packet counts as
+/// lost. After five such losses in a row, peer 1 sends its datagrams to peer 2 one by one.
+/// Otherwise, every retransmission would be batched and dropped too, and peer 2 would never catch
+/// up.
 struct SegmentWatch {
-    /// Where a request begins in the stream of a leader's entries or of its snapshot.
+    /// The point in the leader's log or snapshot at which the data of an AppendEntries request
+    /// begins.
     private struct Position: Comparable {
         let term: Term
         let index: LogIndex
         let offset: Int
 
-        /// `nil` unless the datagram has entries or a piece of a snapshot.
+        /// Creates the position of a datagram, or returns `nil` if it carries neither log entries
+        /// nor a chunk of a snapshot.
         init?(_ datagram: OutgoingDatagram) {
             guard case .appendEntries(let request)? = datagram.envelope?.message,
                 !request.entries.isEmpty || request.snapshot?.bytes.isEmpty == false
@@ -27,30 +37,40 @@ struct SegmentWatch {
         }
     }
 
-    /// How many packets in a row must be lost; a link that loses a tenth does that once in 100,000.
+    /// The number of consecutive lost packets after which segmentation is turned off.
+    ///
+    /// On a link with 10% random loss, five packets in a row are lost only once in 100,000 times.
     static let mostLosses = 5
 
-    /// A shorter packet passes wherever a single datagram does: this is the limit of Ethernet.
+    /// The size up to which a segmented packet gets through wherever a single datagram does, which
+    /// is the Ethernet MTU.
     private static let ordinaryBytes = 1_500
 
     private var newest: Position?
 
-    /// The first long packet since the leader last went back, and when it left.
+    /// The first large segmented packet since the leader last retransmitted, and when that packet
+    /// was sent.
     private var joined: (position: Position, at: Instant)?
     private var losses = 0
 
     var areSegmentsLost: Bool { losses >= Self.mostLosses }
 
-    /// Notes datagrams that leave together; `heard` is when their receiver last answered.
-    mutating func note(_ batch: ArraySlice<OutgoingDatagram>, heard: Instant, at now: Instant) {
-        // Nearly every datagram leaves alone.
+    /// Records a batch of datagrams that is about to be sent, and counts a loss if the batch
+    /// retransmits the tracked packet.
+    ///
+    /// `lastHeard` is the time at which the receiver last responded.
+    mutating func note(
+        _ batch: ArraySlice<OutgoingDatagram>, heard lastHeard: Instant, at now: Instant
+    ) {
+        // Nearly all datagrams are sent singly, so keep that case cheap.
         guard batch.count > 1 || joined != nil else { return }
         guard !areSegmentsLost, let first = batch.lazy.compactMap(Position.init).first else {
             return
         }
         if let newest, first <= newest, let joined = joined.take() {
-            // A peer that is silent misses single datagrams too.
-            if first > joined.position { losses = 0 } else if heard > joined.at { losses += 1 }
+            // A silent peer misses single datagrams too, so its losses say nothing about
+            // segmentation.
+            if first > joined.position { losses = 0 } else if lastHeard > joined.at { losses += 1 }
         }
         newest = batch.reversed().lazy.compactMap(Position.init).first
         guard joined == nil else { return }

@@ -2,7 +2,9 @@ internal import RaftPOSIX
 internal import RaftServer
 
 extension UDPSocket {
-    /// The next delivery failure; the system is asked only if `poll` has reported one.
+    /// Returns the socket's next delivery failure, or `nil` if there is none.
+    ///
+    /// The error queue is read only if `poll` has reported an error.
     borrowing func nextFailure(_ ready: inout PollList) -> ServerInput? {
         guard ready[descriptor].contains(.failed) else { return nil }
         if let failure = nextDeliveryFailure() { return ServerInput(failure) }
@@ -17,7 +19,9 @@ extension UDPSocket {
                 isTruncated: datagram.isTruncated))
     }
 
-    /// Whether it can send to this family: a socket at IPv6's wildcard address serves IPv4 too.
+    /// Returns whether this socket can send to addresses of the given family.
+    ///
+    /// A socket that is bound to the IPv6 wildcard address can send to IPv4 addresses too.
     borrowing func reaches(_ family: SocketAddress.Family) -> Bool {
         localAddress.family == family || (localAddress.isWildcard && localAddress.family == .ipv6)
     }
