@@ -1,7 +1,17 @@
 internal import Raft
 internal import RaftServer
 
-/// The calls that wait for the peer, as its thread sees them.
+/// Tracks the calls of `propose`, `read` and `lead` that are waiting for the peer.
+///
+/// Only the peer's thread uses this type. It turns each request from the `Mailbox` into inputs
+/// for the server, and gives proposals and reads a ticket by which the server's answer finds its
+/// caller.
+///
+/// A failure is reported to the caller directly. A success becomes a job for the
+/// `StateMachineThread`, because only that thread can compute a command's response or read the
+/// state.
+///
+/// Proposals wait in a backlog while the server already has 256 KiB of unanswered commands.
 struct Callers {
     typealias Input = LibraryServer.Input
     typealias Job = MachineThread.Job
@@ -10,31 +20,41 @@ struct Callers {
     private var proposals: [UInt64: (response: Promise<[UInt8]>, bytes: Int)] = [:]
     private var reads: [UInt64: MachineThread.Reader] = [:]
 
-    /// The proposals that wait for room, in order, and the size of those that the peer has.
+    /// The proposals that have not been passed to the server yet, oldest first.
     private var backlog: ArraySlice<Proposal> = []
+    /// The approximate total size of the proposals that the server has received but not answered
+    /// yet.
     private var proposedBytes = 0
 
-    /// The length of the backlog at which the cancelled proposals are next removed from it.
+    /// The length of the backlog above which cancelled proposals are next removed from it.
     private var nextSweep = 0
 
-    /// The jobs for the state machine, until the end of the turn.
+    /// The jobs collected in this iteration of the event loop, which go to the state machine's
+    /// thread together.
     private var jobs: [Job] = []
 
-    /// Whether the loop may end before the answer to another proposal, which stays in the backlog.
+    /// Whether the peer is about to stop.
+    ///
+    /// While this is `true`, proposals stay in the backlog, because the event loop may exit before
+    /// it answers them.
     var hasLeft = false
 
-    /// Why the peer has to end.
+    /// The error that forces the peer to stop, or `nil` if there is none.
     private(set) var failure: PeerError?
 
-    /// The calls of `lead`, in order; the first one waits for the lease, or has it.
+    /// The unfinished calls of `lead`, oldest first.
+    ///
+    /// Only the first call waits for the leader's lease or holds it.
     private var leaderships: [Leadership] = []
 
-    /// How much the peer gets at a time, so that a burst of proposals costs no heartbeat.
-    ///
-    /// Each command counts with the approximate size of its entry.
-    private static var room: (bytes: Int, entryBytes: Int) { (1 << 18, 64) }
+    /// The limit on the total size of unanswered proposals, which keeps a burst of proposals from
+    /// delaying heartbeats.
+    private static var maximumProposedBytes: Int { 1 << 18 }
 
-    /// Takes a request, and returns the inputs that it means for the server.
+    /// The approximate size of a log entry without its command, which counts toward the limit.
+    private static var entryOverheadBytes: Int { 64 }
+
+    /// Registers a request from the mailbox, and returns the resulting inputs for the server.
     mutating func take(_ request: Request) -> [Input] {
         switch request {
         case .propose(let proposal):
@@ -45,23 +65,25 @@ struct Callers {
             lastTicket += 1
             reads[lastTicket] = reader
             return [.read(ticket: lastTicket)]
-        case .lead(let leadership):
-            leaderships.append(leadership)
+        case .lead(let call):
+            leaderships.append(call)
             return leaderships.count == 1 ? [.workWaits] : []
-        case .release(let leadership):
-            let wasFirst = leaderships.first === leadership
-            leaderships.removeAll { $0 === leadership }
-            return !wasFirst ? [] : leaderships.isEmpty ? [.workEnded] : [.workEnded, .workWaits]
+        case .release(let call):
+            let wasFirst = leaderships.first === call
+            leaderships.removeAll { $0 === call }
+            guard wasFirst else { return [] }
+            return leaderships.isEmpty ? [.workEnded] : [.workEnded, .workWaits]
         case .reload(let files): return files.inputs.map(Input.peer)
         case .input(let input): return [input]
         case .fail(let error):
             failure = error
-            // The loop ends only after a step.
+            // The event loop checks for a failure only after a step of the server, so cause one.
             return [.peer(.tick)]
         }
     }
 
-    /// Passes the server's orders, jobs and answers on, and returns the proposals that now have room.
+    /// Passes the server's actions on to the waiting calls and the state machine, and returns the
+    /// proposals from the backlog that now fit.
     mutating func serve(_ actions: LibraryServer.Actions) -> [Input] {
         for order in actions.orders {
             switch order {
@@ -77,13 +99,17 @@ struct Callers {
         return admit()
     }
 
-    /// Refuses a call, or leaves it to the state machine's thread, which has the response first.
+    /// Fails the call that an answer belongs to, or queues the call for the state machine's thread
+    /// if it succeeded.
+    ///
+    /// Jobs that must run before the call completes are moved from `unqueued` to the queue first.
     private mutating func take(_ answer: ClientAnswer, after unqueued: inout ArraySlice<MachineJob>)
     {
         let error = PeerError(answer.outcome)
         if let reader = reads.removeValue(forKey: answer.ticket) {
             if let error { return reader(.failure(error)) }
-            // The answers to commands come first, so no caller waits for the remaining jobs.
+            // The answers to proposals come before those to reads, so no proposal still needs one
+            // of the remaining jobs.
             while let job = unqueued.popFirst() { jobs.append(.server(job)) }
             return jobs.append(.read(reader))
         }
@@ -99,7 +125,7 @@ struct Callers {
         preconditionFailure("a command and its answer leave the server together")
     }
 
-    /// Takes the jobs for the state machine.
+    /// Removes and returns the jobs that have been collected for the state machine's thread.
     mutating func takeJobs() -> [Job] {
         defer { jobs = [] }
         return jobs
@@ -107,9 +133,10 @@ struct Callers {
 
     private mutating func admit() -> [Input] {
         var inputs: [Input] = []
-        while !hasLeft, proposedBytes < Self.room.bytes, let proposal = backlog.popFirst() {
+        while !hasLeft, proposedBytes < Self.maximumProposedBytes, let proposal = backlog.popFirst()
+        {
             guard let command = proposal.takeCommand() else { continue }
-            let bytes = command.count + Self.room.entryBytes
+            let bytes = command.count + Self.entryOverheadBytes
             lastTicket += 1
             proposals[lastTicket] = (proposal.response, bytes)
             proposedBytes += bytes
@@ -124,25 +151,26 @@ struct Callers {
         nextSweep = 2 * backlog.count
     }
 
-    /// Cancels the work, because the peer can no longer renew the lease.
+    /// Cancels the closure that `lead` is running, because a stopped peer can no longer renew its
+    /// lease.
     func cancelWork() { leaderships.first?.cancel(at: .zero) }
 
-    /// Ends all calls, because the peer has stopped.
+    /// Fails all waiting calls, because the peer has stopped.
     func end() {
         for proposal in proposals.values { proposal.response.fail(PeerError.outcomeUnknown) }
         for proposal in backlog { proposal.response.fail(PeerError.stopped) }
         for reader in reads.values { reader(.failure(.stopped)) }
-        for leadership in leaderships { leadership.term.fail(PeerError.stopped) }
+        for call in leaderships { call.term.fail(PeerError.stopped) }
     }
 }
 
 extension PeerError {
-    /// `nil` if the request has succeeded.
+    /// Creates the error for a failed proposal or read, or returns `nil` if the request succeeded.
     fileprivate init?(_ outcome: ClientAnswer.Outcome) {
         switch outcome {
         case .applied, .readable: return nil
         case .refused(.notLeader(let leader)): self = .notLeader(leader)
-        // The backlog keeps the peer from being busy.
+        // `busy` should not occur, because the backlog limits how many proposals the server has.
         case .refused(.transferUnderWay), .busy: self = .notLeader(nil)
         case .refused(.tooLong(let limit)): self = .commandTooLong(limit: limit)
         case .unknown: self = .outcomeUnknown

@@ -1,26 +1,37 @@
 internal import Raft
 internal import RaftPOSIX
 
-/// One call of `lead`: waits for the lease, and cancels the work before that lease can end.
+/// The state of one call of `Peer.lead`, with a watchdog that cancels the caller's work before the
+/// leader's lease can end.
 ///
-/// The watchdog has a thread of its own. The peer's thread may be stuck in a slow `log`, and the
-/// work may occupy every thread of the cooperative pool.
+/// The peer's thread postpones the cancellation each time the lease is renewed. The watchdog has
+/// its own thread, because the peer's thread may be stuck in a slow `log` closure, and the work may
+/// occupy every thread of the cooperative pool.
+///
+/// Suppose that peer 1 leads, and its `log` closure blocks for a minute. Peer 1 sends no
+/// heartbeats, so peers 2 and 3 elect peer 2, which starts its own work. If the peer's thread were
+/// responsible for the cancellation, the work would now run on two machines. Instead, the watchdog
+/// wakes up at the last time that was set, and cancels the work on peer 1 before peer 2 starts.
 final class Leadership: Sendable {
     private struct State {
         var cancelAt = Instant.zero
         var cancel: (@Sendable () -> Void)?
 
-        /// Whether the watchdog has fired; no later lease takes that back.
+        /// Whether the watchdog has fired.
+        ///
+        /// Renewing the lease afterwards does not undo the cancellation.
         var isOver = false
     }
 
-    /// The term, as soon as the peer holds its lease.
+    /// The term in which the work may run, which is resolved as soon as the peer holds the leader's
+    /// lease.
     let term = Promise<Term>()
 
     private let state = Locked(State())
     private let wakeup = Wakeup()
 
-    /// Sets when to cancel the work.
+    /// Sets the time at which the watchdog cancels the leader's work, replacing any earlier
+    /// setting.
     func cancel(at instant: Instant) {
         let isEarlier = state.withLock { state in
             defer { state.cancelAt = instant }
@@ -29,14 +40,17 @@ final class Leadership: Sendable {
         if isEarlier { wakeup.ring() }
     }
 
-    /// Starts the watchdog; false if the work would have to be cancelled at once.
+    /// Starts the watchdog thread, or returns `false` if the time to cancel the work has already
+    /// passed.
     func startWatchdog() throws -> Bool {
         guard Instant.now < state.withLock({ $0.cancelAt }) else { return false }
         try SystemThread.startWithoutSignals { self.watch() }
         return true
     }
 
-    /// Tells the watchdog how to cancel the work.
+    /// Sets the closure that cancels the leader's work.
+    ///
+    /// If the watchdog has already fired, the closure is called immediately.
     func attach(_ cancel: @escaping @Sendable () -> Void) {
         let isOver = state.withLock { state in
             if !state.isOver { state.cancel = cancel }

@@ -2,22 +2,32 @@ internal import Raft
 internal import RaftPOSIX
 internal import RaftServer
 
-/// The thread that owns the user's state machine, from the creation of a peer until its release.
+/// The thread that owns the user's state machine for the whole lifetime of a `Peer`.
 ///
-/// Nothing else touches the state machine. So it is never copied, and however slow it is, the peer's
-/// thread goes on. The server decides what is queued here (`MachineQueue`).
+/// No other thread touches the state machine. So it is never copied, and a slow state machine does
+/// not hold up the peer's thread. The server's `StateMachineQueue` decides which jobs are queued
+/// here.
 ///
-/// It is not generic, because the runtime would look the types up for every command.
+/// The thread has two queues. Jobs, such as applying a command or taking a snapshot, run in order.
+/// Calls of `readLocally` go ahead of the jobs, but only until they have used 10 ms more than the
+/// jobs. For example, after a local read of 50 ms, waiting jobs run for about 40 ms before the next
+/// local read starts, so slow readers cannot starve the commands.
+///
+/// This class is not generic, because the runtime would have to look up type metadata for every
+/// command.
 final class MachineThread: Sendable {
     typealias Reader = @Sendable (Result<any StateMachine, PeerError>) -> Void
 
     enum Job: Sendable {
-        /// A job of the server, and the caller that waits for its response, if any.
+        /// A job that the server has requested, with the promise of the `propose` call that waits
+        /// for its response, if there is one.
         case server(MachineJob, Promise<[UInt8]>? = nil)
         case read(Reader)
         case call(@Sendable () -> Void)
 
-        /// Ends a job that will never be done, because the peer stops.
+        /// Finishes a job without using the state machine, because the peer is stopping.
+        ///
+        /// A waiting proposal or read fails, but a plain closure is still called.
         fileprivate func drop() {
             switch self {
             case .server(_, let response): response?.fail(PeerError.outcomeUnknown)
@@ -28,11 +38,15 @@ final class MachineThread: Sendable {
     }
 
     private struct State {
-        /// The initial state machine, until the thread takes it: a closure would keep a copy.
+        /// The worker with the initial state machine, until the thread takes it over.
+        ///
+        /// It is passed this way because a closure that captured the state machine would keep a
+        /// copy alive.
         var worker: Worker?
         var jobs: ArraySlice<Job> = []
 
-        /// The readers that accept an old state, and so go before the jobs.
+        /// The pending calls of `readLocally`, which may run before the queued jobs because they
+        /// accept an outdated state.
         var localReaders: ArraySlice<@Sendable (any StateMachine) -> Void> = []
         var activity: MachineActivity? = MachineActivity()
         var isReleased = false
@@ -41,12 +55,13 @@ final class MachineThread: Sendable {
     private let state: Locked<State>
     private let wakeup = Wakeup()
 
-    /// Starts the thread, which restores the snapshot first, if there is one.
+    /// Starts the thread, which first restores the state machine from the snapshot, if there is
+    /// one.
     init(
         _ machine: any StateMachine, restoring snapshot: Snapshot?,
-        tell: @escaping @Sendable (Request) -> Void
+        tell post: @escaping @Sendable (Request) -> Void
     ) throws {
-        state = Locked(State(worker: Worker(machine: machine, saved: snapshot, tell: tell)))
+        state = Locked(State(worker: Worker(machine: machine, saved: snapshot, tell: post)))
         try SystemThread.startWithoutSignals { [state, wakeup] in
             guard var worker = state.withLock({ $0.worker.take() }) else { return }
             while worker.work(on: state, wakeup) {}
@@ -58,7 +73,9 @@ final class MachineThread: Sendable {
         wakeup.ring()
     }
 
-    /// Where the thread is; `nil` if it is idle.
+    /// The thread's current progress, from which the server detects a blocked state machine.
+    ///
+    /// The value is `nil` while the thread is idle.
     var activity: MachineActivity? { state.withLock { $0.activity } }
 
     func add(_ jobs: [Job]) {
@@ -71,7 +88,7 @@ final class MachineThread: Sendable {
         wakeup.ring()
     }
 
-    /// Drops the jobs that wait, and calls `body` when the present one is done.
+    /// Abandons all queued jobs, and calls `body` on the thread once the current job has finished.
     func stop(then body: @escaping @Sendable () -> Void) {
         let dropped = state.withLock { state in
             defer { state.jobs = [] }
@@ -81,22 +98,29 @@ final class MachineThread: Sendable {
         add([.call(body)])
     }
 
-    /// The thread's own side.
+    /// The state machine and the other state that only the state machine's thread accesses.
     private struct Worker {
         var machine: any StateMachine
 
-        /// The snapshot of the data directory, until it is restored.
+        /// The snapshot from the data directory, or `nil` if there is none or it has been restored.
         var saved: Snapshot?
+        /// Posts a request to the peer's thread.
         let tell: @Sendable (Request) -> Void
 
-        /// Whether the state machine has refused a snapshot, so that no later job fits its state.
+        /// Whether the state machine has rejected a snapshot.
+        ///
+        /// All later jobs are then abandoned, because they assume the state in that snapshot.
         var isLost = false
         var activity = MachineActivity()
 
-        /// How much more time the local readers have had than the jobs, since a job began to wait.
+        /// How much more of the thread's time local reads have used than jobs, since jobs began to
+        /// wait.
         var readersAhead = Duration.zero
 
-        /// Does the next piece of work, or waits for one; false if none can come.
+        /// Runs the next job or local read, or waits until one arrives.
+        ///
+        /// The result is `false` when the thread should exit, because nothing is queued and the
+        /// peer has been released.
         mutating func work(on state: Locked<State>, _ wakeup: Wakeup) -> Bool {
             if let snapshot = saved.take() { restore(snapshot, from: "in the data directory") }
             activity.call += 1
@@ -107,7 +131,8 @@ final class MachineThread: Sendable {
                 let job = reader == nil ? state.jobs.popFirst() : nil
                 state.localReaders.releaseRemoved()
                 state.jobs.releaseRemoved()
-                state.activity = reader == nil && job == nil ? nil : activity
+                let isIdle = reader == nil && job == nil
+                state.activity = isIdle ? nil : activity
                 return (reader, job, state.isReleased)
             }
             if let reader {
@@ -134,7 +159,8 @@ final class MachineThread: Sendable {
             case .server(.restore(let snapshot), _): restore(snapshot, from: "of the leader")
             case .server(.takeSnapshot(let last), _):
                 let snapshot = Snapshot(last: last, data: machine.snapshot())
-                // Restoring every snapshot would double its time and memory.
+                // Only an empty snapshot is tested, because restoring every one would double the
+                // time and memory that a snapshot takes.
                 if snapshot.data.isEmpty, type(of: machine).init(snapshot: []) == nil {
                     return tell(.input(.snapshotRefused(snapshot)))
                 }

@@ -6,22 +6,23 @@ internal import RaftPOSIX
 internal import RaftServer
 internal import RaftStorage
 
-/// The server of the library, whose state machine has a thread of its own.
+/// The type of server that a `Peer` runs, whose state machine lives on a separate thread.
 typealias LibraryServer = EmbeddedServer<DetachedMachine>
 
-/// A request to the peer's thread, of a task or of the state machine's thread.
+/// A request to the peer's thread, sent by one of the user's tasks or by the state machine's
+/// thread.
 enum Request: Sendable {
     case propose(Proposal)
     case read(MachineThread.Reader)
     case lead(Leadership)
-    /// The work has returned, or no longer waits.
+    /// A call of `lead` is over, because its work has returned or it no longer waits for the lease.
     case release(Leadership)
     case reload(ReloadedFiles)
     case input(LibraryServer.Input)
-    /// The peer cannot go on.
+    /// The peer must stop with this error.
     case fail(PeerError)
 
-    /// Answers the request after the peer has stopped.
+    /// Fails the request with `PeerError.stopped`, if a caller is waiting for it.
     func refuse() {
         switch self {
         case .propose(let proposal): proposal.response.fail(PeerError.stopped)
@@ -32,7 +33,7 @@ enum Request: Sendable {
     }
 }
 
-/// What `reload` has read.
+/// The contents of the cluster file and the key file, as read by `Peer.reload()`.
 struct ReloadedFiles: Sendable {
     let configuration: ClusterConfiguration
     var change: ConfigurationChange
@@ -43,7 +44,13 @@ struct ReloadedFiles: Sendable {
     }
 }
 
-/// Everything that the tasks share with the peer's thread.
+/// The thread-safe channel between the user's tasks and the peer's thread.
+///
+/// Tasks post requests, which wake the peer's event loop through `descriptor`. In the other
+/// direction, the peer's thread publishes its status, which tasks can read or observe.
+///
+/// The mailbox also tracks whether the peer has started or stopped, and holds the locked data
+/// directory until the peer's thread takes it over.
 final class Mailbox: Sendable {
     private enum Phase { case prepared, running, stopped }
 
@@ -70,7 +77,7 @@ final class Mailbox: Sendable {
 
     var status: PeerStatus { state.withLock { $0.status } }
 
-    /// Notes the call of `run`, which must be the first.
+    /// Marks the peer as running, or throws if `Peer.run()` has been called before.
     func start() throws {
         try state.withLock { state in
             guard state.phase != .running else { throw PeerError.alreadyRunning }
@@ -79,10 +86,12 @@ final class Mailbox: Sendable {
         }
     }
 
-    /// Posts a request that may wait for `run`; false if the peer has stopped.
+    /// Posts a request to the peer's thread, and returns `false` if the peer has stopped.
+    ///
+    /// If the peer has not started yet, the request waits until it does.
     func post(_ request: Request) -> Bool { post(request, mayWait: true) != .stopped }
 
-    /// Posts a request that only a running peer takes.
+    /// Posts a request to the peer's thread, or throws if the peer is not running.
     func ask(_ request: Request) throws {
         switch post(request, mayWait: false) {
         case .prepared: throw PeerError.notLeader(nil)
@@ -93,9 +102,8 @@ final class Mailbox: Sendable {
 
     private func post(_ request: Request, mayWait: Bool) -> Phase {
         let (phase, isFirst) = state.withLock { state in
-            guard state.phase == .running || state.phase == .prepared && mayWait else {
-                return (state.phase, false)
-            }
+            let waitsForStart = state.phase == .prepared && mayWait
+            guard state.phase == .running || waitsForStart else { return (state.phase, false) }
             state.requests.append(request)
             return (state.phase, state.requests.count == 1)
         }
@@ -107,7 +115,8 @@ final class Mailbox: Sendable {
         let (stream, observer) = AsyncStream.makeStream(
             of: PeerStatus.self, bufferingPolicy: .bufferingNewest(1))
         let number: Int? = state.withLock { state in
-            // No task reads the stream yet, so this resumes nothing under the lock.
+            // No task is reading the stream yet, so this cannot resume a task while the lock is
+            // held.
             observer.yield(state.status)
             guard state.phase != .stopped else { return nil }
             state.lastObserver += 1
@@ -126,10 +135,11 @@ final class Mailbox: Sendable {
 
     // MARK: The thread's side
 
-    /// The descriptor to wait on: readable when there are requests.
+    /// The descriptor that becomes readable when there are requests for the peer's thread.
     var descriptor: CInt { bell.descriptor }
 
-    /// Whether `run` was cancelled, if the requests were not taken yet.
+    /// Whether a request to stop is waiting in the mailbox, because the task that called
+    /// `Peer.run()` was cancelled.
     var isAskedToStop: Bool {
         state.withLock {
             $0.requests.contains { if case .input(.stop) = $0 { true } else { false } }
@@ -154,14 +164,15 @@ final class Mailbox: Sendable {
         for observer in observers { observer.yield(status) }
     }
 
-    /// Refuses all present and later requests.
+    /// Marks the peer as stopped, which fails all pending and future requests and ends the status
+    /// streams.
     func close() {
         _ = takeFiles()
         var last = status
         last.leader = nil
         last.isLeader = false
         publish(last)
-        let (left, observers) = state.withLock { state in
+        let (pending, observers) = state.withLock { state in
             state.phase = .stopped
             defer {
                 state.requests = []
@@ -169,7 +180,7 @@ final class Mailbox: Sendable {
             }
             return (state.requests, state.observers.values)
         }
-        for request in left { request.refuse() }
+        for request in pending { request.refuse() }
         for observer in observers { observer.finish() }
     }
 }

@@ -5,40 +5,48 @@ internal import RaftHost
 internal import RaftJSON
 internal import RaftPOSIX
 
-/// The state machine of peers that only elect a leader.
+/// A state machine without any state, for peers that only elect a leader.
 public struct EmptyStateMachine: StateMachine {
-    /// The thread sanitizer crashes now and then on an empty value that generic code passes on.
+    /// A dummy property that gives the type a nonzero size.
+    ///
+    /// The thread sanitizer occasionally crashes when generic code passes an empty value around.
     private var nothing = false
 
-    /// The only state.
+    /// Creates the empty state machine.
     public init() {}
 
-    /// Refuses the snapshot of any other state machine.
+    /// Restores the state machine from an empty snapshot, and rejects any other snapshot.
     public init?(snapshot: [UInt8]) { if !snapshot.isEmpty { return nil } }
 
-    /// Ignores the command.
+    /// Ignores the command, and returns an empty response.
     public func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] { [] }
 
-    /// No bytes.
+    /// Returns an empty snapshot.
     public func snapshot() -> [UInt8] { [] }
 }
 
 extension Peer {
-    /// Locks and reads the data directory, and replaces `cluster.json` and `cluster.key` in it, for
-    /// `raftctl --config`.
+    /// Creates a peer from arguments instead of a configuration file.
+    ///
+    /// This initializer locks and reads the data directory. It also writes `cluster.json` and, if
+    /// there are keys, `cluster.key` to that directory, replacing any earlier versions, so that
+    /// `raftctl --config` can find the cluster.
     ///
     /// - Parameters:
-    ///   - machine: The state machine in its initial state; leave it out for an election alone.
+    ///   - machine: The state machine in its initial state. Omit it if the peers only elect a
+    ///     leader.
     ///   - cluster: The name of the cluster.
     ///   - peers: The `host:port` of each peer, including this one.
     ///   - id: The id of this peer.
-    ///   - dataDirectory: The directory for the peer's durable state, created if it is missing.
-    ///   - listen: Where to listen; by default, at this peer's address.
-    ///   - keys: Up to four keys from `raftctl keygen`; the first one signs.
+    ///   - dataDirectory: The directory for the peer's durable state, which is created if it is
+    ///     missing.
+    ///   - listen: The address to listen on. The default is this peer's address in `peers`.
+    ///   - keys: Up to four keys from `raftctl keygen`. The first one is used for signing.
     ///   - electionTimeout: The shortest election timeout, from 200 ms to 3,333 ms.
-    ///   - bootstrap: Whether the peers may found a cluster, or recover from a lost majority.
+    ///   - bootstrap: Whether the peers may create a new cluster, or recover from a lost majority.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
-    /// - Throws: ``PeerError/failed(_:)``, which names a wrong argument or a file that cannot be used.
+    /// - Throws: ``PeerError/failed(_:)``, which names a wrong argument or a file that cannot be
+    ///   used.
     public convenience init(
         _ machine: Machine = EmptyStateMachine(), cluster: String, peers: [NodeID: String],
         id: NodeID, dataDirectory: String, listen: String? = nil, keys: [String] = [],
@@ -65,7 +73,8 @@ extension Peer {
             """
         let path = "\(dataDirectory)/cluster.json"
         let keyLines = keys.flatMap { "\($0)\n".utf8 }
-        var (file, ring): (ClusterConfiguration, KeyRing?)
+        var file: ClusterConfiguration
+        let ring: KeyRing?
         do {
             file = try ClusterConfiguration(json: Array(json.utf8), fileName: path)
             ring = keys.isEmpty ? nil : try KeyFile.keys(in: keyLines, mode: 0o600)
@@ -79,7 +88,8 @@ extension Peer {
             throw refusal("id", "one of the peers \(peers.keys.sorted())", "\(id)")
         }
         try self.init(machine, file, at: path, id: id, listen, keyFile: file.keyFile, log) {
-            // The lock comes first, so that no mistake replaces the files of another peer.
+            // Lock the directory first, so that a wrong argument cannot overwrite another peer's
+            // files.
             let files = try PeerFiles(
                 id, of: file, directory: dataDirectory, keys: ring, patience: .zero)
             if let keyFile = file.keyFile {
@@ -90,7 +100,10 @@ extension Peer {
         }
     }
 
-    /// Checks the addresses here, because the errors of a file name places in a list, and not ids.
+    /// Validates the peers' addresses, and returns a JSON object for each peer.
+    ///
+    /// The addresses are checked here because the file parser's errors refer to positions in an
+    /// array instead of peer ids.
     private static func objects(of peers: [NodeID: String]) throws -> [String] {
         var seen = Set<PeerAddress>()
         return try peers.sorted(by: <).map { id, text in

@@ -10,10 +10,20 @@ internal import RaftPOSIX
 internal import RaftServer
 internal import RaftStorage
 
-/// One peer of a Raft cluster, with UDP, disk and keys, inside this process.
+/// One peer of a Raft cluster that runs inside this process, and handles its own networking,
+/// storage and authentication.
 ///
-/// It is the peer that `raftd` runs, on a thread of its own; the state machine has another one. It
-/// starts no process, takes no signal, and writes to no stream. Several peers can live in one process.
+/// Create a peer with your state machine, and call ``run()`` in a task. While the peer runs, you
+/// can:
+///
+/// - change the replicated state with ``propose(_:)``;
+/// - read the state with ``read(_:)`` on the leader, or with ``readLocally(_:)`` on any peer;
+/// - run work on only one peer at a time with ``lead(_:)`` or ``run(leading:)``;
+/// - follow the changes of leader with ``statuses``.
+///
+/// This is the same implementation that `raftd` runs. The peer has its own thread, and the state
+/// machine has another, so a slow command does not delay heartbeats. A peer starts no processes,
+/// handles no signals, and prints nothing. Several peers can live in one process.
 public final class Peer<Machine: StateMachine>: Sendable {
     private let mailbox: Mailbox
     private let machine: MachineThread
@@ -21,20 +31,25 @@ public final class Peer<Machine: StateMachine>: Sendable {
     private let log: (@Sendable (String) -> Void)?
     private let readFiles: @Sendable () throws -> ReloadedFiles
 
-    /// Reads the configuration and the keys, and locks and reads the data directory.
+    /// Creates a peer from a configuration file.
+    ///
+    /// This initializer reads the configuration and the keys, and locks and reads the data
+    /// directory.
     ///
     /// - Parameters:
-    ///   - machine: The state machine in its initial state, which is the same on all peers. If it is
-    ///     a class or holds one, give each `Peer` a new instance.
+    ///   - machine: The state machine in its initial state, which must be the same on all peers. If
+    ///     it is a class or holds one, give each `Peer` a new instance.
     ///   - configuration: The path of `cluster.json`.
     ///   - id: The id of this peer in that file.
-    ///   - dataDirectory: The directory for the peer's durable state, created if it is missing.
-    ///     If the path is relative, the working directory must not change while the peer runs.
-    ///   - listen: Where to listen, such as `0.0.0.0:7001` in a container with a published port; by
-    ///     default, at this peer's address in the configuration.
-    ///   - keyFile: The path of the key file; by default, the `keyFile` of the configuration.
+    ///   - dataDirectory: The directory for the peer's durable state, which is created if it is
+    ///     missing. If the path is relative, the working directory must not change while the peer
+    ///     runs.
+    ///   - listen: The address to listen on, such as `0.0.0.0:7001` in a container with a published
+    ///     port. The default is this peer's address in the configuration.
+    ///   - keyFile: The path of the key file. The default is the `keyFile` of the configuration.
     ///   - log: Receives the lines of the peer's log, on the peer's thread. It must not block.
-    /// - Throws: ``PeerError/failed(_:)``, if a file cannot be used, or `listen` is no address.
+    /// - Throws: ``PeerError/failed(_:)`` if a file cannot be used, or if `listen` is not a valid
+    ///   address.
     public convenience init(
         _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
         listen: String? = nil, keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
@@ -70,7 +85,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
             let files = try open()
             let snapshot = files.storage.snapshot
             let mailbox = try Mailbox(files)
-            // The directory must be free as soon as this peer is released.
+            // The reference is weak, so that the data directory is unlocked as soon as this peer is
+            // released.
             let thread = try MachineThread(machine, restoring: snapshot) { [weak mailbox] in
                 _ = mailbox?.post($0)
             }
@@ -86,22 +102,25 @@ public final class Peer<Machine: StateMachine>: Sendable {
 
     /// Runs the peer until the task is cancelled.
     ///
-    /// Then a leader hands over. When this returns or throws, the port and the directory are free,
-    /// and the state machine gets no further command.
+    /// On cancellation, a leader first hands over to another peer. When this method returns or
+    /// throws, the port and the data directory are free, and the state machine gets no further
+    /// commands.
     ///
-    /// - Throws: ``PeerError/failed(_:)`` if the port is in use, the disk fails, or the state machine
-    ///   refuses a snapshot. A second call throws ``PeerError/alreadyRunning`` or
+    /// - Throws: ``PeerError/failed(_:)`` if the port is in use, the disk fails, or the state
+    ///   machine refuses a snapshot. A second call throws ``PeerError/alreadyRunning`` or
     ///   ``PeerError/stopped``.
     public func run() async throws {
         try mailbox.start()
         try await runThread()
     }
 
-    /// Runs the peer like ``run()``, and the work in each leadership like ``lead(_:)``.
+    /// Runs the peer like ``run()``, and starts the given work with ``lead(_:)`` each time this
+    /// peer becomes the leader.
     ///
-    /// If the work throws without being cancelled, the peer logs that and hands over. Without a
-    /// successor, it tries again after a pause that grows from 0.1 s to 10 s. If the work returns, the
-    /// peer leads on. This call ends only after the work.
+    /// If the work throws without being cancelled, the peer logs the error and hands over. If no
+    /// other peer can take over, the work is retried after a delay that grows from 0.1 s to 10 s.
+    /// If the work returns, the peer remains the leader. This method does not return until the work
+    /// has ended.
     public func run(leading work: @escaping @Sendable (Term) async throws -> Void) async throws {
         try mailbox.start()
         _ = mailbox.post(.input(.workExpected))
@@ -147,11 +166,11 @@ public final class Peer<Machine: StateMachine>: Sendable {
 
     /// Reads the configuration and the keys again, as `raftd` does after SIGHUP.
     ///
-    /// The members change when enough peers have the new file. The log says which other changes need a
-    /// restart.
+    /// The members of the cluster change once enough peers have the new file. The log says which
+    /// other changes need a restart.
     ///
-    /// - Throws: ``PeerError/failed(_:)`` if a file cannot be used, and then nothing changes; or
-    ///   ``PeerError/stopped``.
+    /// - Throws: ``PeerError/failed(_:)`` if a file cannot be used, in which case nothing changes,
+    ///   or ``PeerError/stopped`` if the peer has stopped.
     public func reload() throws {
         let files = try PeerError.describing(readFiles)
         guard mailbox.post(.reload(files)) else { throw PeerError.stopped }
@@ -170,12 +189,13 @@ public final class Peer<Machine: StateMachine>: Sendable {
         return try await proposal.response.value { proposal.cancel() }
     }
 
-    /// Reads the state machine of the leader, with every command that was confirmed before the call.
+    /// Reads the leader's state machine, which reflects every command that was confirmed before the
+    /// call.
     ///
     /// `body` runs on the state machine's thread, so commands and other reads wait for it.
     ///
-    /// - Throws: ``PeerError/notLeader(_:)``, ``PeerError/stopped``, `CancellationError`, or the error
-    ///   of `body`.
+    /// - Throws: ``PeerError/notLeader(_:)``, ``PeerError/stopped``, `CancellationError`, or the
+    ///   error of `body`.
     public func read<Value: Sendable>(
         _ body: @escaping @Sendable (Machine) throws -> Value
     ) async throws -> Value {
@@ -189,11 +209,11 @@ public final class Peer<Machine: StateMachine>: Sendable {
         return try await result.value { result.fail(CancellationError()) }
     }
 
-    /// Reads this peer's copy of the state machine, which may be old.
+    /// Reads this peer's copy of the state machine, which may be out of date.
     ///
-    /// It works on any peer, even before and after ``run()``. It waits for the command or the
-    /// snapshot that the state machine is busy with, but not for the commands after that. While
-    /// commands wait, slow readers get half of the thread's time.
+    /// This method works on any peer, even before and after ``run()``. It waits for the command or
+    /// snapshot that the state machine is busy with, but not for the commands queued after that.
+    /// While commands are waiting, slow readers get half of the thread's time.
     public func readLocally<Value: Sendable>(
         _ body: @escaping @Sendable (Machine) -> Value
     ) async -> Value {
@@ -212,31 +232,36 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// The term and the leader, as far as this peer knows them.
     public var status: PeerStatus { get async { mailbox.status } }
 
-    /// The present status, and then the newest after each change; it ends when the peer has stopped.
+    /// A stream that yields the current status, and then the newest status after each change.
+    ///
+    /// The stream ends when the peer has stopped.
     public var statuses: AsyncStream<PeerStatus> { mailbox.observe() }
 
-    /// Waits until this peer holds the lease, and runs the work once, with the term of that lease.
+    /// Waits until this peer holds the leader's lease, and then runs the work once, passing it the
+    /// current term.
     ///
-    /// The work starts only when the state machine has applied every confirmed command.
+    /// The lease is the period in which no other peer can start such work. The work starts only
+    /// when the state machine has applied every confirmed command.
     ///
-    /// The work is cancelled shortly before the lease can end, before a hand-over, and with the calling
-    /// task. A hand-over waits until the work has returned, but at most 10 s. A second call waits
-    /// until the first has returned.
+    /// The work is cancelled shortly before the lease can end, before a hand-over to another peer,
+    /// and when the calling task is cancelled. A hand-over waits until the work has returned, but
+    /// at most 10 s. A second call waits until the first has returned.
     ///
     /// Nothing can kill work that ignores its cancellation, so use the term as a fencing token.
     ///
     /// - Returns: The result of the work.
-    /// - Throws: The error of the work; before it starts, ``PeerError/stopped`` or `CancellationError`.
+    /// - Throws: The error of the work, or ``PeerError/stopped`` or `CancellationError` if the work
+    ///   has not started yet.
     @discardableResult
     public func lead<Value: Sendable>(
         _ work: sending @escaping @isolated(any) (Term) async throws -> Value
     ) async throws -> Value {
-        let (leadership, term) = try await waitForLease()
-        defer { _ = mailbox.post(.release(leadership)) }
+        let (call, term) = try await waitForLease()
+        defer { _ = mailbox.post(.release(call)) }
         // The work has a task of its own, so that its cancellation does not reach the caller.
         let task = Task { try await work(term) }
-        leadership.attach { task.cancel() }
-        defer { leadership.cancel(at: .zero) }
+        call.attach { task.cancel() }
+        defer { call.cancel(at: .zero) }
         return try await withTaskCancellationHandler {
             try await task.value
         } onCancel: {
@@ -244,21 +269,24 @@ public final class Peer<Machine: StateMachine>: Sendable {
         }
     }
 
-    /// Waits for a lease that is still valid when this task gets a processor.
+    /// Waits until this peer holds the leader's lease, and starts the watchdog for it.
+    ///
+    /// If the lease has expired by the time this task resumes, the wait starts again.
     private func waitForLease() async throws -> (Leadership, Term) {
         while true {
-            let leadership = Leadership()
-            guard mailbox.post(.lead(leadership)) else { throw PeerError.stopped }
-            var isKept = false
-            defer { if !isKept { _ = mailbox.post(.release(leadership)) } }
-            let term = try await leadership.term.value { leadership.term.fail(CancellationError()) }
-            isKept = try PeerError.describing { try leadership.startWatchdog() }
-            if isKept { return (leadership, term) }
+            let call = Leadership()
+            guard mailbox.post(.lead(call)) else { throw PeerError.stopped }
+            var hasValidLease = false
+            defer { if !hasValidLease { _ = mailbox.post(.release(call)) } }
+            let term = try await call.term.value { call.term.fail(CancellationError()) }
+            hasValidLease = try PeerError.describing { try call.startWatchdog() }
+            if hasValidLease { return (call, term) }
         }
     }
 }
 
 extension Peer: CustomReflectable {
-    /// Shows the status alone, because `dump` and `#expect` crash on a noncopyable value.
+    /// A mirror that shows only the peer's status, because `dump` and `#expect` crash on the
+    /// noncopyable values inside a peer.
     public var customMirror: Mirror { Mirror(self, children: ["status": mailbox.status]) }
 }

@@ -5,49 +5,56 @@ public struct PeerStatus: Hashable, Sendable {
     /// The peer's current term.
     public internal(set) var term: Term
 
-    /// The leader of that term; `nil` if the peer knows none.
+    /// The leader of the current term, or `nil` if the peer knows of none.
     public internal(set) var leader: NodeID?
 
-    /// Whether this peer leads.
+    /// Whether this peer believes that it is the leader.
     ///
-    /// This is news, not permission: another peer may lead already. Use ``Peer/lead(_:)`` for work
-    /// that must run only once.
+    /// This value is only informational, because another peer may already have taken over. Use
+    /// ``Peer/lead(_:)`` for work that must run on only one peer at a time.
     public internal(set) var isLeader = false
 
-    /// Whether the state machine has applied what was committed when this peer first heard a leader.
+    /// Whether the state machine has applied all commands that were committed when this peer first
+    /// heard from a leader.
     ///
-    /// It stays true from then on, although ``Peer/readLocally(_:)`` can still see an old state.
+    /// Once true, the value stays true, although ``Peer/readLocally(_:)`` can still see an outdated
+    /// state.
     public internal(set) var isCaughtUp = false
 
-    /// Whether this peer is no longer a member, so that it can be stopped.
+    /// Whether this peer has been removed from the cluster, and can therefore be stopped.
     public internal(set) var isRemoved = false
 
-    /// Whether the log keeps growing, because the last snapshot had more than 64 MiB and so could
-    /// not be sent to another peer.
+    /// Whether the last snapshot exceeded 64 MiB, which is too large to send to another peer.
+    ///
+    /// While this is the case, the log keeps growing.
     public internal(set) var isSnapshotTooLarge = false
 }
 
-/// Why a peer did not do what it was asked.
+/// An error that a ``Peer`` throws when it cannot do what was asked.
 public enum PeerError: Error, Hashable, CustomStringConvertible {
-    /// Nothing was done, because this peer does not lead or is handing over. This other peer may lead.
+    /// Nothing was done, because this peer is not the leader or is handing over.
+    ///
+    /// The associated value is the peer that probably leads, or `nil` if none is known.
     case notLeader(NodeID?)
 
-    /// The command may still take effect, or not.
+    /// It is unknown whether the command will take effect.
     case outcomeUnknown
 
-    /// Nothing was done, because the command has more than this many bytes.
+    /// Nothing was done, because the command is longer than `limit` bytes.
     case commandTooLong(limit: Int)
 
     /// Nothing was done, because ``Peer/run()`` has ended.
     case stopped
 
-    /// Another task has called ``Peer/run()``.
+    /// ``Peer/run()`` was called while the peer was already running.
     case alreadyRunning
 
-    /// The peer cannot start or continue; the text has the problem and its remedy.
+    /// The peer cannot start or continue.
+    ///
+    /// The message describes the problem and how to fix it.
     case failed(String)
 
-    /// The error in words.
+    /// A human-readable description of the error.
     public var description: String {
         switch self {
         case .notLeader(let leader?): "this peer does not lead; peer \(leader) does"
@@ -60,7 +67,8 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    /// Converts the errors of the other modules, whose types are not public.
+    /// Runs a closure, and converts any error from an internal module, whose type is not public,
+    /// into ``failed(_:)``.
     static func describing<Value>(_ body: () throws -> Value) throws -> Value {
         do { return try body() } catch {
             throw error as? PeerError ?? .failed("\(error)".forLibrary)
@@ -69,7 +77,9 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
 }
 
 extension String {
-    /// This advice for the operator of `raftd`, with the library's argument in place of the flag.
+    /// This message, which was written for operators of `raftd`, reworded for users of the library.
+    ///
+    /// For example, the `--listen` flag becomes the `listen:` argument.
     var forLibrary: String {
         replacing("--listen", with: "the argument listen:").replacing(
             "RAFT_TERM", with: "the fencing token RAFT_TERM")

@@ -5,7 +5,11 @@ internal import RaftPOSIX
 internal import RaftServer
 internal import RaftStorage
 
-/// The host of a peer in the user's process: the peer's doors, and the mailbox of its tasks.
+/// Runs the event loop of a `Peer` on a dedicated thread.
+///
+/// This is the library's `Host`. It uses `PeerIO` for the sockets and the disk, receives the
+/// requests of the user's tasks from the `Mailbox`, and tracks them in `PendingCalls`. It never
+/// touches the state machine, but queues jobs for the `StateMachineThread`.
 struct PeerThread: Host, ~Copyable {
     typealias Composition = LibraryServer
     typealias Log = @Sendable (String) -> Void
@@ -16,12 +20,16 @@ struct PeerThread: Host, ~Copyable {
     private let id: NodeID
     private let log: Log?
 
-    /// The level in use, and the level of the file that was read last.
-    private var logLevel, wantedLogLevel: LogLevel
+    /// The least severe level that is currently logged.
+    private var logLevel: LogLevel
+
+    /// The log level in the most recently loaded cluster file, which may not be in effect yet.
+    private var wantedLogLevel: LogLevel
     private var callers = Callers()
     private var nextSample = Instant.zero
 
-    /// Runs a peer until it is asked to stop, frees its port and directory, and closes the mailbox.
+    /// Runs a peer until it is asked to stop, and then frees its port and data directory and closes
+    /// the mailbox.
     static func run(
         _ mailbox: Mailbox, _ machine: MachineThread, listening: PeerAddress?,
         log: Log?
@@ -82,7 +90,10 @@ struct PeerThread: Host, ~Copyable {
         try doors.wait(until: deadline)
     }
 
-    /// Wakes the state machine's thread once in a turn, after the datagrams and the save have left.
+    /// Passes the collected jobs to the state machine's thread.
+    ///
+    /// Doing this just before the event loop waits wakes that thread only once per iteration, after
+    /// datagrams have been sent and any write has started.
     private mutating func flushJobs() {
         let jobs = callers.takeJobs()
         if !jobs.isEmpty { machine.add(jobs) }
@@ -110,9 +121,11 @@ struct PeerThread: Host, ~Copyable {
         return inputs
     }
 
-    /// Follows reloaded files, and adds their log level to the change if it is a new one.
+    /// Applies reloaded settings to the I/O layer and the log, and returns them with any change of
+    /// the log level filled in.
     ///
-    /// A lower level waits for the server's action, so that the log still reports the change.
+    /// A less verbose level takes effect only when the server asks for it, so that the change
+    /// itself is still logged.
     private mutating func follow(_ files: consuming ReloadedFiles) -> ReloadedFiles {
         doors.follow(files.configuration)
         let level = files.configuration.logLevel ?? .info

@@ -1,6 +1,8 @@
 internal import RaftPOSIX
 
-/// A result that one task waits for, and that any thread can give; only the first one counts.
+/// A result that one task awaits and that any thread can provide.
+///
+/// Only the first result counts, and later ones are ignored.
 final class Promise<Value: Sendable>: Sendable {
     private struct State {
         var result: Result<Value, any Error>?
@@ -21,7 +23,10 @@ final class Promise<Value: Sendable>: Sendable {
 
     func fail(_ error: any Error) { resolve(.failure(error)) }
 
-    /// Waits for the result; if the task is cancelled, `onCancel` must see that one comes.
+    /// Waits for the result.
+    ///
+    /// If the task is cancelled, `onCancel` is called, and must make sure that the promise is
+    /// eventually resolved.
     func value(onCancel: @Sendable () -> Void) async throws -> Value {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { waiter in

@@ -1,13 +1,17 @@
 internal import RaftPOSIX
 
-/// One call of `propose`, whose command is freed as soon as the caller gives up.
+/// One call of `Peer.propose`, with its command and the promise for its response.
+///
+/// The command's memory is freed as soon as the caller cancels.
 final class Proposal: Sendable {
     let response = Promise<[UInt8]>()
     private let command: Locked<[UInt8]?>
 
     init(_ command: [UInt8]) { self.command = Locked(command) }
 
-    /// Takes the command for the log; `nil` if the caller has given up.
+    /// Removes and returns the command so that it can be appended to the log.
+    ///
+    /// The result is `nil` if the caller has cancelled.
     func takeCommand() -> [UInt8]? { command.withLock { $0.take() } }
 
     func cancel() {
