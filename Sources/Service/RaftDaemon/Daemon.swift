@@ -11,33 +11,44 @@ internal import RaftService
 internal import RaftStorage
 internal import RaftStore
 
-/// One peer on a real machine: opens the disk, the sockets and the guard, and runs the event loop.
+/// Runs one peer of `raftd` on a real machine, from start-up to exit.
 ///
-/// A `ServiceServer` makes all decisions.
+/// The daemon makes no decisions of its own. It opens everything that a `ServiceServer` needs, and
+/// then runs that server in an event loop. The order of the start-up matters, because processes of
+/// an earlier run may still exist:
+///
+/// 1. Lock the data directory, and read the saved state.
+/// 2. Bind the peer's sockets.
+/// 3. Remove any floating addresses and stop any systemd units that this machine has without a
+///    lease, and run the `--cleanup` command.
+/// 4. Start the guard, a separate process that runs the user's service and stops it before the
+///    leader's lease ends, even if `raftd` hangs or dies.
+/// 5. Run the event loop, with a `LocalDaemonHost` that performs all I/O.
 package struct Daemon: ~Copyable {
     private var files: PeerFiles
     private let options: DaemonOptions
     private let signals: SignalPipe
 
-    /// Locks the data directory and reads the peer's state; the peer does not listen yet.
+    /// Locks the data directory and reads the peer's state, without opening any sockets yet.
     ///
-    /// - Throws: the first problem that keeps the peer from starting.
+    /// - Throws: The first problem that keeps the peer from starting.
     init(
         _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions
     ) throws(HostFailure) {
-        // Signals that arrive during the start wait here for the event loop.
+        // Signals that arrive during start-up stay in this pipe until the event loop reads them.
         let signals = try HostFailure.calling { () throws(SystemError) in
             SignalPipe.ignoreBrokenPipes()
             return try SignalPipe(
                 [.terminate, .interrupt, .hangUp, .user1, .user2, .childChanged], despiteNohup: true
             )
         }
-        // No other process may read the keys from this one's memory. And after a crash, systemd
-        // lets the guard finish only if there is no core dump.
+        // Core dumps are disabled for two reasons. Other processes must not read the keys from this
+        // process's memory, and after a crash systemd lets the guard finish only if no core was
+        // dumped.
         if options.keyFile != nil || ServiceManager.isListening {
             try HostFailure.calling(ThisProcess.forbidCoreDumps)
         }
-        // After a kill, the old guard keeps the lock until the command has ended.
+        // If an earlier `raftd` was killed, its guard keeps the lock until the service has ended.
         let files = try PeerFiles(
             id, of: configuration, directory: options.directory,
             keys: PeerFiles.keys(in: options.keyFile),
@@ -47,11 +58,14 @@ package struct Daemon: ~Copyable {
         self.signals = signals
     }
 
-    /// Runs a peer until SIGTERM or SIGINT; a leader hands off first.
+    /// Runs a peer until it receives SIGTERM or SIGINT.
     ///
-    /// - Precondition: the peer is one of those in the configuration.
-    /// - Returns: The status to exit with: 0, or the command's under the exit policy `exit`.
-    /// - Throws: if the disk or a system call failed for good.
+    /// A leader hands over to another peer before it stops.
+    ///
+    /// - Precondition: The configuration contains a peer with this id.
+    /// - Returns: The exit status for `raftd`. It is 0, unless the exit policy is `exit`, which
+    ///   passes on the status of the service's command.
+    /// - Throws: `HostFailure` if the disk or a system call fails permanently.
     package static func run(
         _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions,
         holding resources: HeldResources = HeldResources()
@@ -59,27 +73,29 @@ package struct Daemon: ~Copyable {
         try Daemon(id, of: configuration, options).run(holding: resources)
     }
 
-    /// Runs until the peer is stopped, and returns the status to exit with.
+    /// Completes the start-up, runs the peer until it is stopped, and returns the exit status.
     ///
-    /// - Throws: if the disk or a system call failed for good.
+    /// - Throws: `HostFailure` if the disk or a system call fails permanently.
     consuming func run(holding resources: HeldResources = HeldResources()) throws(HostFailure)
         -> CInt
     {
         let id = files.id
         let configuration = files.configuration
         let options = options
-        guard let own = configuration.peer(id) else {
+        guard let ownPeer = configuration.peer(id) else {
             preconditionFailure("peer \(id) is one of the configured ones")
         }
-        // After a kill, the old guard keeps the address until it has sent the will.
+        // If an earlier `raftd` was killed, its guard keeps the port until it has told the other
+        // peers about that death.
         guard
             let binding = try Binding.bind(
                 files, listening: options.listening, patience: .milliseconds(500),
                 unless: { signals.asksToStop() })
         else { return 0 }
-        let environment = Environment.forCommands(of: own, in: configuration)
-        // Clean up after the bind: until this peer has the address, the command of an earlier run
-        // may still be running. And before the loop: this peer cannot lead until it is done.
+        let environment = Environment.forCommands(of: ownPeer, in: configuration)
+        // The cleanup must come after the bind, because the service of an earlier run may be
+        // running until this peer has the port. It must come before the event loop, because this
+        // peer must not lead until the cleanup is done.
         do {
             try resources.clear(grace: options.guarding.plan.plannedGrace, until: signals)
         } catch {
@@ -88,9 +104,9 @@ package struct Daemon: ~Copyable {
         if resources.units != nil, signals.asksToStop() { return 0 }
         let cleanup = options.guarding.cleanUp(in: environment, until: signals)
         guard cleanup != .stopped else { return 0 }
-        let number = binding.sockets.descriptors[0]
+        let socketDescriptor = binding.sockets.descriptors[0]
         let lock = files.storage.lockDescriptor
-        let storeDoor = StoreDoor(for: options.guarding, lock: lock, in: options.directory)
+        let storeDriver = StoreDoor(for: options.guarding, lock: lock, in: options.directory)
         var settings = files.settings
         var generator = SystemGenerator()
         settings.version = options.version
@@ -100,8 +116,8 @@ package struct Daemon: ~Copyable {
                 restoring: files.storage.state, log: files.storage.log,
                 snapshot: files.storage.snapshot, machine: Store(), reaching: binding.place.family,
                 at: .now, using: &generator))
-        loop.add(
-            .started(files.startup(at: binding, warnings: options.warnings + storeDoor.problems)))
+        let warnings = options.warnings + storeDriver.problems
+        loop.add(.started(files.startup(at: binding, warnings: warnings)))
         loop.add([
             .prepared(commandProblem: options.commandProblem, cleanupProblem: cleanup.problem)
         ])
@@ -109,14 +125,14 @@ package struct Daemon: ~Copyable {
             try NetworkWatch(options.guarding.addresses)
         }
         loop.add(network.look())
-        let announced = storeDoor.announced(in: environment)
-        let guardDoor = try HostFailure.calling { () throws(SystemError) in
+        let guardEnvironment = storeDriver.announced(in: environment)
+        let guardDriver = try HostFailure.calling { () throws(SystemError) in
             try GuardDoor(
-                options.guarding, environment: announced, socket: number, lock: lock,
-                resources: resources)
+                options.guarding, environment: guardEnvironment, socket: socketDescriptor,
+                lock: lock, resources: resources)
         }
-        var machine = LocalMachine(
-            doors: try files.open(with: binding), signals: signals, guardDoor: guardDoor,
+        var host = LocalMachine(
+            doors: try files.open(with: binding), signals: signals, guardDoor: guardDriver,
             hook: Hook(
                 command: options.onChange, environment: environment,
                 dropsNetworkRights: !options.guarding.addresses.isEmpty),
@@ -124,22 +140,24 @@ package struct Daemon: ~Copyable {
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
-            storeDoor: storeDoor, network: network)
-        machine.service = ServiceWatch(
+            storeDoor: storeDriver, network: network)
+        host.service = ServiceWatch(
             program: options.guarding.command.first, units: options.guarding.units.map(\.name),
             cluster: configuration.cluster)
         if options.watchesConfiguration {
-            machine.reader = SettingsReader(
+            host.reader = SettingsReader(
                 watching: SettingsFiles.Contents(
                     configuration: .usable(configuration.asListed),
                     keys: settings.keys.map { .usable($0.ring) }))
         }
-        return try machine.run(&loop, using: &generator)
+        return try host.run(&loop, using: &generator)
     }
 }
 
 extension DaemonOptions {
-    /// The command as the server needs to know it; `nil` if there is none.
+    /// The server's settings for the service that runs on the leader.
+    ///
+    /// The value is `nil` if the peer has no service.
     fileprivate var command: CommandSettings? {
         guard guarding.hasService else { return nil }
         let addresses = guarding.addresses.map(\.host)
@@ -154,14 +172,18 @@ extension DaemonOptions {
         return command
     }
 
-    /// Why the command cannot be started, as far as this can be checked without starting it.
+    /// The reason why the service's command cannot be started, such as a missing executable.
+    ///
+    /// The value is `nil` if there is no command, or if no problem can be found without starting
+    /// it.
     fileprivate var commandProblem: String? {
         guarding.command.first.flatMap { Launch.problem(ofProgram: $0) }
     }
 }
 
 extension Environment {
-    /// The environment of every command that this peer starts.
+    /// Returns the environment for all commands that the peer starts, with variables that identify
+    /// the peer and its cluster.
     fileprivate static func forCommands(
         of peer: ClusterConfiguration.Peer, in configuration: ClusterConfiguration
     ) -> Environment {
@@ -169,16 +191,18 @@ extension Environment {
         environment["RAFT_CLUSTER"] = configuration.cluster
         environment["RAFT_ID"] = "\(peer.id)"
         environment["RAFT_LEADER_ADDRESS"] = "\(peer.address)"
-        // If another `raftd` has started this one, the variable names the other's socket.
+        // If another `raftd` started this process, the inherited variables refer to that `raftd`.
         environment["RAFT_SOCKET"] = nil
         environment["RAFT_STANDBY"] = nil
-        // The service manager waits for `raftd`, so the command must not report in its place.
+        // systemd expects notifications from `raftd`, so a command must not send them in its place.
         for name in ["NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC"] { environment[name] = nil }
         return environment
     }
 }
 
 extension SignalPipe {
-    /// Whether SIGTERM or SIGINT has arrived; the signals stay in the pipe for the event loop.
+    /// Returns whether SIGTERM or SIGINT has arrived.
+    ///
+    /// The signals stay in the pipe, so the event loop still receives them.
     func asksToStop() -> Bool { hasCome(.terminate) || hasCome(.interrupt) }
 }

@@ -2,46 +2,61 @@ package import Raft
 package import RaftConfiguration
 package import RaftGuard
 
-/// How to run one peer.
+/// The options for running one peer, most of which come from the command line of `raftd`.
 package struct DaemonOptions: Sendable {
-    /// The path of the data directory, created if it is missing.
+    /// The path of the data directory, which is created if it is missing.
     package var directory = ""
 
-    /// The path of the configuration, which SIGHUP reloads; `nil` if it is in no file.
+    /// The path of the cluster file, which the peer reloads on SIGHUP.
+    ///
+    /// The value is `nil` if the configuration did not come from a file.
     package var configurationPath: String?
 
-    /// Whether a change of that file counts as SIGHUP.
+    /// Whether the peer reloads the cluster file and the key file whenever they change, without
+    /// waiting for SIGHUP.
     package var watchesConfiguration = false
 
-    /// Where to listen; `nil` for the peer's address in the configuration.
+    /// The address to listen on, from `--listen`.
+    ///
+    /// If it is `nil`, the peer listens on its address in the cluster file.
     package var listening: PeerAddress?
 
-    /// The path of the key file; `nil` if the cluster has no keys.
+    /// The path of the file with the keys that sign datagrams.
+    ///
+    /// The value is `nil` if the cluster has no keys.
     package var keyFile: String?
 
-    /// The command that runs while this peer holds the lease, with its check and its clean-up.
+    /// The options for the guard process, which runs the user's service while this peer holds the
+    /// leader's lease.
     package var guarding = GuardOptions.defaults
 
-    /// Whether the command starts on every peer, and asks for the lease when it is warm.
+    /// Whether the service's command starts on every peer as a standby, and asks to lead once it
+    /// has warmed up.
     package var isStandby = false
 
-    /// How to react when the command ends by itself.
+    /// What the peer does when the service's command exits without being asked to.
     package var exitPolicy = ExitPolicy.restart
 
+    /// Whether the health check runs only on the leader, or on every peer that may lead.
     package var checkScope = CheckScope.leader
 
     /// A shell command to run on every change of leader.
     package var onChange: String?
 
-    /// Settings that are valid but probably a mistake, a sentence each for the log.
+    /// Warnings about settings that are valid but probably unintended, which the peer logs when it
+    /// starts.
     package var warnings: [String] = []
 
-    /// The least severe level to log; `nil` for the configuration's.
+    /// The least severe level to log.
+    ///
+    /// If it is `nil`, the cluster file determines the level.
     package var logLevel: LogLevel?
 
     package var logFormat = LogFormat.text
 
-    /// The program's version, for the log and for clients; `nil` to leave it out.
+    /// The version of `raftd`, which the peer logs and reports to clients.
+    ///
+    /// If it is `nil`, no version is reported.
     package var version: String?
 
     package static let defaults = DaemonOptions()

@@ -2,14 +2,14 @@ internal import RaftPOSIX
 internal import RaftServer
 internal import RaftService
 
-/// Runs the command of `--on-change`, one process at a time.
+/// Runs the user's `--on-change` command when the leader changes, one process at a time.
 struct Hook: ~Copyable {
     let command: String?
     let environment: Environment
     var dropsNetworkRights = false
     var running: ChildProcess?
 
-    /// The running process.
+    /// The process id of the running hook, or `nil` if the hook is not running.
     var process: ProcessID? {
         switch running {
         case .some(let running): running.id
@@ -17,7 +17,10 @@ struct Hook: ~Copyable {
         }
     }
 
-    /// Starts the command; returns an input only if nothing was started.
+    /// Starts the hook, with the details of the leader change in its environment.
+    ///
+    /// - Returns: `nil` if the hook has started. Otherwise, the input that tells the server not to
+    ///   wait for the hook.
     mutating func run(_ notice: ChangeNotice) -> ServiceInput? {
         guard let command else { return .hookEnded }
         var environment = environment
@@ -32,10 +35,12 @@ struct Hook: ~Copyable {
         }
     }
 
-    /// Kills the process group of the running command.
+    /// Kills the hook's process group, if the hook is running.
     func kill() { _ = running?.sendToGroup(.kill) }
 
-    /// Reaps the command; true if it has ended, even if another part of this process reaped it.
+    /// Reaps the hook's process, and returns whether it has ended.
+    ///
+    /// The result is also `true` if other code in `raftd` has already reaped the process.
     mutating func reap() -> Bool {
         guard process != nil else { return false }
         do throws(SystemError) {

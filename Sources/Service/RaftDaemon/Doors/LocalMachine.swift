@@ -7,29 +7,32 @@ internal import RaftServer
 internal import RaftService
 internal import RaftStore
 
-/// The host of `raftd`, which owns processes besides its peer.
+/// The host of the event loop in `raftd`, which manages child processes in addition to a peer's
+/// I/O.
 protocol DaemonHost: Host, ~Copyable
 where Composition == ServiceServer<Store>, Failure == HostFailure {
-    /// Ends the guard, and with it the command; returns when both are gone.
+    /// Stops the guard process and the service that it runs, and waits until both have exited.
     ///
-    /// - Returns: The processes that could not be killed.
+    /// - Returns: One input for each process that could not be killed.
     mutating func leave(by leaseEnd: Instant) -> [ServiceInput]
 }
 
 extension DaemonHost where Self: ~Copyable {
     func isLast(_ actions: ServiceActions) -> Bool { actions.exitStatus != nil }
 
-    /// Runs a server until it ends, and returns the status to exit with.
+    /// Runs the event loop until the server stops, and returns the exit status for `raftd`.
     ///
-    /// The command always ends first, even if the disk has failed.
+    /// The service is always stopped before this method returns or throws, even if the disk has
+    /// failed.
     ///
-    /// - Throws: if the disk or a system call failed for good.
+    /// - Throws: `HostFailure` if the disk or a system call fails permanently.
     mutating func run(
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
     ) throws(HostFailure) -> Int32 {
         do {
             let last = try turn(&loop, using: &generator)
-            // The server has waited for the command, and has logged what cannot end.
+            // The server has already waited for the service, and has logged any process that
+            // survived.
             _ = leave(by: loop.server.commandUntil)
             return last.exitStatus ?? 0
         } catch {
@@ -42,7 +45,19 @@ extension DaemonHost where Self: ~Copyable {
     }
 }
 
-/// The machine that the daemon runs on: the doors of its peer, its signals and its processes.
+/// The production host of `raftd`, which connects the event loop to this machine's sockets, disk,
+/// signals and processes.
+///
+/// The host only carries out the decisions of a `ServiceServer`. It delegates to these parts:
+///
+/// - `PeerIO` handles the UDP sockets and the data directory.
+/// - `GuardDriver` talks to the guard, the process that runs the user's service.
+/// - `StoreSocketDriver` serves the Unix socket through which the service uses the store.
+/// - `LeaderChangeHook` runs the `--on-change` command.
+/// - `SettingsReader` and the various watches report changes on this machine.
+///
+/// In each iteration, the host waits for the descriptors and deadlines of all parts at once, and
+/// then collects their inputs for the server.
 struct LocalMachine: DaemonHost, ~Copyable {
     typealias Composition = ServiceServer<Store>
 
@@ -60,7 +75,9 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var systemState = SystemStateWatch()
     var watchdog = SystemdWatchdog()
 
-    /// The deadline of the last wait; before it, only a ready descriptor has news.
+    /// The deadline of the most recent wait.
+    ///
+    /// Until that time, the store's socket needs attention only if its descriptor is ready.
     var due = Instant.zero
 
     var now: Instant { .now }
@@ -98,7 +115,8 @@ struct LocalMachine: DaemonHost, ~Copyable {
         if doors.isReady(network.descriptor) { inputs += network.look() }
         if let inspection = service.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
-        if guardDoor.deadline.map({ now >= $0 }) == true || doors.isReady(guardDoor.descriptor) {
+        let isGuardDue = guardDoor.deadline.map { now >= $0 } ?? false
+        if isGuardDue || doors.isReady(guardDoor.descriptor) {
             inputs += guardDoor.advance(sparing: hook.process)
         }
         if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
@@ -112,10 +130,13 @@ struct LocalMachine: DaemonHost, ~Copyable {
         return inputs
     }
 
+    /// Converts reloaded settings files into inputs for the server, and passes the new cluster file
+    /// to the I/O layer.
     private mutating func reload(_ contents: SettingsFiles.Contents) -> [ServiceInput] {
         if case .usable(let file)? = contents.configuration { doors.follow(file) }
         let read = files.inputs(of: contents, at: log.level)
-        // Log the change of the level at the more verbose of the two levels.
+        // Until the server applies the new level, use the more verbose one, so that the change
+        // itself is logged.
         log.level = max(log.level, read.compactMap(\.logLevel).max() ?? log.level)
         return read.map(ServiceInput.peer)
     }
@@ -146,9 +167,10 @@ struct LocalMachine: DaemonHost, ~Copyable {
         perform(actions) + storeDoor.serve(actions, by: server)
     }
 
-    /// Performs all actions except the answers to the clients of the socket.
+    /// Performs all of the server's actions, except for responding to the clients of the store's
+    /// socket.
     mutating func perform(_ actions: ServiceActions) -> [ServiceInput] {
-        // The socket must exist before the command starts.
+        // The store's socket must exist before the guard starts the service.
         var inputs = storeDoor.open(for: actions.guardOrders, at: now)
         inputs += guardDoor.give(actions.guardOrders, sparing: hook.process)
         inputs += doors.perform(actions.peer).map(ServiceInput.peer)
@@ -178,7 +200,8 @@ struct LocalMachine: DaemonHost, ~Copyable {
 }
 
 extension ServiceInput {
-    /// Whether a process has ended that writes to this process's own streams.
+    /// Whether this input reports the end of a child process that shares the output streams of
+    /// `raftd`.
     fileprivate var isEndOfCommand: Bool {
         switch self {
         case .guardReport(.ended), .guardReport(.cleanupFailed), .guardGone, .hookEnded: true

@@ -4,30 +4,33 @@ internal import RaftPOSIX
 package import Raft
 internal import RaftServer
 
-/// The format of the log.
+/// The format in which `raftd` writes its log.
 package enum LogFormat: String, Sendable, CaseIterable {
-    /// A sentence for people.
+    /// Each line is a sentence for people to read.
     case text
-    /// A JSON object for programs.
+    /// Each line is a JSON object for programs to parse.
     case json
 }
 
-/// The daemon's log on standard error, with one line for each event.
+/// Writes the daemon's log to standard error, with one line for each event.
 ///
-/// It never blocks: if the reader is too slow, lines are dropped and counted.
+/// Writing never blocks. If whatever reads the log is too slow, lines are dropped, and a later line
+/// reports how many were lost.
 struct LogWriter: Sendable {
     let cluster: String
     let peer: NodeID
     var level: LogLevel
     let format: LogFormat
 
-    /// Whether systemd's journal reads the log; it adds the time itself.
+    /// Whether the log goes to the systemd journal, which adds its own timestamps.
     var isJournal = StandardStream.error.isJournal
 
-    /// Whether a command has ended since the last line, perhaps in the middle of a line.
+    /// Whether a child process has ended since the last log line was written.
+    ///
+    /// The child shares standard error, and may have left a line unfinished.
     var followsCommand = false
 
-    /// The lines that were dropped since the last one that was written.
+    /// The number of dropped lines that the log has not reported yet.
     var lost: UInt64 = 0
 
     /// Writes the line if its level is enabled.
@@ -37,6 +40,7 @@ struct LogWriter: Sendable {
         if !offer(line) { lost += 1 }
     }
 
+    /// Writes a line without blocking, and returns whether standard error accepted it.
     private mutating func offer(_ line: LogLine) -> Bool {
         let start = beginsNewLine(after: StandardStream.error.endsLine) ? "\n" : ""
         guard StandardStream.error.offer(start + text(of: line, at: WallClock.timestamp)) else {
@@ -46,20 +50,22 @@ struct LogWriter: Sendable {
         return true
     }
 
-    /// Whether to write a line feed first, so that the line does not continue another process's
-    /// line.
+    /// Returns whether the next log line needs a leading line feed, so that it does not continue
+    /// another process's unfinished line.
     ///
-    /// The command and the hook write to the same stream. In a file, the last byte tells whether
-    /// their line has ended. A pipe does not tell: after the end of a command, an empty line is
-    /// better than an event that no program can parse. The journal drops empty lines.
+    /// The service and the `--on-change` hook write to the same stream as `raftd`. If the stream is
+    /// a file, its last byte shows whether their line is complete. A pipe does not show that, so a
+    /// line feed is added after a child has ended: an empty line is better than an event that no
+    /// program can parse. The journal drops empty lines, so it always gets a line feed.
     ///
-    /// `endsLine` is `nil` if the stream does not tell.
+    /// - Parameter endsLine: Whether the stream ends with a line feed, or `nil` if that is unknown.
+    /// - Returns: `true` if a line feed should be written first.
     func beginsNewLine(after endsLine: Bool?) -> Bool {
         if let endsLine { return !endsLine }
         return isJournal || followsCommand
     }
 
-    /// The line for an event, with its line feed.
+    /// Formats a log event as one line of text or JSON, including the final line feed.
     func text(of line: LogLine, at time: String) -> String {
         let sentence = "peer \(peer): \(line.message.printable)"
         let priority = isJournal ? line.level.priority : ""
@@ -72,9 +78,10 @@ struct LogWriter: Sendable {
 }
 
 extension LogFormat {
-    /// The last line of a daemon that exits with an error, with its line feed.
+    /// Formats the log line that `raftd` writes just before it exits with an error.
     ///
-    /// The cluster and the peer are `nil` if they are not known yet.
+    /// The result includes the final line feed. Pass `nil` for the cluster and the peer if they are
+    /// not known yet.
     package func lastLine(_ reason: String, of cluster: String?, _ peer: NodeID?) -> String {
         let stream = StandardStream.error
         let time = WallClock.timestamp
@@ -95,7 +102,7 @@ extension LogFormat {
 }
 
 extension LogLine {
-    /// The line as JSON, with its line feed.
+    /// Formats this log event as a JSON object, followed by a line feed.
     fileprivate func object(at time: String, of cluster: String?, _ peer: NodeID?) -> String {
         var json = JSONWriter()
         json.write(time, "time")
@@ -115,7 +122,8 @@ extension LogLine {
 }
 
 extension LogLevel {
-    /// The priority of `syslog(3)`, which the journal takes off the start of a line.
+    /// The `syslog(3)` priority prefix for this level, which the systemd journal strips from the
+    /// start of a line.
     fileprivate var priority: String {
         switch self {
         case .error: "<3>"

@@ -3,14 +3,18 @@ internal import Raft
 internal import RaftResources
 internal import RaftService
 
-/// Tells the server whether this machine could serve at the floating addresses, and has one of them.
+/// Watches this machine's network interfaces on behalf of the floating IP addresses, which move
+/// with the leader.
+///
+/// The watch reports whether the machine could serve on those addresses, and whether it currently
+/// has any of them.
 struct NetworkWatch {
     private let addresses: [FloatingAddress]
     private let changes: InterfaceWatch?
     private var problem: String?
     private var isPresent = false
 
-    /// Watches nothing.
+    /// Creates an inactive watch, for a peer without floating addresses.
     init() {
         addresses = []
         changes = nil
@@ -21,23 +25,30 @@ struct NetworkWatch {
         changes = addresses.isEmpty ? nil : try InterfaceWatch()
     }
 
-    /// The descriptor to wait on before ``look()``; `nil` without addresses.
+    /// The descriptor that becomes readable when a network interface changes.
+    ///
+    /// The value is `nil` if there are no floating addresses to watch.
     var descriptor: CInt? { changes?.descriptor }
 
-    /// Looks at the interfaces, and returns the news.
+    /// Checks the network interfaces, and returns an input for each change since the last check.
     mutating func look() -> [ServiceInput] {
         changes?.reset()
-        let before = self
+        let previous = self
         problem = addresses.compactMap(\.problem).first
         isPresent = addresses.contains(where: \.isHere)
-        return (problem == before.problem ? [] : [.networkChanged(problem: problem)])
-            + (isPresent == before.isPresent ? [] : [.addressChanged(isPresent: isPresent)])
+        var inputs: [ServiceInput] = []
+        if problem != previous.problem { inputs.append(.networkChanged(problem: problem)) }
+        if isPresent != previous.isPresent { inputs.append(.addressChanged(isPresent: isPresent)) }
+        return inputs
     }
 }
 
-/// Tells systemd that the event loop turns, if the unit has `WatchdogSec=`.
+/// Sends keep-alive notifications to systemd from the event loop, if the unit sets `WatchdogSec=`.
 struct SystemdWatchdog {
-    /// A small part of the timeout, because a pause may begin just before the next report.
+    /// The time between two notifications, or `nil` if systemd expects none.
+    ///
+    /// It is a small fraction of systemd's timeout, because the process may stall just before a
+    /// notification is due.
     private let interval = ServiceManager.watchdogTimeout.map { min($0 / 4, .milliseconds(200)) }
     private var next = Instant.zero
 

@@ -4,10 +4,13 @@ internal import RaftPOSIX
 internal import RaftResources
 internal import RaftService
 
-/// Tells the server whether this machine could start the service, and whether its gates are intact.
+/// Periodically checks whether this machine could start the user's service.
+///
+/// For systemd units, the watch also checks their gates, the drop-ins that keep a unit from
+/// starting without the leader's lease.
 ///
 /// A follower never starts the service, so without this watch, a removed package or a masked unit
-/// would show only at the next failover. The work happens on a thread of its own, because systemd
+/// would be noticed only at the next failover. The checks run on a separate thread, because systemd
 /// may take seconds to answer and a network disk may hang.
 struct ServiceWatch {
     private var inspector: Inspector?
@@ -17,19 +20,23 @@ struct ServiceWatch {
 
     private static let interval = Duration.milliseconds(500)
 
-    /// Watches nothing.
+    /// Creates an inactive watch, for a peer without a service.
     init() {}
 
-    /// Watches the program of a command, or else the units.
+    /// Creates a watch for the executable of the service's command or, if there is no command, for
+    /// the systemd units.
     init(program: String?, units: [UnitName], cluster: String) {
+        // Checking a path under an automount would mount a disk that the leader may be using.
         if let program, Automounts.ofThisMachine.contains(program) { return }
         guard program != nil || !units.isEmpty else { return }
         inspector = Inspector(program: program, units: units, cluster: cluster)
     }
 
-    /// Starts an inspection if one is due, and returns a result that differs from the last one.
+    /// Starts an inspection of the service if one is due, and returns the result of a finished
+    /// inspection if it has changed.
     ///
-    /// The watch has no deadline, because heartbeats and clients wake the loop often enough.
+    /// The watch needs no deadline, because heartbeats and clients wake the event loop often
+    /// enough.
     mutating func advance(at now: Instant) -> ServiceInput? {
         guard let previous = inspector else { return nil }
         var finished: Inspector?
@@ -47,26 +54,30 @@ struct ServiceWatch {
     }
 }
 
-/// Inspects the service, and remembers systemd's answers until the unit files change.
+/// Checks whether the service could start, and caches systemd's replies until the unit files
+/// change.
 private struct Inspector: Sendable {
     private let program: String?
     private let names: [UnitName]
     private let cluster: String
 
-    /// The gates' drop-ins that had their usual names when the peer started.
+    /// The paths of the gate drop-ins, which keep the units from starting without the lease.
+    ///
+    /// Only those that existed at their standard paths when the peer started are included.
     private let dropIns: [String]
 
     private var units: [GatedUnit] = []
 
-    /// When the unit files had last changed at the time that ``units`` was read.
+    /// The modification times of the unit directories and drop-ins when `units` was last read
+    /// from systemd.
     private var modificationTimes: [Int?] = []
 
     private(set) var result: ServiceInspection?
 
-    /// The directories whose change makes systemd's answers stale.
+    /// The directories whose modification invalidates the cached replies from systemd.
     ///
-    /// Each `systemctl daemon-reload` changes the first one. systemd also reads a stopped unit from
-    /// the others without a reload.
+    /// Every `systemctl daemon-reload` modifies `/run/systemd`. The other directories are needed
+    /// because systemd rereads the files of a stopped unit even without a reload.
     private static let unitDirectories = [
         "/run/systemd", "/run/systemd/system", "/etc/systemd/system", "/lib/systemd/system",
         "/usr/local/lib/systemd/system",
@@ -79,6 +90,7 @@ private struct Inspector: Sendable {
         dropIns = units.map { UnitGate($0, cluster: cluster).dropInPath }.filter(WholeFile.exists)
     }
 
+    /// Runs one inspection, and returns a copy of this inspector that contains the result.
     func inspected() -> Inspector {
         var next = self
         if let program {
@@ -93,15 +105,15 @@ private struct Inspector: Sendable {
     private mutating func readChangedUnits() {
         let times = (Self.unitDirectories + dropIns).map(WholeFile.modificationTime)
         guard times != modificationTimes else { return }
-        // If systemd does not answer, the next inspection asks again.
+        // If systemd does not reply, the next inspection tries again.
         guard let answers = try? names.map({ try GatedUnit($0, cluster: cluster) }) else { return }
         units = answers
         modificationTimes = times
     }
 
     private var inspectionOfUnits: ServiceInspection {
-        let obstacles = units.compactMap { $0.obstacleToStart(isAlone: names.count == 1) }
-        var inspection = ServiceInspection(obstacle: obstacles.first)
+        let startProblems = units.compactMap { $0.obstacleToStart(isAlone: names.count == 1) }
+        var inspection = ServiceInspection(obstacle: startProblems.first)
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
         let isDropInRemoved = !dropIns.allSatisfy(WholeFile.exists)

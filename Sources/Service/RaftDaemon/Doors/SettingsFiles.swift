@@ -6,7 +6,7 @@ internal import RaftPOSIX
 internal import RaftResources
 internal import RaftServer
 
-/// The files that SIGHUP reloads: the configuration and the keys.
+/// The two files that `raftd` reloads on SIGHUP: the cluster file and the key file.
 struct SettingsFiles: Sendable {
     let id: NodeID
 
@@ -14,9 +14,11 @@ struct SettingsFiles: Sendable {
     let configuration: ClusterConfiguration
     let options: DaemonOptions
 
-    /// What a file has, or why it cannot be used.
+    /// The result of loading one settings file.
     enum Content<Value: Equatable & Sendable>: Equatable {
+        /// The file is valid, and contains this value.
         case usable(Value)
+        /// The file cannot be used, for the given reason.
         case mistake(String)
 
         fileprivate init(_ load: () throws -> Value) {
@@ -24,13 +26,17 @@ struct SettingsFiles: Sendable {
         }
     }
 
-    /// Each is `nil` if the peer has no such file, or if there is no news about it.
+    /// The results of loading the cluster file and the key file.
+    ///
+    /// A property is `nil` if the peer has no such file, or if the file has not changed.
     struct Contents: Equatable {
         var configuration: Content<ClusterConfiguration>?
         var keys: Content<KeyRing>?
     }
 
-    /// Reads both files, which may block.
+    /// Reads the cluster file and the key file.
+    ///
+    /// This call blocks if the file system hangs.
     func read() -> Contents {
         Contents(
             configuration: options.configurationPath.map { path in
@@ -38,7 +44,10 @@ struct SettingsFiles: Sendable {
             }, keys: options.keyFile.map { path in Content { try KeyFile.load(path) } })
     }
 
-    /// The contents as inputs for a peer that logs at this level.
+    /// Converts the loaded files into inputs for the server.
+    ///
+    /// The given level is the current log level, which is needed to detect whether the cluster file
+    /// changes it.
     func inputs(of contents: Contents, at level: LogLevel) -> [ServerInput] {
         let keys: ServerInput? =
             switch contents.keys {
@@ -57,6 +66,7 @@ struct SettingsFiles: Sendable {
             let wanted = options.logLevel(under: other)
             var change = configuration.change(to: other, for: id)
             change.logLevel = wanted == level ? nil : wanted
+            // `raftctl` creates this file if it has changed the service since `raftd` started.
             let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMark)
             if let mark, WholeFile.exists(mark) {
                 change.restartKeys.append(ServiceOptions.restartKey)
@@ -67,7 +77,9 @@ struct SettingsFiles: Sendable {
 }
 
 extension DaemonOptions {
-    /// The least severe level to log: the option's, otherwise the configuration's.
+    /// Returns the least severe level to log.
+    ///
+    /// `--log-level` takes precedence over the cluster file, and the default is `info`.
     func logLevel(under configuration: ClusterConfiguration) -> LogLevel {
         logLevel ?? configuration.logLevel ?? .info
     }

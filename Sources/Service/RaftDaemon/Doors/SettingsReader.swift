@@ -1,36 +1,51 @@
 internal import Raft
 internal import RaftHost
 
-/// Reads the configuration and the keys after SIGHUP, and again and again with `--watch-config`.
+/// Reloads the cluster file and the key file after SIGHUP, and periodically with `--watch-config`.
 ///
-/// It reads the files by their paths, because Kubernetes replaces a symbolic link above them, which
-/// no watch of a file would see. It reads on a thread, because a file system may hang.
+/// The reader polls the files by path, because Kubernetes updates them by replacing a symbolic link
+/// to a parent directory, which a watch on the files would miss. It reads on a separate thread,
+/// because a file system may hang.
 struct SettingsReader {
     private var jobs = Jobs<SettingsFiles, SettingsFiles.Contents> { $0.read() }
 
-    /// The contents that the peer has seen last; `nil` without `--watch-config`.
+    /// The contents of the files at the previous read, which are kept to detect changes.
+    ///
+    /// The value is `nil` without `--watch-config`.
     private var last: SettingsFiles.Contents?
 
-    /// Whether SIGHUP has asked for the read that is under way; `nil` if there is no read.
+    /// Whether the read in progress was requested by SIGHUP, as opposed to being periodic.
+    ///
+    /// The value is `nil` if no read is in progress.
     private var isAnswering: Bool?
     private var isAsked = false
     private var nextRead = Instant.zero
 
     private static let pause = Duration.milliseconds(500)
 
-    /// - Parameter contents: Those of the start, if the files are watched.
+    /// Creates a reader that polls for changes from the given contents.
+    ///
+    /// If the contents are `nil`, the files are read only on request.
     init(watching contents: SettingsFiles.Contents? = nil) { last = contents }
 
     var descriptor: CInt? { jobs.descriptor }
 
+    /// The time at which the next read should start.
+    ///
+    /// The value is `nil` if a read is in progress or none is planned.
     var deadline: Instant? {
-        isAnswering != nil ? nil : isAsked ? .zero : last.map { _ in nextRead }
+        guard isAnswering == nil else { return nil }
+        if isAsked { return .zero }
+        return last == nil ? nil : nextRead
     }
 
-    /// Asks for a read that begins after this call, and that reports both files even if unchanged.
+    /// Requests a reload that reports both settings files even if they have not changed.
+    ///
+    /// A read that is already in progress does not satisfy the request.
     mutating func ask() { isAsked = true }
 
-    /// Starts a read if one is due, and returns the news of a read that has ended.
+    /// Starts a read of the settings files if one is due, and returns the changes that a finished
+    /// read has found.
     mutating func advance(_ files: SettingsFiles, at now: Instant) -> SettingsFiles.Contents? {
         if isAnswering != nil { return jobs.next().map { news(in: $0, at: now) } }
         guard let deadline, now >= deadline else { return nil }
@@ -39,15 +54,17 @@ struct SettingsReader {
         return jobs.start(files).map { news(in: $0, at: now) }
     }
 
+    /// Records the end of a read, and returns the files that have changed, or all files if the read
+    /// was requested.
     private mutating func news(in read: SettingsFiles.Contents, at now: Instant)
         -> SettingsFiles.Contents
     {
-        let seen = isAnswering == true ? nil : last
+        let baseline = isAnswering == true ? nil : last
         isAnswering = nil
         nextRead = now + Self.pause
-        last = last.map { _ in read }
+        if last != nil { last = read }
         return SettingsFiles.Contents(
-            configuration: read.configuration == seen?.configuration ? nil : read.configuration,
-            keys: read.keys == seen?.keys ? nil : read.keys)
+            configuration: read.configuration == baseline?.configuration ? nil : read.configuration,
+            keys: read.keys == baseline?.keys ? nil : read.keys)
     }
 }

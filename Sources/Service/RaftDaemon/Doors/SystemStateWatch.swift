@@ -2,11 +2,11 @@ internal import Raft
 internal import RaftPOSIX
 internal import RaftService
 
-/// Tells the server whether the machine boots or shuts down.
+/// Reports to the server whether the machine is booting, running or shutting down.
 ///
-/// Without D-Bus, systemd answers only root, and a witness or the peer of a command is not root.
-/// So `raft-system-state.service` writes the state into a file. Without that file, as without
-/// systemd, the machine counts as running.
+/// Without D-Bus, systemd answers only root, and `raftd` is not root if it runs a plain command or
+/// is a witness (a peer that only votes). So `raft-system-state.service` writes the state to a
+/// file. If that file is missing, as on a machine without systemd, the machine counts as running.
 struct SystemStateWatch {
     private var state = SystemState.running
     private var nextReading = Instant.zero
@@ -14,9 +14,10 @@ struct SystemStateWatch {
     private static let path = "/run/raft-system-state"
     private static let interval = Duration.seconds(1)
 
-    /// Reads the file if that is due, and returns a change.
+    /// Reads the system state if a read is due or urgent, and returns an input if the state has
+    /// changed.
     ///
-    /// The watch has no deadline, because heartbeats wake the loop often enough.
+    /// The watch needs no deadline, because heartbeats wake the event loop often enough.
     mutating func advance(at now: Instant, isUrgent: Bool) -> ServiceInput? {
         guard isUrgent || now >= nextReading else { return nil }
         nextReading = now + Self.interval

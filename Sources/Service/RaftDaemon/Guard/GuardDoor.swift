@@ -5,7 +5,18 @@ internal import RaftResources
 internal import RaftServer
 internal import RaftService
 
-/// Starts the guard and talks to it, as a `GuardSupervisor` (of RaftGuard) decides.
+/// Starts the guard process and communicates with it, on behalf of `raftd`.
+///
+/// The guard is a child process that runs the user's service and stops it before the leader's lease
+/// ends, even if `raftd` hangs or dies. This driver sends the server's orders to the guard over a
+/// socket pair, and converts the guard's reports into inputs for the server.
+///
+/// The guard can fail too. A `GuardSupervisor` (in RaftGuard) sees every order and report, and
+/// decides when `raftd` has to kill the service itself or replace the guard. This driver makes the
+/// system calls for those decisions.
+///
+/// Several methods take a process to spare. That is the `--on-change` hook, a child of `raftd` that
+/// must not be mistaken for an orphan of the service.
 struct GuardDoor: ~Copyable {
     private let program: String
     private var options: GuardOptions
@@ -15,24 +26,28 @@ struct GuardDoor: ~Copyable {
     private let watch: ProcessWatch?
     private var supervisor: GuardSupervisor
     private var process: ProcessID?
-    /// The command's main process, as the guard reported it.
+    /// The main process of the service's command, as reported by the guard.
+    ///
+    /// The value is `nil` until the current guard has started a command.
     private var command: ProcessID?
     private var channel: FileDescriptor?
     private var lines = GuardLines<GuardReport>()
 
-    /// Starts a guard.
+    /// Starts a guard process.
     ///
-    /// From then on this process adopts the orphans of its children, and has to reap them: see
-    /// ``reapOrphans(sparing:)``.
+    /// From then on, `raftd` adopts the orphans of its children, and must reap them with
+    /// `reapOrphans(sparing:)`.
     ///
     /// - Parameters:
-    ///   - options: The guard's duties.
-    ///   - environment: The command's environment.
-    ///   - socket: The peer's socket; the guard gets a copy.
-    ///   - lock: The descriptor that holds the data directory's lock; the guard gets a copy.
-    ///   - resources: The addresses and units, which this process ends if the guard fails.
-    ///   - program: The program that becomes a guard with the arguments of ``GuardOptions``.
-    /// - Throws: ``SystemError``, if the system refuses to start it.
+    ///   - options: What the guard runs, and how it stops it.
+    ///   - environment: The environment of the service's command.
+    ///   - socket: The peer's UDP socket, which the guard inherits.
+    ///   - lock: The descriptor that holds the lock on the data directory, which the guard
+    ///     inherits.
+    ///   - resources: The floating addresses and systemd units, which `raftd` releases and stops if
+    ///     the guard fails.
+    ///   - program: The executable that acts as a guard when given ``GuardOptions/arguments``.
+    /// - Throws: `SystemError` if the guard cannot be started.
     init(
         _ options: GuardOptions, environment: Environment, socket: CInt, lock: CInt,
         resources: HeldResources = HeldResources(), program: String = "/proc/self/exe"
@@ -50,18 +65,20 @@ struct GuardDoor: ~Copyable {
 
     private mutating func start() throws(SystemError) {
         var pair = try Channel()
-        let theirs = pair.takeFirst()
+        let guardEnd = pair.takeFirst()
         let watched = watch.map { [$0.descriptor] } ?? []
         var launch = Launch(program, options.arguments, environment: environment)
         launch.name = GuardProcess.name
-        launch.inherited = [theirs.rawValue] + descriptors + watched
+        launch.inherited = [guardEnd.rawValue] + descriptors + watched
         process = try launch.start()
         command = nil
         channel = pair.takeSecond()
         lines = GuardLines()
     }
 
-    /// The descriptor to wait on: readable when the guard has reported something, or is gone.
+    /// The descriptor that becomes readable when the guard sends a report or exits.
+    ///
+    /// The value is `nil` while there is no guard.
     var descriptor: CInt? {
         switch channel {
         case .some(let channel): channel.rawValue
@@ -69,53 +86,62 @@ struct GuardDoor: ~Copyable {
         }
     }
 
-    /// Whether the guard has started this client: as the command, its check or its clean-up, or
-    /// through one of these.
+    /// Returns whether a client of the store's socket is a descendant of the guard process.
+    ///
+    /// That is true for the service's command, the health check, the cleanup, and everything that
+    /// they start.
     func hasStarted(_ client: LocalClient) -> Bool {
         process.map { client.descends(from: $0) } ?? false
     }
 
-    /// When to call ``advance(sparing:)``, if nothing comes in before.
+    /// The latest time at which `advance(sparing:)` must be called, even if the guard sends
+    /// nothing.
     var deadline: Instant? { supervisor.deadline }
 
-    /// Gives orders to the guard, and returns the changes that this causes.
+    /// Sends orders to the guard process, and returns the resulting inputs for the server.
     ///
-    /// Here and below, the spared process is a child that does not belong to the command.
+    /// `spared` is a child of `raftd` that is not part of the service, and so must not be killed as
+    /// an orphan.
     mutating func give(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServiceInput] {
         orders.flatMap { handle(.order($0), sparing: spared) }
     }
 
-    /// Reads the guard's reports, and acts if a deadline has passed.
+    /// Reads the reports of the guard process, and handles any deadline that has passed.
     ///
-    /// - Returns: The changes of the command and of the guard.
+    /// - Returns: Inputs that tell the server how the state of the service or the guard has
+    ///   changed.
     mutating func advance(sparing spared: ProcessID?) -> [ServiceInput] {
-        // While the supervisor waits for systemd, it has a deadline every few milliseconds.
+        // systemd's descriptor need not be watched, because the supervisor has a deadline every few
+        // milliseconds while it waits for systemd.
         let events = resources.units?.receive().map(GuardSupervisor.Input.unit) ?? []
         return (hear() + events + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
     }
 
     private mutating func hear() -> [GuardSupervisor.Input] {
-        var heard: [GuardSupervisor.Input] = []
+        var inputs: [GuardSupervisor.Input] = []
         while channel != nil {
             switch (try? channel?.read(maximumBytes: 4_096)) ?? .ended {
-            case .bytes(let bytes): heard += lines.take(bytes).map { .report($0) }
-            case .wouldBlock: return heard
-            case .ended: return heard + [.guardLost]
+            case .bytes(let bytes): inputs += lines.take(bytes).map { .report($0) }
+            case .wouldBlock: return inputs
+            case .ended: return inputs + [.guardLost]
             }
         }
-        return heard
+        return inputs
     }
 
-    /// Performs what the supervisor decides, and gives it the results before any other input.
+    /// Passes an input to the supervisor, performs its actions, and returns the resulting inputs
+    /// for the server.
+    ///
+    /// The results of the actions go back to the supervisor before any other input does.
     private mutating func handle(
         _ input: GuardSupervisor.Input, sparing spared: ProcessID?
     ) -> [ServiceInput] {
-        var news: [ServiceInput] = []
+        var serverInputs: [ServiceInput] = []
         var unhandled = [input]
         while !unhandled.isEmpty {
             let input = unhandled.removeFirst()
             if case .report(let report) = input {
-                news.append(.guardReport(report))
+                serverInputs.append(.guardReport(report))
                 if case .started(_, let number) = report {
                     command = ProcessID(rawValue: CInt(clamping: number))
                 }
@@ -132,13 +158,13 @@ struct GuardDoor: ~Copyable {
                 case .releaseAddress: resources.addresses?.release()
                 case .unit(let action):
                     unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
-                case .reportDeactivating: news.append(.guardReport(.deactivating))
-                case .reportGone: news.append(.guardGone)
-                case .reportProblem(let reason): news.append(.guardFailed(reason))
+                case .reportDeactivating: serverInputs.append(.guardReport(.deactivating))
+                case .reportGone: serverInputs.append(.guardGone)
+                case .reportProblem(let reason): serverInputs.append(.guardFailed(reason))
                 }
             }
         }
-        return news
+        return serverInputs
     }
 
     private mutating func tryToStart() -> [GuardSupervisor.Input] {
@@ -150,28 +176,33 @@ struct GuardDoor: ~Copyable {
         }
     }
 
-    /// If the channel is full, the guard has stopped reading and counts as lost.
+    /// Writes an order to the guard's channel, and returns `guardLost` if that fails.
+    ///
+    /// A full channel means that the guard has stopped reading, so the guard counts as lost.
     private func write(_ order: GuardOrder) -> [GuardSupervisor.Input] {
         let bytes = order.bytes
         return (try? channel?.write(bytes[...])) == .written(bytes.count) ? [] : [.guardLost]
     }
 
-    /// Kills the command and everything else that the guard has started, with their process groups:
-    /// a group includes what a process starts at this very moment.
+    /// Kills the service's command and every other descendant of the guard process.
     ///
-    /// The command comes first, because the search for the others may take long: a process may have
-    /// many threads, and some kernels have no list of children.
+    /// Their process groups are killed too, because a group includes any child that is being forked
+    /// at this very moment. The command is killed first, because finding the other processes can be
+    /// slow: a process may have many threads, and some kernels do not list a process's children.
     private func killCommand() {
-        guard let guardian = process else { return }
-        if let command, command.descends(from: guardian) { command.sendToGroup(.kill) }
-        let children = ProcessID.areChildrenListed ? guardian.children : []
-        for process in children + guardian.descendants() {
+        guard let guardID = process else { return }
+        if let command, command.descends(from: guardID) { command.sendToGroup(.kill) }
+        let children = ProcessID.areChildrenListed ? guardID.children : []
+        for process in children + guardID.descendants() {
             process.sendToGroup(.kill)
             try? process.send(.kill)
         }
     }
 
-    /// Does not wait for the guard's end: while a debugger holds it, it does not end.
+    /// Kills the guard process and everything that it has started.
+    ///
+    /// This method does not wait for the guard to exit, because a process that a debugger holds
+    /// does not exit.
     private mutating func killGuard() {
         killCommand()
         try? process?.send(.kill)
@@ -179,17 +210,19 @@ struct GuardDoor: ~Copyable {
         channel = nil
     }
 
-    /// The descendants of this process, without those of the guard and of the spared child.
+    /// Returns the orphans that `raftd` has adopted, which are all its descendants except the
+    /// guard, the spared child, and their descendants.
     private func leftovers(sparing spared: ProcessID?) -> Leftovers {
         Leftovers(sparing: [process, spared].compactMap { $0 })
     }
 
-    /// Reaps the orphans of the spared child that have ended.
+    /// Reaps adopted orphans that have exited, such as processes that the `--on-change` hook left
+    /// behind.
     func reapOrphans(sparing spared: ProcessID?) { leftovers(sparing: spared).reap() }
 
-    /// Waits for the guard.
+    /// Waits until the guard process sends a report or the supervisor's deadline passes.
     ///
-    /// It is a function of its own because the optimizer of Swift 6.3 crashes if the call is inside
+    /// This is a separate function because the optimizer of Swift 6.3 crashes if the call is inside
     /// the loop.
     @inline(never)
     private borrowing func wait() {
@@ -197,16 +230,18 @@ struct GuardDoor: ~Copyable {
             for: descriptor.map { [$0] } ?? [], until: supervisor.deadline)
     }
 
-    /// Ends the guard, and returns when it is gone; before that, it has ended the command and sent
-    /// the will.
+    /// Tells the guard process to quit, and waits until it is gone.
     ///
-    /// - Returns: The processes that could not be killed.
+    /// Before the guard exits, it stops the service and sends the last will, the datagrams that
+    /// tell the other peers that this peer is gone.
+    ///
+    /// - Returns: One input for each process that could not be killed.
     mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
-        var news = handle(.leave(leaseUntil: leaseEnd), sparing: nil)
+        var inputs = handle(.leave(leaseUntil: leaseEnd), sparing: nil)
         while !supervisor.hasLeft {
             wait()
-            news += advance(sparing: nil)
+            inputs += advance(sparing: nil)
         }
-        return news.filter { if case .guardReport(.cannotEnd) = $0 { true } else { false } }
+        return inputs.filter { if case .guardReport(.cannotEnd) = $0 { true } else { false } }
     }
 }

@@ -3,48 +3,67 @@ internal import Raft
 package import RaftGuard
 package import RaftResources
 
-/// The guard's duties, which `raftd` gets from its own command line and passes on.
+/// The settings of the guard process, which runs the user's service while this peer holds the
+/// leader's lease.
+///
+/// `raftd` takes these settings from its own command line, and passes them to the guard as
+/// ``arguments``.
 package struct GuardOptions: Hashable, Sendable {
-    /// The program that runs under the lease, and its arguments; empty for none.
+    /// The service's executable and its arguments.
+    ///
+    /// The array is empty if the service is not a command.
     package var command: [String] = []
 
-    /// The units that run under the lease in place of a command.
+    /// The systemd units that run on the leader, as an alternative to a command.
     package var units: [InstalledUnit] = []
 
-    /// The addresses that this machine has under the lease.
+    /// The floating IP addresses that this machine has while it holds the leader's lease.
     package var addresses: [FloatingAddress] = []
 
-    /// A shell command to run after each end of the command.
+    /// A shell command to run each time the service has ended.
+    ///
+    /// The value is `nil` if there is no cleanup.
     package var cleanup: String?
 
-    /// A shell command that succeeds as long as the command is healthy; `nil` for no check.
+    /// A shell command that succeeds as long as the service is healthy.
+    ///
+    /// The value is `nil` if there is no health check.
     package var check: String?
 
-    /// When the check is run, and how often it may fail.
+    /// How often the health check runs, and how many failures are tolerated.
     package var checkPlan = CheckPlan()
 
-    /// How long the command and its descendants may take to end before they are killed.
+    /// How long the service's processes may take to exit before they are killed.
     package var grace = Duration.seconds(10)
 
-    /// The same for a planned stop; `nil` if it is no longer.
+    /// How long the service may take to exit during a planned stop, such as a hand-over.
+    ///
+    /// If it is `nil`, ``grace`` applies to planned stops too.
     package var plannedGrace: Duration?
 
-    /// The signal that asks the command to end.
+    /// The signal that asks the service's command to exit.
     package var stopSignal = StopSignal.terminate
 
-    /// Whether only the main process gets the stop signal at first, and the others after its end.
+    /// Whether the stop signal goes only to the command's main process at first.
+    ///
+    /// The remaining processes then get the signal after the main process has exited.
     package var stopsMainFirst = false
 
     /// The shortest election timeout of the cluster.
     package var electionTimeout = Timing().electionTimeout.lowerBound
 
-    /// The term of a lost guard's command, if this guard has to clean up after that first.
+    /// The term in which a previous guard was running the service when that guard was lost.
+    ///
+    /// The new guard runs the cleanup for that term before anything else. The value is `nil` if no
+    /// cleanup is outstanding.
     var lostTerm: Term?
 
-    /// No command: the guard only announces the daemon's death.
+    /// The options for a peer without a service, whose guard only tells the other peers when
+    /// `raftd` dies.
     package static let defaults = GuardOptions()
 
-    /// The same duties for the guard as a value, which does not need the text of the commands.
+    /// The subset of these options that the guard's decision logic needs, which leaves out the text
+    /// of the commands.
     package var plan: GuardPlan {
         GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
@@ -54,13 +73,17 @@ package struct GuardOptions: Hashable, Sendable {
     }
 
     private var service: GuardPlan.Service {
-        !units.isEmpty ? .units : command.isEmpty && !addresses.isEmpty ? .nothing : .command
+        if !units.isEmpty { return .units }
+        let hasOnlyAddresses = command.isEmpty && !addresses.isEmpty
+        return hasOnlyAddresses ? .nothing : .command
     }
 
-    /// Whether anything runs or is held under the lease.
+    /// Whether the leader has anything to run or hold: a command, a systemd unit or a floating
+    /// address.
     package var hasService: Bool { !command.isEmpty || !units.isEmpty || !addresses.isEmpty }
 
-    /// The launch without the rights that only the addresses need.
+    /// Returns a copy of the launch that drops the network capabilities, which `raftd` has only to
+    /// manage floating addresses.
     func confined(_ launch: Launch) -> Launch {
         var launch = launch
         launch.dropsNetworkRights = !addresses.isEmpty
@@ -69,7 +92,9 @@ package struct GuardOptions: Hashable, Sendable {
 }
 
 extension GuardOptions {
-    /// The duties that the flags describe; the units have to be found first.
+    /// Creates the guard's options from the service flags of `raftd`.
+    ///
+    /// The ``units`` stay empty, because the caller first has to look them up in systemd.
     package init(_ service: ServiceOptions) {
         self.init(
             command: service.command, addresses: service.addresses, cleanup: service.cleanup,
@@ -80,29 +105,31 @@ extension GuardOptions {
 }
 
 extension GuardOptions {
-    /// The outcome of the clean-up at the start of `raftd`.
+    /// The outcome of the `--cleanup` command that `raftd` runs when it starts.
     enum CleanupOutcome: Hashable {
         case done
         case failed(String)
-        /// The peer was asked to stop meanwhile.
+        /// The peer was asked to stop while the cleanup was running.
         case stopped
 
         var problem: String? { if case .failed(let problem) = self { problem } else { nil } }
     }
 
-    /// The most time for the clean-up at the start of `raftd`, which delays the peer.
+    /// The time limit for the cleanup that `raftd` runs when it starts, during which the peer
+    /// cannot join the cluster.
     private static let limit = Duration.seconds(10)
 
-    /// Runs the clean-up, if there is one: an earlier run may have ended without it.
+    /// Runs the `--cleanup` command, if there is one, because an earlier run of `raftd` may have
+    /// ended without running it.
     func cleanUp(
         in environment: Environment, until signals: borrowing SignalPipe
     ) -> CleanupOutcome {
         guard let cleanup else { return .done }
-        let end = Instant.now + Self.limit
+        let deadline = Instant.now + Self.limit
         do throws(SystemError) {
             var child = try ChildProcess(
                 confined(.shell(cleanup, environment: environment, adoptingOrphans: true)))
-            while Instant.now < end, !signals.asksToStop() {
+            while Instant.now < deadline, !signals.asksToStop() {
                 if let exit = try child.reap() {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
                 }
@@ -116,15 +143,18 @@ extension GuardOptions {
     }
 }
 
-/// The guard's own command line: only `raftd` writes it, and only the guard reads it.
+/// Encodes and decodes the command line of the guard process, which is private to `raftd` and its
+/// guard.
 extension GuardOptions {
-    /// The first argument that makes `raftd` a guard.
+    /// The first argument of a guard's command line, which tells the `raftd` executable to act as a
+    /// guard.
     private static let flag = "--guard"
 
-    /// The arguments that make `raftd` a guard with these duties.
+    /// The command-line arguments that make the `raftd` executable act as a guard with these
+    /// options.
     package var arguments: [String] {
-        let spans = [grace, checkPlan.interval, checkPlan.timeout, checkPlan.grace]
-        return [Self.flag] + spans.map { "\($0.microseconds)" } + ["\(checkPlan.failures)"]
+        let durations = [grace, checkPlan.interval, checkPlan.timeout, checkPlan.grace]
+        return [Self.flag] + durations.map { "\($0.microseconds)" } + ["\(checkPlan.failures)"]
             + [lostTerm.map { "after \($0)" } ?? "-"]
             + [cleanup.map { "cleanup \($0)" } ?? "-", check.map { "check \($0)" } ?? "-"]
             + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"]
@@ -134,19 +164,23 @@ extension GuardOptions {
             + command
     }
 
-    /// Reads the arguments of a guard; `nil` if these are not.
+    /// Parses the command line of a guard process.
+    ///
+    /// The result is `nil` if the arguments are not in the format of ``arguments``.
     init?(_ arguments: [String]) {
         guard arguments.count >= 15, arguments[0] == Self.flag else { return nil }
-        let spans = arguments[1...4].compactMap { Int64($0).map { Duration.microseconds($0) } }
-        guard spans.count == 4, let failures = UInt32(arguments[5]),
+        let durations = arguments[1...4].compactMap { Int64($0).map { Duration.microseconds($0) } }
+        guard durations.count == 4, let failures = UInt32(arguments[5]),
             let stopSignal = StopSignal(arguments[9]), let timeout = Int64(arguments[13])
         else { return nil }
         self.init(
             command: Array(arguments[15...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
             check: Self.value(of: "check ", in: arguments[8]),
             checkPlan: CheckPlan(
-                interval: spans[1], timeout: spans[2], failures: failures, grace: spans[3]),
-            grace: spans[0], stopSignal: stopSignal, stopsMainFirst: arguments[10] == "main-first")
+                interval: durations[1], timeout: durations[2], failures: failures,
+                grace: durations[3]),
+            grace: durations[0], stopSignal: stopSignal,
+            stopsMainFirst: arguments[10] == "main-first")
         plannedGrace = Int64(arguments[14]).map { .microseconds($0) }
         electionTimeout = .microseconds(timeout)
         addresses = arguments[11].split(separator: " ").compactMap { FloatingAddress(String($0)) }

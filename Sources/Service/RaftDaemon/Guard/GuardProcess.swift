@@ -3,19 +3,24 @@ internal import Raft
 internal import RaftGuard
 internal import RaftResources
 
-/// The guard's process: it performs what a `Guard` (of RaftGuard) decides.
+/// The main loop of the guard, a separate process that runs the user's service and stops it before
+/// the leader's lease ends.
 ///
-/// `raftd` starts it from its own executable, and it outlives `raftd` by at most a second. It
-/// inherits three or four descriptors:
+/// `raftd` starts the guard from its own executable. The guard keeps working if `raftd` hangs, and
+/// outlives a dead `raftd` by at most a second. A `Guard` value (in RaftGuard) makes all decisions,
+/// and this class makes the system calls for them.
 ///
-/// - the channel to `raftd`;
-/// - a copy of the peer's socket, to send the will;
-/// - a copy of the data directory's lock, so that no new `raftd` starts beside the old command;
-/// - a descriptor that tells when `raftd` has died, if the kernel has such descriptors.
+/// The guard inherits three or four descriptors:
 ///
-/// Without the last one, the end of the channel counts as the death of `raftd`.
+/// - The channel that carries orders from `raftd` and reports back to it.
+/// - A copy of the peer's socket, for sending the last will: the datagrams that tell the other
+///   peers that `raftd` has died.
+/// - A copy of the lock on the data directory, so that a new `raftd` cannot start while the old
+///   service is still running.
+/// - A pidfd that signals the death of `raftd`, if the kernel supports pidfds. Without it, the
+///   guard assumes that `raftd` has died when the channel closes.
 ///
-/// This is a class because, as a noncopyable struct, it doubles the time to compile its module.
+/// This is a class because a noncopyable struct would double the module's compile time.
 package final class GuardProcess {
     private var subject: Guard
     private var tasks: GuardTasks
@@ -30,22 +35,23 @@ package final class GuardProcess {
     private var lines = GuardLines<GuardOrder>()
     private var hasChannelEnded = false
     private var hasDaemonDied = false
-    /// Whether the guard has killed since it last looked for its children.
+    /// Whether the guard has killed its children since it last checked which of them have exited.
     private var hasKilled = false
 
-    /// The numbers of the inherited descriptors.
+    /// The numbers of the file descriptors that the guard inherits from `raftd`.
     enum Place: CInt {
         case channel = 3
         case socket, lock, daemon
     }
 
-    /// The name that `ps` shows.
+    /// The process name that `ps` shows for the guard.
     package static let name = "raftd-guard"
 
-    /// Runs as a guard, if these are a guard's arguments, until the daemon is gone and the command
-    /// has ended.
+    /// Runs this process as a guard, if the arguments ask for that, until `raftd` is gone and the
+    /// service has ended.
     ///
-    /// - Returns: The status to exit with; `nil` if these are not a guard's arguments.
+    /// - Returns: The guard's exit status, or `nil` if the arguments are not a guard's command
+    ///   line.
     package static func run(_ arguments: [String]) -> ExitStatus? {
         guard let options = GuardOptions(arguments) else { return nil }
         do {
@@ -78,7 +84,8 @@ package final class GuardProcess {
         daemon: ProcessWatch? = nil
     ) throws(SystemError) {
         SignalPipe.ignoreBrokenPipes()
-        // The guard ignores requests to end: the daemon gets them too, and then gives an order.
+        // The guard ignores termination signals. `raftd` receives them too, and then sends an
+        // order.
         let signals = try SignalPipe([.childChanged, .terminate, .interrupt, .hangUp])
         let timer = try WakeTimer()
         let tasks = try GuardTasks(options)
@@ -95,7 +102,10 @@ package final class GuardProcess {
         self.timer = timer
     }
 
-    /// Runs until the daemon is gone and the command has ended.
+    /// Runs the guard's event loop until `raftd` is gone and the service has ended.
+    ///
+    /// If a term is given, the guard first runs the cleanup that a previous guard left undone in
+    /// that term.
     func guardDaemon(cleaningUpAfter term: Term?) throws(SystemError) {
         do throws(SystemError) {
             var isDone = perform(.begun(cleaningUpAfter: term))
@@ -106,12 +116,13 @@ package final class GuardProcess {
         }
     }
 
-    /// Kills the command after an error: it must not go on without a guard.
+    /// Kills the service and releases its floating addresses after an error, because the service
+    /// must not keep running without a guard.
     private func endTasks() {
         _ = resources.units?.perform(.kill)
         resources.addresses?.release()
-        let limit = Instant.now + GuardPlan.longestAfterDeath
-        while Instant.now < limit {
+        let deadline = Instant.now + GuardPlan.longestAfterDeath
+        while Instant.now < deadline {
             _ = tasks.killAll()
             while let input = try? tasks.next() { if input == .descendantsGone { return } }
             Poll.pause(for: .milliseconds(1))
@@ -125,7 +136,10 @@ package final class GuardProcess {
         return try step()
     }
 
-    /// Leaves out ended streams and dead processes, which would be ready forever.
+    /// The descriptors that the guard waits on.
+    ///
+    /// A closed channel or a dead `raftd` is left out, because its descriptor would always be
+    /// ready.
     private var descriptors: [CInt] {
         var descriptors = [timer.descriptor, signals.descriptor]
         if !hasChannelEnded { descriptors.append(channel.rawValue) }
@@ -136,10 +150,10 @@ package final class GuardProcess {
         return descriptors
     }
 
-    /// Handles everything that has happened; returns whether the guard's work is done.
+    /// Handles all pending events, and returns whether the guard should exit.
     private func step() throws(SystemError) -> Bool {
-        // Look at this before reading: all that the daemon wrote before it died is in the channel
-        // by then.
+        // Check this before reading the channel. If `raftd` is dead by now, all of its orders are
+        // already in the channel, so they are handled before its death.
         let isDaemonDead = daemon?.hasEnded()
         var inputs = try readOrders().map { GuardInput.order($0) }
         if !hasDaemonDied, isDaemonDead ?? hasChannelEnded {
@@ -151,11 +165,11 @@ package final class GuardProcess {
         tasks.checkOutput?.read()
         if try reap() || perform(.clockAdvanced) { return true }
         if resources.addresses?.isDisturbed() == true, perform(.addressDisturbed) { return true }
-        // If there was no child to kill, no signal says that all are gone.
+        // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
         return hasKilled ? try reap() : false
     }
 
-    /// Handles the changes of the children; returns whether the guard's work is done.
+    /// Handles the child processes that have exited, and returns whether the guard should exit.
     private func reap() throws(SystemError) -> Bool {
         hasKilled = false
         while let input = try tasks.next() {
@@ -177,8 +191,10 @@ package final class GuardProcess {
         return orders
     }
 
-    /// Performs what the guard decides, and gives it the results before any other input; returns
-    /// whether its work is done.
+    /// Passes an input to the guard's decision logic, performs its actions, and returns whether the
+    /// guard should exit.
+    ///
+    /// The results of the actions go back to the decision logic before any other input does.
     private func perform(_ input: GuardInput) -> Bool {
         var unhandled = [input]
         while !unhandled.isEmpty {
@@ -213,7 +229,10 @@ package final class GuardProcess {
         return []
     }
 
-    /// If the channel is full, the report is lost; the daemon then acts at its own deadline.
+    /// Sends a report to `raftd`.
+    ///
+    /// If the channel is full, the report is dropped, and `raftd` acts when its own deadline
+    /// passes.
     private func tell(_ report: GuardReport) { _ = try? channel.write(report.bytes[...]) }
 
     private func send(_ bytes: [UInt8], to address: [UInt8]) {
@@ -223,7 +242,8 @@ package final class GuardProcess {
         let mayReach = address.isLoopback || !own.isLoopback
         let outcome = mayReach ? socket?.send(bytes, to: address) : nil
         guard outcome != .sent else { return }
-        // The daemon has listened at another address since its start, which is free now.
+        // `raftd` may have moved to another local address since it started. That address is free
+        // now, so send from there.
         guard let origin = address.originHere?.withPort(own.port) else { return }
         _ = try? UDPSocket(boundTo: origin).send(bytes, to: address)
     }

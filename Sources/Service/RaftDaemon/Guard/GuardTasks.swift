@@ -3,51 +3,59 @@ internal import Raft
 internal import RaftGuard
 internal import RaftResources
 
-/// The processes that a guard has started, and their descendants.
+/// Starts, signals and reaps the child processes of the guard, which are the service's command, the
+/// health check and the cleanup.
 struct GuardTasks {
     private let options: GuardOptions
     private var running: [(task: GuardTask, process: ProcessID)] = []
+    /// The processes that the guard has no permission to kill, so that each is reported only once.
     private var refused: Set<ProcessID> = []
 
-    /// The child whose end was reported last.
+    /// The child process whose exit was reported most recently.
     ///
-    /// It is reaped at the next call of ``next()``. Until then no other process or group can get
-    /// its number.
+    /// The child is not reaped until the next call of `nextEvent()`, so that no other process or
+    /// process group can reuse its id in the meantime.
     private var unreaped: ProcessID?
 
-    /// All processes that got the stop signal, in whatever group.
+    /// All processes that were sent the stop signal, including those that have left the command's
+    /// process group.
     private var asked: [ProcessID] = []
 
-    /// Whether the command has already been killed once.
+    /// Whether `killAll()` has been called since the service's command was last started.
     private var hasKilled = false
 
-    /// The number of the latest run, if the command starts as a standby.
+    /// The run number of the most recent standby, which is a command that starts without the lease
+    /// in order to warm up.
+    ///
+    /// The value is `nil` if no standby has been started.
     private var standby: UInt64?
 
-    /// The output of the latest check.
+    /// The output of the most recent health check, or `nil` if no check has run yet.
     private(set) var checkOutput: ProgramOutput?
 
-    /// Makes this process adopt orphans, so that a process cannot escape by starting its own
-    /// session.
+    /// Creates an empty set of tasks, and makes the guard adopt orphans, so that a process cannot
+    /// escape by starting its own session.
     init(_ options: GuardOptions) throws(SystemError) {
         self.options = options
         try ThisProcess.adoptOrphans()
     }
 
-    /// Starts the command without a term; its checks get the same socket.
+    /// Starts the service's command as a standby, which has no lease and no term yet.
+    ///
+    /// Later health checks use the same store socket as this standby.
     mutating func spawnStandby(run: UInt64) -> GuardInput {
         standby = run
         return spawn(.command, in: .zero)
     }
 
-    /// Starts a process; returns whether that worked.
+    /// Starts the process for a task, and returns an input that reports success or failure.
     mutating func spawn(_ task: GuardTask, in term: Term) -> GuardInput {
         guard var launch = launch(task).map(options.confined) else {
             return .spawnFailed(task, errno: 0)
         }
         launch.environment["RAFT_TERM"] = term == .zero ? nil : "\(term)"
-        // In the guard's own environment, this is the directory of the sockets. A clean-up gets no
-        // socket, because it may run longer than the socket exists.
+        // In the guard's own environment, `RAFT_SOCKET` is the directory of the store's sockets. A
+        // cleanup gets no socket, because the cleanup may outlast the socket.
         let directory = task == .cleanup ? nil : launch.environment["RAFT_SOCKET"]
         let owner = standby.map { StoreDoor.Owner.standby(run: $0) } ?? .leadership(term)
         launch.environment["RAFT_SOCKET"] = directory.map { "\($0)/\(owner.name)" }
@@ -88,10 +96,10 @@ struct GuardTasks {
         }
     }
 
-    /// The next change of the children; `nil` if there is none.
+    /// Returns the next exit among the guard's child processes.
     ///
-    /// - Returns: The change. If there is no child left, every call returns
-    ///   ``GuardInput/descendantsGone``.
+    /// - Returns: `taskEnded` if a task has exited, or `nil` if all children are still running.
+    ///   Once no children are left, every call returns `descendantsGone`.
     mutating func next() throws(SystemError) -> GuardInput? {
         while true {
             reap()
@@ -103,11 +111,13 @@ struct GuardTasks {
                 guard let task = running.first(where: { $0.process == process })?.task else {
                     continue
                 }
-                // Processes that a check or a clean-up leaves behind get no time to end.
+                // Processes that a health check or a cleanup leaves behind are killed without a
+                // grace period.
                 if task != .command { process.sendToGroup(.kill) }
+                let didCommandSucceed = task == .command && exit == .status(0)
                 return .taskEnded(
                     task, ProcessEnd(exit),
-                    leavingOthers: task == .command && exit == .status(0) && leavesOthers(process))
+                    leavingOthers: didCommandSucceed && leavesOthers(process))
             }
         }
     }
@@ -118,20 +128,23 @@ struct GuardTasks {
         running.removeAll { $0.process == process }
     }
 
-    /// Whether other processes of the command still run after the end of its main process.
+    /// Returns whether the service's command has left other processes running after its main
+    /// process exited.
     private func leavesOthers(_ main: ProcessID) -> Bool {
         let tasks = running.map(\.process)
         return ProcessID.current.children.contains { !tasks.contains($0) && $0.state != .ended }
     }
 }
 
-// How the command ends.
+// Stopping and killing the service's command.
 extension GuardTasks {
-    /// Sends the stop signal to the command's main process alone.
+    /// Sends the stop signal only to the main process of the service's command.
     func terminateMain() { for process in mainProcesses { ask(process) } }
 
-    /// Sends the stop signal to all processes: to the command's group at once, and to those outside
-    /// the group one by one.
+    /// Sends the stop signal to every process of the service's command.
+    ///
+    /// The command's process group gets a single signal, and processes that have left the group are
+    /// signaled one by one.
     mutating func terminateAll() {
         let groups = mainProcesses
         for group in groups {
@@ -155,17 +168,19 @@ extension GuardTasks {
         try? process.send(.resume)
     }
 
-    /// Kills all processes that can be found; returns each process that the system protects once.
+    /// Kills every descendant of the guard that can be found, and returns an input for each one
+    /// that is newly found to be unkillable.
     ///
-    /// The groups come first, and the processes that got the stop signal, because they need no
-    /// search. If the kernel has no list of children, the search is slow and waits for the second
-    /// call. So the end of a command that stayed in its group is noticed at once.
+    /// The tasks' process groups and the processes that got the stop signal are killed right away,
+    /// because they need no search. If the kernel does not list a process's children, the search is
+    /// slow, and is put off until the second call. That way, the guard notices the exit of a
+    /// command that stayed in its process group without delay.
     mutating func killAll() -> [GuardInput] {
         for task in running { task.process.sendToGroup(.kill) }
-        let isSearched = ProcessID.areChildrenListed || hasKilled
+        let shouldSearch = ProcessID.areChildrenListed || hasKilled
         hasKilled = true
         let found =
-            isSearched
+            shouldSearch
             ? ProcessID.current.descendants() : asked.filter { $0.descends(from: .current) }
         return found.compactMap { kill($0) }
     }
@@ -175,20 +190,25 @@ extension GuardTasks {
         return .killRefused(process: UInt32(process.rawValue), errno: errno)
     }
 
-    /// Kills one task with all that it has started, and spares the command.
+    /// Kills the process of one task, such as a health check, with all its descendants.
+    ///
+    /// The other tasks keep running.
     func kill(_ task: GuardTask) {
         for entry in running where entry.task == task { entry.process.killTree() }
     }
 }
 
-// Facts that the guard as a value cannot know.
+// Details about the processes that the guard's decision logic cannot find out by itself.
 extension GuardTasks {
-    /// A process of the command that a signal has stopped, if there is one.
+    /// The id of a process of the service's command that a signal such as SIGSTOP has suspended.
+    ///
+    /// The value is `nil` if none is found.
     var stopped: UInt32? {
         mainProcesses.first?.firstStopped.map { UInt32($0.rawValue) }
     }
 
-    /// The report, with the reason in words if it has one.
+    /// Returns the report with details for the log filled in, such as why the command could not
+    /// start or what a failed health check printed.
     func explain(_ report: GuardReport, beside units: UnitHolder? = nil) -> GuardReport {
         switch report {
         case .cannotStart(let term, let errno, _):
@@ -206,12 +226,16 @@ extension GuardTasks {
         }
     }
 
-    /// A process that still exists after the command was killed, and the reason.
+    /// Describes, for the log, a process of the service that has survived being killed, and why it
+    /// has survived.
     private func remainder(beside units: UnitHolder?) -> String {
-        let left = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
+        let survivors = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
             $0.state != .ended
         }
-        guard let process = left.first(where: { $0.state == .waitingInKernel }) ?? left.first else {
+        guard
+            let process = survivors.first(where: { $0.state == .waitingInKernel })
+                ?? survivors.first
+        else {
             return units == nil ? "no process of it can be found" : "systemd has not stopped it yet"
         }
         let name = "process \(process) (\(process.name ?? "unnamed"))"

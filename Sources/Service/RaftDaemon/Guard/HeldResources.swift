@@ -4,23 +4,27 @@ internal import RaftGuard
 internal import RaftService
 package import RaftResources
 
-/// The floating addresses and the units of a peer, as one of its two processes reaches them.
+/// Handles for the floating IP addresses and systemd units that a peer holds while it leads.
+///
+/// `raftd` and its guard process each open their own handles, so that `raftd` can release the
+/// resources if the guard fails.
 package struct HeldResources {
     let addresses: AddressHolder?
     let units: UnitHolder?
 
-    /// How long after their grace the units of an earlier run may take to end.
+    /// How long start-up waits for leftover systemd units to stop, after their grace period is
+    /// over.
     private static let patience = Duration.seconds(10)
 
-    /// Neither an address nor a unit.
+    /// Creates an empty set of resources, without floating addresses or systemd units.
     package init() {
         addresses = nil
         units = nil
     }
 
-    /// Opens what the options name, for the peer with this id in this cluster.
+    /// Opens handles for the floating addresses and systemd units that the options name.
     ///
-    /// - Throws: `ResourceProblem`, if this process lacks the rights for an address.
+    /// - Throws: `ResourceError` if this process lacks the privileges to manage an address.
     package init(
         _ options: GuardOptions, cluster: String, id: String, isGuard: Bool = false
     ) throws(ResourceProblem) {
@@ -30,27 +34,29 @@ package struct HeldResources {
         units = options.units.isEmpty ? nil : UnitHolder(options.units, cluster: cluster, id: id)
     }
 
-    /// Removes the addresses and ends the units that this machine has without a lease.
+    /// Removes any floating addresses and stops any systemd units that are active on this machine
+    /// when `raftd` starts, since it has no lease yet.
     ///
-    /// A unit that an earlier run has abandoned is killed. Any other one gets its grace, because it
-    /// may be a server whose data is not saved yet. If the peer has to stop, systemd finishes alone.
+    /// Units that an earlier run of `raftd` abandoned are killed at once. Other units get the grace
+    /// period, because they may be servers with unsaved data. If the peer is asked to stop during
+    /// that period, this method returns early, and systemd finishes stopping the units.
     ///
-    /// - Throws: `SystemError`, if the units do not end.
+    /// - Throws: `SystemError` if the units do not stop.
     func clear(grace: Duration, until signals: borrowing SignalPipe) throws(SystemError) {
         addresses?.release()
         guard let units else { return }
-        let killAt = Instant.now + (units.wereAbandoned ? .zero : grace)
+        let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)
         ServiceManager.notify(ServiceNotification.needs(grace).text)
         units.spareContainersOfEarlierRun()
         var keeper = UnitKeeper()
         var events = keeper.stop().flatMap(units.perform)
         while !keeper.isIdle {
             let now = Instant.now
-            guard now < killAt + Self.patience else {
+            guard now < killTime + Self.patience else {
                 throw SystemError(call: "stop", subject: "the unit", number: .timedOut)
             }
-            if now < killAt, signals.asksToStop() { return }
-            var actions = now >= killAt ? keeper.kill(at: now) : []
+            if now < killTime, signals.asksToStop() { return }
+            var actions = now >= killTime ? keeper.kill(at: now) : []
             for event in events + units.receive() { _ = keeper.note(event, at: now) }
             actions += keeper.advance(at: now)
             events = actions.flatMap(units.perform)

@@ -2,34 +2,37 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftGuard
 
-/// The orphans that this process has adopted: processes of a dead guard, and those that the command
-/// of `--on-change` left behind.
+/// The orphaned processes that `raftd` has adopted, which were left behind by a dead guard process
+/// or by the `--on-change` hook.
 struct Leftovers {
     private let spared: [ProcessID]
 
-    /// All descendants of this process, except these children and their descendants.
+    /// Treats all descendants of `raftd` as orphans, except for the given children and their
+    /// descendants.
     init(sparing spared: [ProcessID]) { self.spared = spared }
 
-    /// Kills the orphans, and reaps those that have ended.
+    /// Kills all orphans, and reaps those that have exited.
     ///
-    /// - Returns: `cleared` if none is left, except processes that the system protects and that are
-    ///   reported; empty while a killed process has not ended yet.
+    /// - Returns: An empty array while a killed process has not exited yet. Otherwise, a report for
+    ///   each process that `raftd` has no permission to kill, followed by `leftoversGone`.
     func clear() -> [GuardSupervisor.Input] {
         reap()
         // Without children, no search is needed.
         if (try? Children.next()) == Children.Outcome.none { return [.cleared] }
-        let left = ProcessID.current.descendants(except: spared)
-        let refusals = left.compactMap { process in
+        let remaining = ProcessID.current.descendants(except: spared)
+        let refusals = remaining.compactMap { process in
             process.kill().map { (process, errno: $0) }
         }
-        for process in left { Children.reap(process) }
-        guard refusals.count == left.count else { return [] }
+        for process in remaining { Children.reap(process) }
+        guard refusals.count == remaining.count else { return [] }
         return refusals.map { .report(.cannotEnd(process: UInt32($0.rawValue), errno: $1)) }
             + [.cleared]
     }
 
-    /// Reaps orphans that have ended, up to a spared child that has ended; the others are reaped
-    /// later.
+    /// Reaps orphans that have exited.
+    ///
+    /// Reaping stops at the first spared child that has exited, so any orphans behind that child
+    /// are reaped by a later call.
     func reap() {
         while case .ended(let process, _)? = try? Children.next(), !spared.contains(process) {
             Children.reap(process)
@@ -38,7 +41,9 @@ struct Leftovers {
 }
 
 extension ProcessID {
-    /// Kills the process; returns the error of the system, or `nil` if the process is gone.
+    /// Sends SIGKILL to the process, and returns the `errno` if that fails.
+    ///
+    /// The result is `nil` if the signal was sent or the process no longer exists.
     func kill() -> UInt32? {
         do throws(SystemError) {
             try send(.kill)

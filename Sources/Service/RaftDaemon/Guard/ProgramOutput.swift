@@ -1,22 +1,25 @@
 internal import RaftPOSIX
 
-/// The end of a program's output on both streams, which does not go to the log.
+/// Captures the last few hundred bytes that a program writes to standard output and standard error,
+/// instead of letting them go to the log.
 final class ProgramOutput {
     private let reader: FileDescriptor
     private var isOpen = true
     private var end: [UInt8] = []
 
-    /// How many bytes are kept: a log line has room for them.
+    /// The maximum number of bytes to keep, which is small enough to fit in a log line.
     private static let limit = 400
 
-    /// The capacity of a pipe, so that one read takes all that a program printed before its end.
+    /// The capacity of a pipe, so that a single read gets everything that a program printed before
+    /// it exited.
     private static let pipeBytes = 65_536
 
     private init(_ reader: consuming FileDescriptor) { self.reader = reader }
 
-    /// Starts a program, and collects its output.
+    /// Starts a program with its output redirected to a pipe, and returns its process id and the
+    /// captured output.
     ///
-    /// - Throws: as `Launch.start()` does.
+    /// - Throws: `SystemError` if the pipe cannot be created or the program cannot be started.
     static func start(_ launch: Launch) throws(SystemError) -> (ProcessID, ProgramOutput) {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -26,16 +29,21 @@ final class ProgramOutput {
         launch.standardOutput = writer.rawValue
         launch.standardError = writer.rawValue
         let process = try launch.start()
-        // Close this copy, or the pipe would not end with the program.
+        // Close the guard's copy of the write end, or the pipe would stay open after the program
+        // exits.
         _ = consume writer
         return (process, ProgramOutput(reader))
     }
 
-    /// The descriptor to wait on; `nil` after the end of the output.
+    /// The descriptor that becomes readable when the program has written something.
+    ///
+    /// The value is `nil` after the program has closed its output.
     var descriptor: CInt? { isOpen ? reader.rawValue : nil }
 
-    /// Reads the new output, but no more than a pipe holds: a program that prints without end must
-    /// not block the guard.
+    /// Reads the program's new output.
+    ///
+    /// One call reads at most a pipe's capacity, so that a program that prints endlessly cannot
+    /// block the guard.
     func read() {
         guard isOpen else { return }
         switch try? reader.read(maximumBytes: Self.pipeBytes) {
@@ -45,7 +53,7 @@ final class ProgramOutput {
         }
     }
 
-    /// The last lines, joined into one, without control characters.
+    /// The last lines of the output, joined with semicolons and stripped of control characters.
     var text: String {
         String(decoding: end, as: UTF8.self).split(whereSeparator: \.isNewline)
             .map { line in

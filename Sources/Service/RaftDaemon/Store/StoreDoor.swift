@@ -6,17 +6,26 @@ internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
-/// The guarded command's access to the store: one socket for each leadership, which exists before
-/// the command starts and is closed when the leadership ends.
+/// Manages the Unix socket through which the user's service accesses the replicated key-value
+/// store.
 ///
-/// A standby has a socket of its own, which is also closed when its run ends.
+/// Each term in which this peer leads gets its own socket. The socket is created before the service
+/// starts and is closed when the peer stops leading, so a process from an earlier term cannot
+/// change the store through it. The service finds the path in `RAFT_SOCKET`.
+///
+/// A standby (a command that starts without the lease in order to warm up) gets a socket for its
+/// run instead. That socket is also closed when the run ends.
+///
+/// This type decides when a socket has to exist, and recreates it if its file is deleted.
+/// `StoreSocket` serves the clients.
 struct StoreDoor {
-    /// What a socket belongs to.
+    /// The period for which a store socket exists: one term as leader, or one run of a standby
+    /// command.
     enum Owner: Hashable {
         case leadership(Term)
         case standby(run: UInt64)
 
-        /// The name of the socket in its directory.
+        /// The file name of the socket, such as `7` for term 7 or `s2` for the second standby run.
         var name: String {
             switch self {
             case .leadership(let term): "\(term)"
@@ -32,115 +41,139 @@ struct StoreDoor {
         }
     }
 
-    /// The directory of the sockets; `nil` if there is no command, or no suitable directory.
+    /// The directory in which the sockets are created.
+    ///
+    /// The value is `nil` if no command needs a socket, or if no suitable directory was found.
     private let directory: SocketDirectory?
 
-    /// Why there is no socket, in a sentence for the log.
+    /// A warning for the log if the service needs a socket but no directory for it was found.
+    ///
+    /// Otherwise, the array is empty.
     let problems: [String]
 
     private var socket: StoreSocket?
 
-    /// What needs a socket, and when to look next whether its path still exists.
-    private var wanted: (owner: Owner, nextLook: Instant)?
+    /// The term or standby run that currently needs a socket, and when to check next that the
+    /// socket's file still exists.
+    ///
+    /// The value is `nil` if no socket is needed.
+    private var wanted: (scope: Owner, nextCheck: Instant)?
 
-    /// Whether the last attempt to make the socket has failed.
+    /// Whether the most recent attempt to create the socket failed.
     private var hasFailed = false
 
-    /// How often to look for the socket, because cleaning jobs remove old files from `/tmp`.
+    /// How often to check that the socket's file still exists, since cleanup jobs delete old files
+    /// from `/tmp`.
     ///
-    /// The loop does not wake up for this: a leader acts in every heartbeat anyway.
+    /// The event loop does not wake up for this check, because a leader wakes up for every
+    /// heartbeat anyway.
     private static let lookInterval = Duration.milliseconds(200)
 
-    /// Chooses the directory of the sockets, if there is a command or a check.
+    /// Chooses a directory for the sockets, if the service has a command or a health check that
+    /// could use them.
     ///
-    /// The data directory is the last resort. Its path may be too long for the address of a socket,
-    /// and other users cannot pass through it.
+    /// The data directory is the last resort, because its path may be too long for a socket address
+    /// and other users cannot traverse it.
     ///
     /// - Parameters:
-    ///   - options: The guard's duties.
-    ///   - lock: The descriptor of the data directory.
-    ///   - data: The path of the data directory.
-    init(for options: GuardOptions, lock: CInt, in data: String) {
-        guard !options.command.isEmpty || options.hasService && options.check != nil else {
+    ///   - options: The description of the service.
+    ///   - lock: An open descriptor of the data directory, from which a unique directory name is
+    ///     derived.
+    ///   - dataDirectory: The path of the data directory.
+    init(for options: GuardOptions, lock: CInt, in dataDirectory: String) {
+        let hasHealthCheck = options.hasService && options.check != nil
+        guard !options.command.isEmpty || hasHealthCheck else {
             directory = nil
             problems = []
             return
         }
         // systemd separates the directories of a service with colons.
-        let given = Environment.inherited["RUNTIME_DIRECTORY"]?.split(separator: ":").first
+        let runtimeDirectory = Environment.inherited["RUNTIME_DIRECTORY"]?.split(separator: ":")
+            .first
         directory = SocketDirectory(
             named: SocketDirectory.name(for: lock, of: "raftd"),
-            in: (given.map { [String($0)] } ?? []) + ["/run", "/tmp", data])
+            in: (runtimeDirectory.map { [String($0)] } ?? []) + ["/run", "/tmp", dataDirectory])
         let problem = "cannot create a socket in /run or /tmp, so the command has no RAFT_SOCKET"
         problems = directory == nil ? [problem] : []
     }
 
-    /// The guard's environment: `RAFT_SOCKET` is the directory, from which the guard makes the path
-    /// of the command's socket.
+    /// Returns the environment for the guard process, in which `RAFT_SOCKET` names the directory of
+    /// the sockets.
+    ///
+    /// The guard appends the name of the current socket before it starts the service's command.
     func announced(in environment: Environment) -> Environment {
         var environment = environment
         environment["RAFT_SOCKET"] = directory?.path
-        // With this, `raftctl` notices that the command has named another cluster.
+        // This lets `raftctl` notice if the service has pointed `RAFT_CONFIG` at another cluster.
         environment["RAFT_SOCKET_CONFIG"] = environment["RAFT_CONFIG"] ?? ""
-        // A service with a `RuntimeDirectory=` of its own does not expect the unit's beside it.
-        let own = environment["RUNTIME_DIRECTORY"]?.split(separator: ":")
+        // A service with its own `RuntimeDirectory=` does not expect that of `raftd` in the list
+        // too.
+        let serviceDirectories = environment["RUNTIME_DIRECTORY"]?.split(separator: ":")
             .filter { !$0.hasPrefix("/run/raft/") }
-        if let own, !own.isEmpty { environment["RUNTIME_DIRECTORY"] = own.joined(separator: ":") }
+        if let serviceDirectories, !serviceDirectories.isEmpty {
+            environment["RUNTIME_DIRECTORY"] = serviceDirectories.joined(separator: ":")
+        }
         return environment
     }
 
-    /// The descriptor to wait on; `nil` if there is no socket.
+    /// The descriptor that becomes readable when a client needs attention, or `nil` if no socket is
+    /// open.
     var descriptor: CInt? { socket?.descriptor }
 
-    /// When to call ``receive(from:isCommand:)``, if nothing comes in before.
+    /// The latest time at which `receive(from:isCommand:)` must be called, even if no client
+    /// sends anything.
     var deadline: Instant? { socket?.deadline }
 
-    /// Opens a socket if its command is about to start, or if it has vanished.
+    /// Opens a socket if one of the orders is about to start the service, and recreates the current
+    /// socket if its file was deleted.
     ///
-    /// - Returns: The news for the server.
+    /// - Returns: An input for the server if the socket was restored, or if creating it has begun
+    ///   to fail.
     mutating func open(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
-        for owner in orders.compactMap(\.socketOwner) {
-            if wanted?.owner != owner { closeSocket() }
-            wanted = (owner, now)
+        for scope in orders.compactMap(\.socketOwner) {
+            if wanted?.scope != scope { closeSocket() }
+            wanted = (scope, now)
         }
-        guard let directory, let (owner, nextLook) = wanted, now >= nextLook else { return [] }
-        wanted = (owner, now + Self.lookInterval)
-        let path = "\(directory.path)/\(owner.name)"
-        let isRestored =
-            hasFailed || !directory.isIntact || socket != nil && !WholeFile.exists(path)
-        guard socket == nil || isRestored else { return [] }
+        guard let directory, let (scope, nextCheck) = wanted, now >= nextCheck else { return [] }
+        wanted = (scope, now + Self.lookInterval)
+        let path = "\(directory.path)/\(scope.name)"
+        var isSocketFileMissing: Bool { socket != nil && !WholeFile.exists(path) }
+        let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
+        guard socket == nil || needsRestoring else { return [] }
         do throws(SystemError) {
             try directory.restore()
             try socket?.listenAgain()
-            if socket == nil { socket = try StoreSocket(at: path, owner.service) }
+            if socket == nil { socket = try StoreSocket(at: path, scope.service) }
             hasFailed = false
-            return isRestored ? [.socketRestored] : []
+            return needsRestoring ? [.socketRestored] : []
         } catch {
             defer { hasFailed = true }
             return hasFailed ? [] : [.socketFailed("\(error)")]
         }
     }
 
-    /// Reads the requests of the clients that are admitted, as inputs for the server.
+    /// Reads requests from the clients that are allowed to connect, and returns them as inputs for
+    /// the server.
     func receive(
         from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false }
     ) -> [ServiceInput] {
-        // After an error of the system, the next turn tries again; a client that waits too long
-        // gets an error.
+        // After a system error, the next iteration tries again. A client that waits too long gets
+        // an error response.
         (try? socket?.receive(from: isAdmitted, isCommand: isCommand, at: .now)) ?? []
     }
 
-    /// Answers clients, and closes the socket if the leadership is over.
+    /// Sends the server's responses to the socket's clients, and closes the socket if its term or
+    /// standby run is over.
     ///
-    /// - Returns: The requests for listings that follow from the answers.
+    /// - Returns: Requests to list keys, for clients whose response still needs such a listing.
     mutating func serve(_ actions: ServiceActions, by server: ServiceServer<Store>)
         -> [ServiceInput]
     {
-        guard let owner = wanted?.owner else { return [] }
+        guard let scope = wanted?.scope else { return [] }
         var term = socket?.term
         var isRunOver = false
-        switch owner {
-        case .leadership(let own): term = own
+        switch scope {
+        case .leadership(let socketTerm): term = socketTerm
         case .standby(let run): isRunOver = run != server.run
         }
         let isDeposed = term.map {
@@ -159,7 +192,7 @@ struct StoreDoor {
         wanted = nil
     }
 
-    /// Closes the socket, and removes the directory.
+    /// Closes the current socket, and removes the directory of the sockets.
     mutating func close() {
         closeSocket()
         directory?.remove()
@@ -167,7 +200,10 @@ struct StoreDoor {
 }
 
 extension GuardOrder {
-    /// What needs a socket before the guard obeys this order, if anything.
+    /// The term or standby run whose store socket must exist before the guard carries out this
+    /// order.
+    ///
+    /// The value is `nil` if the order needs no new socket.
     fileprivate var socketOwner: StoreDoor.Owner? {
         switch self {
         case .start(let term, _): .leadership(term)

@@ -7,22 +7,28 @@ internal import RaftService
 internal import RaftStore
 internal import RaftStoreHTTP
 
-/// The socket through which the guarded command uses the store, as the leader or as a standby.
+/// A Unix socket that serves the store's HTTP API to the user's service.
 final class StoreSocket {
-    /// The leadership; `nil` until a standby has its answer.
+    /// The leader's term that this socket belongs to.
+    ///
+    /// For a standby command, the value is `nil` until its request to lead is granted.
     var term: Term? { service.term }
 
     private var listener: LocalListener
     private var sockets: HTTPSockets
     private var service: StoreService
 
-    /// The clients that were turned away, the oldest first.
+    /// The rejected clients whose connections are still open, oldest first.
     private var strangers: [Stranger] = []
 
-    /// How many of them stay connected, and for how long: as long as any client has for its request.
-    private static let (mostStrangers, strangerTime) = (16, Limits().requestTime)
+    /// The maximum number of rejected clients whose connections stay open.
+    private static let maximumRejectedClients = 16
 
-    /// The connection of a client that was turned away, and when to close it.
+    /// How long a rejected client stays connected, which is as long as any client may take to send its request.
+    private static let rejectedClientTimeout = Limits().requestTime
+
+    /// The connection of a client that is not allowed to use the store, with the time at which to
+    /// close it.
     private final class Stranger {
         let stream: FileDescriptor
         let until: Instant
@@ -44,16 +50,19 @@ final class StoreSocket {
         self.service = service
     }
 
-    /// Listens at the path again after it was removed; the clients stay connected.
+    /// Recreates the socket's file after it was deleted.
+    ///
+    /// Existing clients stay connected.
     func listenAgain() throws(SystemError) {
         try listener.listenAgain()
         try sockets.replaceListener(with: listener.descriptor)
     }
 
-    /// The descriptor to wait on: readable when a client has sent something.
+    /// The descriptor that becomes readable when a client has connected or sent something.
     var descriptor: CInt { sockets.descriptor }
 
-    /// When to call ``receive(from:isCommand:at:)`` even if nothing comes in.
+    /// The latest time at which `receive(from:isCommand:at:)` must be called, even if no client
+    /// sends anything.
     var deadline: Instant? {
         (service.deadline ?? sockets.deadline ?? strangers.first?.until)?
             .orEarlier(sockets.deadline).orEarlier(strangers.first?.until)
@@ -61,35 +70,37 @@ final class StoreSocket {
 
     // MARK: Receiving
 
-    /// Reads the requests of the clients that are admitted, as inputs for the server.
+    /// Reads requests from the clients that `isAdmitted` accepts, and returns them as inputs for
+    /// the server.
     ///
-    /// Only a client that is part of the command may ask to lead.
+    /// Only clients for which `isCommand` returns `true` may ask to lead.
     ///
-    /// - Throws: `SystemError`, if the system has no memory for another connection.
+    /// - Throws: `SystemError` if the system has no memory for another connection.
     func receive(
         from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false },
         at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
         strangers.removeAll { $0.until <= now }
-        // Time may end any connection.
+        // Any of the connections may have timed out, so all of them are checked at the deadline.
         let isDue = service.server.deadline.map { $0 <= now } ?? false
-        var concerned = isDue ? service.server.numbers : []
-        concerned += try sockets.receive(into: &service.server, at: now) { () throws(SystemError) in
+        var numbers = isDue ? service.server.numbers : []
+        numbers += try sockets.receive(into: &service.server, at: now) { () throws(SystemError) in
             try accept(isAdmitted, at: now)
         }
         service.advance(to: now)
         let inputs = service.takeRequests(at: now) {
             sockets.client(of: $0).map(isCommand) ?? false
         }
-        try send(to: concerned + service.takeAnswered(), at: now)
+        try send(to: numbers + service.takeAnswered(), at: now)
         return inputs
     }
 
-    /// Accepts the next connection; `nil` if there is none, or if its client is turned away.
+    /// Accepts the next connection, or returns `nil` if none is waiting or its client is rejected.
     ///
-    /// Such a client gets 403, and stays connected for a while. If its connection were closed at
-    /// once, it could not send its request, or would get a reset. It is never read, and takes no
-    /// place from the other clients.
+    /// A rejected client gets status 403 and stays connected for a while. If its connection were
+    /// closed at once, the client could not send its request, or would see a reset instead of the
+    /// response. The connection is never read, and does not count toward the limit for admitted
+    /// clients.
     private func accept(
         _ isAdmitted: (LocalClient) -> Bool, at now: Instant
     ) throws(SystemError) -> FileDescriptor? {
@@ -97,14 +108,15 @@ final class StoreSocket {
         if let client = LocalClient(of: stream), isAdmitted(client) { return stream }
         _ = try? stream.write(StoreService.refusal[...])
         stream.endWriting()
-        if strangers.count == Self.mostStrangers { strangers.removeFirst() }
-        strangers.append(Stranger(stream, until: now + Self.strangerTime))
+        if strangers.count == Self.maximumRejectedClients { strangers.removeFirst() }
+        strangers.append(Stranger(stream, until: now + Self.rejectedClientTimeout))
         return nil
     }
 
     // MARK: Sending
 
-    /// Answers clients, and returns their requests for listings.
+    /// Sends responses to the clients whose requests have finished, and returns any requests to
+    /// list keys that are still needed.
     func take(
         _ answers: [ClientAnswer], _ listings: [FinishedListing] = [], from store: Store,
         lead: LeadAnswer = .notYet, at now: Instant
@@ -112,13 +124,14 @@ final class StoreSocket {
         service.answerQuestions(with: lead, at: now)
         service.finish(listings, at: now)
         let inputs = service.take(answers, from: store, at: now)
-        // After an error of the system, a client that waits too long gets an error.
+        // If sending fails with a system error, a client that waits too long gets an error
+        // response.
         try? send(to: service.takeAnswered(), at: now)
         return inputs
     }
 
-    /// Ends all requests because the leadership is over, and sends as much as the clients accept at
-    /// once.
+    /// Ends all pending requests because this peer no longer leads, and sends as much of the
+    /// responses as is possible without blocking.
     func end(at now: Instant) {
         service.end(at: now)
         for number in service.server.numbers { try? send(to: [number], at: now) }
