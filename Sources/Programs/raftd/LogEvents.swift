@@ -1,8 +1,8 @@
 import RaftCommandLine
 
-/// Every event of the log, for the manual page.
+/// The reference of all log events and their fields, for the manual page of `raftd`.
 ///
-/// `Tests/System/Kit/events.py` compares the names and fields with the sources.
+/// `Tests/System/Kit/events.py` checks that the names and fields match the sources.
 let logEvents: [ProgramSyntax.Section] = [
     .init(
         "Log events",

@@ -4,10 +4,13 @@ import Raft
 import RaftConfiguration
 
 extension ClusterConfiguration {
-    /// The peer to run without `--id`: the owner of the data directory, and for a new directory the
-    /// one peer that has an address of this machine.
+    /// Determines which peer to run when `--id` is not given.
     ///
-    /// - Throws: ``UnclearPeer`` if the addresses name no peer, several, or another than the owner.
+    /// That is the peer that owns the data directory. For a new directory, it is the only peer
+    /// whose address belongs to this machine.
+    ///
+    /// - Throws: `PeerIdentificationError` if this machine has the address of no peer, of several
+    ///   peers, or only of peers other than the directory's owner.
     func ownPeer(named path: String, owner: NodeID?) throws -> NodeID {
         let machine = try SocketAddress.ownAddresses()
         let owner = owner.flatMap(peer)
@@ -22,12 +25,13 @@ extension ClusterConfiguration {
     }
 }
 
-/// A peer that has an address of this machine.
+/// A peer in the cluster file whose address belongs to this machine.
 struct LocalPeer {
     let id: NodeID
     let host: String
 
-    /// Whether a name server may still give the answer of before a change of the addresses.
+    /// Whether the match depends on a host name, for which a name server may still return an
+    /// outdated address.
     let mayBeOutdated: Bool
 
     fileprivate init?(_ peer: ClusterConfiguration.Peer, on machine: [SocketAddress]) {
@@ -39,33 +43,38 @@ struct LocalPeer {
     }
 }
 
-/// It is unclear which peer to run.
+/// The error that `raftd` reports when `--id` is missing and it cannot work out which peer to run.
 struct UnclearPeer: Error, CustomStringConvertible {
-    /// The path of the configuration.
+    /// The path of the cluster file.
     let path: String
 
-    /// The peer that owns the data directory, and has no address of this machine.
+    /// The peer that owns the data directory, although its address does not belong to this machine.
+    ///
+    /// The value is `nil` if the directory belongs to no peer in the cluster file.
     let owner: ClusterConfiguration.Peer?
 
     let local: [LocalPeer]
 
-    /// Problems with the addresses, a sentence each.
+    /// Problems with the addresses in the cluster file, with one sentence per problem.
     let problems: [String]
 
-    /// Whether the same file may be clear later, when the machine has its address and names are right.
+    /// Whether a later attempt may succeed with the same cluster file, once the machine has its
+    /// address and DNS is up to date.
     private var mayPass: Bool {
         if owner != nil { return local.allSatisfy(\.mayBeOutdated) }
         return local.count { !$0.mayBeOutdated } <= 1 && Set(local.map(\.host)).count == local.count
     }
 
-    /// The status, with which a service manager tries again if the problem may pass.
+    /// The exit status of `raftd` for this error.
     ///
-    /// An address that is taken has the same status.
+    /// If the problem may be transient, the status is one that makes a service manager try again,
+    /// the same as for an address that is in use.
     var exitStatus: ExitStatus {
-        mayPass ? .systemCallFailed : owner == nil ? .usage : .badConfiguration
+        if mayPass { return .systemCallFailed }
+        return owner == nil ? .usage : .badConfiguration
     }
 
-    /// The problem and its remedy.
+    /// A message that describes the problem and how to fix it.
     var description: String {
         let advice = mayPass && !local.isEmpty ? ["a name may be outdated: start again later"] : []
         return ([finding] + advice + problems).joined(separator: "; ")

@@ -4,10 +4,11 @@ import RaftPOSIX
 import RaftConfiguration
 import RaftDaemon
 
-/// Checks whether the peers can reach each other at their addresses, and whether this one can
-/// listen.
+/// Checks whether the peers can reach each other at their addresses, and whether this peer can bind
+/// its own.
 extension Preflight {
-    /// Adds a line for each name, for each problem, and for each address where this peer listens.
+    /// Resolves the peers' host names and tests this peer's listen addresses, and adds the results
+    /// to the report.
     mutating func checkAddresses(isRunning: Bool) {
         for peer in run.configuration.peers where peer.address.literal == nil {
             do throws(ResolveError) {
@@ -27,34 +28,34 @@ extension Preflight {
     }
 
     private mutating func checkPlace(isRunning: Bool) throws(SystemError) {
-        let place = try ListeningPlace(
+        let listenAddresses = try ListeningPlace(
             of: run.id, in: run.configuration,
             and: ClusterConfiguration.recordedPeers(in: run.options.directory),
             listening: run.options.listening, lookUp: lookUp)
-        guard let place else {
+        guard let listenAddresses else {
             if let listening = run.options.listening {
                 checklist.add(.bad, "--listen \(listening): this name has no address")
             }
             return
         }
-        for problem in place.problems(of: run.id, in: run.configuration, lookUp: lookUp) {
+        for problem in listenAddresses.problems(of: run.id, in: run.configuration, lookUp: lookUp) {
             checklist.add(.bad, problem)
         }
-        if let difference = difference(of: place) { checklist.add(.good, difference) }
+        if let difference = difference(of: listenAddresses) { checklist.add(.good, difference) }
         // A link-local address without its interface was already reported as a problem above.
-        for address in place.shown where !address.isLinkLocal || address.scope != 0 {
+        for address in listenAddresses.shown where !address.isLinkLocal || address.scope != 0 {
             checkFree(address, isRunning: isRunning)
         }
     }
 
-    /// A note if this machine resolves its own name to an address that the other peers cannot
-    /// reach.
-    private func difference(of place: ListeningPlace) -> String? {
+    /// Returns a note for the report if the peer has to listen on an additional address, because
+    /// this machine resolves its own name to one that the other peers cannot reach.
+    private func difference(of listenAddresses: ListeningPlace) -> String? {
         guard run.options.listening == nil, let own = run.configuration.peer(run.id)?.address,
-            let first = lookUp(own).first, place.addresses[0] != first
+            let first = lookUp(own).first, listenAddresses.addresses[0] != first
         else { return nil }
         return "\(own.host) is \(first.hostText) on this machine, so this peer also listens at "
-            + "\(place.addresses[0].hostText), from where it reaches the others"
+            + "\(listenAddresses.addresses[0].hostText), from where it reaches the others"
     }
 
     private mutating func checkFree(_ address: SocketAddress, isRunning: Bool) {

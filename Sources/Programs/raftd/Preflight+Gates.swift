@@ -3,7 +3,11 @@ import RaftConfiguration
 import RaftResources
 
 extension Preflight {
-    /// Checks that each unit has a gate that holds, and that gives the service's account nothing.
+    /// Checks the gate of each systemd unit, which is the drop-in that keeps the unit from starting
+    /// without the leader's lease.
+    ///
+    /// Each gate must be effective and up to date, and must not give the service's account a way to
+    /// gain root privileges.
     mutating func checkGates(of installed: [InstalledUnit]) {
         let units: [GatedUnit]
         do {
@@ -13,7 +17,8 @@ extension Preflight {
         }
         for warning in units.compactMap(\.rootWarning) { checklist.add(.doubtful, warning) }
 
-        // `init`, `join` and `update` are about to write new gates.
+        // `raftctl init`, `join` and `update` are about to write new gates, so the old ones do not
+        // matter.
         guard !run.isBeforeSetup else { return }
         for unit in units where unit.hasOutdatedGate {
             checklist.add(

@@ -3,7 +3,7 @@ import RaftConfiguration
 import RaftPOSIX
 import RaftResources
 
-/// Checks whether this machine could hold the floating addresses and the units.
+/// Checks whether this machine could take over the floating IP addresses and run the systemd units.
 extension Preflight {
     mutating func checkFloatingAddresses() {
         guard !run.service.addresses.isEmpty else { return }
@@ -20,10 +20,11 @@ extension Preflight {
             }
             checkNames(without: floating)
             do {
-                let place = try floating.place()
-                let found = "/\(place.prefix) on \(place.interface.name.printable)"
+                let placement = try floating.place()
+                let found = "/\(placement.prefix) on \(placement.interface.name.printable)"
                 checklist.add(
-                    place.problem == nil ? .good : .doubtful, "\(name): \(place.problem ?? found)")
+                    placement.problem == nil ? .good : .doubtful,
+                    "\(name): \(placement.problem ?? found)")
             } catch {
                 checklist.add(
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")
@@ -37,14 +38,17 @@ extension Preflight {
         }
     }
 
-    /// Warns if the peers need a name server that has no address until they have found each other.
+    /// Warns if this machine's name server is the floating address, and the peers need DNS to find
+    /// each other.
+    ///
+    /// After a power cut, no machine would have that address until a leader is elected, and no
+    /// leader could be elected without the name server.
     private mutating func checkNames(without floating: FloatingAddress) {
         func words(_ path: String) -> [String] {
-            String(systemBytes: (try? WholeFile.read(path, atMost: 1 << 24)) ?? []).split(
-                whereSeparator: \.isNewline
-            )
-            .flatMap { $0.prefix { !"#;".contains($0) }.split(whereSeparator: \.isWhitespace) }.map
-            { $0.lowercased() }
+            let text = String(systemBytes: (try? WholeFile.read(path, atMost: 1 << 24)) ?? [])
+            return text.split(whereSeparator: \.isNewline)
+                .flatMap { $0.prefix { !"#;".contains($0) }.split(whereSeparator: \.isWhitespace) }
+                .map { $0.lowercased() }
         }
         let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(words)
         guard servers.contains(where: floating.isNamed) else { return }
@@ -60,7 +64,8 @@ extension Preflight {
         )
     }
 
-    /// Adds a line for each unit, and returns those that systemd has.
+    /// Reports whether each systemd unit of the service is installed, and returns the installed
+    /// ones.
     mutating func checkServiceUnits() -> [InstalledUnit] {
         let units = run.service.units.compactMap { name -> InstalledUnit? in
             do throws(ResourceProblem) {

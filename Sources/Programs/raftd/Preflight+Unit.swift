@@ -3,7 +3,8 @@ import RaftPOSIX
 import RaftDaemon
 import RaftStorage
 
-/// Checks things that root can see, but `raftd@.service` cannot: the unit runs as the user `raft`.
+/// Checks for problems that would not affect root but would affect `raftd@.service`, which runs as
+/// the user `raft`.
 extension Preflight {
     mutating func checkUnit() {
         if !run.isBeforeSetup {
@@ -19,7 +20,11 @@ extension Preflight {
         }
     }
 
-    /// Root has its whole bounding set, and another user only the ambient capabilities in that set.
+    /// A shell script that succeeds if the systemd unit of `raftd` has `CAP_SETUID` but lacks
+    /// `CAP_KILL`.
+    ///
+    /// Root has every capability in its bounding set. Any other user has only those that are also
+    /// ambient capabilities.
     private static let lacksKill = #"""
         show() { systemctl show --value --property="$1" "$unit"; }
         has() { show CapabilityBoundingSet | grep -qw "$1" && show "$set" | grep -qw "$1"; }
@@ -28,8 +33,9 @@ extension Preflight {
         has cap_setuid && ! has cap_kill
         """#
 
-    /// Tests the access as the user of the unit; if there is no such user yet, as a member of the
-    /// file's group.
+    /// A shell script that tests whether the user of the `raftd` unit can access a file.
+    ///
+    /// If that user does not exist yet, the script tests access as a member of the file's group.
     private static let access = #"""
         command -v setpriv || exit 0
         case $(realpath "$1") in /tmp/* | /var/tmp/*) exit 1 ;; esac
@@ -51,20 +57,21 @@ extension Preflight {
         setpriv $who test "$3" "$1"
         """#
 
-    private mutating func checkAccess(_ act: String, _ test: String, _ path: String) {
+    private mutating func checkAccess(_ verb: String, _ test: String, _ path: String) {
         guard WholeFile.exists(path), !shell(Self.access, path, run.path, test) else { return }
         checklist.add(
             run.isBeforeSetup ? .bad : .doubtful,
-            "\(path.printable): the unit cannot \(act) it. It runs as user raft, unless a drop-in "
+            "\(path.printable): the unit cannot \(verb) it. It runs as user raft, unless a drop-in "
                 + "names another one, and has its own /tmp")
     }
 
-    /// Checks whether the peer has left its votes in another directory, because the name of its
-    /// unit has changed.
+    /// Warns if this peer has another data directory, which happens when its systemd unit is
+    /// renamed.
     ///
-    /// Its own directory does not count, nor does that of the unit that has its configuration. If a
-    /// unit has `DynamicUser=`, its directory is in `/var/lib/private`, and there is a link in
-    /// `/var/lib`.
+    /// A peer that starts with a different directory has forgotten its votes. The peer's own
+    /// directory is ignored, as is that of the unit that uses the same cluster file. Symbolic links
+    /// are skipped too, because a unit with `DynamicUser=` has its directory in `/var/lib/private`
+    /// and a link to it in `/var/lib`.
     private mutating func checkOtherDirectories() {
         let files = ["/var/lib/raft", "/var/lib/private/raft"].flatMap {
             WholeFile.paths(matching: "\($0)/*/identity")

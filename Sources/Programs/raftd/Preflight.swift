@@ -8,15 +8,24 @@ import RaftGuard
 import RaftHost
 import RaftStorage
 
-/// `raftd --check`: finds out whether a peer could be started with the same arguments.
+/// Implements `raftd --check`, which tests whether a peer could start with the given arguments.
+///
+/// The initializer runs all checks without starting the peer or its service. They cover the cluster
+/// file, the keys, the data directory, the network addresses and the service. Each adds lines to a
+/// `PreflightReport`, and a failed check does not stop the others, so the operator sees all
+/// problems at once.
+///
+/// `raftctl init` and `raftctl join` run the same checks on drafts of their files, and read the
+/// report as JSON.
 struct Preflight {
     let run: RunOptions
     var checklist = PreflightReport()
 
-    /// The text that follows the list: the drop-ins that are missing.
+    /// The text to print after the report, which contains the systemd drop-ins that are missing or
+    /// out of date.
     var appendix = ""
 
-    /// The addresses of the peers that have a name.
+    /// The resolved addresses of the peers that the cluster file lists by host name.
     var resolved: [PeerAddress: [SocketAddress]] = [:]
 
     var owner: Owner { Owner(cluster: run.configuration.cluster, id: run.id) }
@@ -49,8 +58,8 @@ struct Preflight {
             "\(run.path.printable): peer \(run.id) of \(count) in cluster "
                 + run.configuration.cluster)
         for sentence in run.configuration.summary { checklist.add(.good, sentence) }
-        for objection in run.objections { checklist.add(.bad, objection) }
-        for doubt in run.doubts { checklist.add(.doubtful, doubt) }
+        for error in run.objections { checklist.add(.bad, error) }
+        for warning in run.doubts { checklist.add(.doubtful, warning) }
         if let advice = run.configuration.membership.evenNumberAdvice {
             checklist.add(.doubtful, advice)
         }
@@ -80,7 +89,8 @@ struct Preflight {
         }
     }
 
-    /// Checks the data directory; returns whether this very peer may be running.
+    /// Checks the data directory, and returns whether the peer that is being checked may already be
+    /// running.
     private mutating func checkDirectory() -> Bool {
         let path = run.options.directory
         guard WholeFile.exists(path) else {
@@ -125,7 +135,7 @@ struct Preflight {
         }
     }
 
-    /// The room that a full store can take, in MiB (see the article "Data files").
+    /// The disk space that a full store can take up, in MiB (see the article "Data files").
     private static let mebibytesNeeded = 48
 
     private mutating func checkRoom() {
@@ -140,7 +150,8 @@ struct Preflight {
                 + "store needs up to \(Self.mebibytesNeeded) MiB; free some, or use a larger disk")
     }
 
-    /// Checks whether the configuration may be an old one.
+    /// Warns if the cluster file may be outdated, because it lists other members than the peer last
+    /// knew.
     private mutating func checkMembers(_ memory: ClusterMemory) {
         let membership = run.configuration.membership
         guard memory.doubt(about: membership) != nil,
@@ -152,8 +163,10 @@ struct Preflight {
                 + "leader of peers \(memory.members.listed): if the file is old, replace it")
     }
 
-    /// Checks whether the lease is long enough for a command: a short lease ends the command before
-    /// the next round renews it, however near the peers are.
+    /// Warns if the leader's lease is too short to run a service.
+    ///
+    /// With such a lease, the service would be stopped before the next round of heartbeats renews
+    /// the lease, even on a network without delay.
     private mutating func checkTiming() {
         var timing = run.configuration.timing
         timing.leaseNotice = run.options.guarding.plan.noticeBeforeEnd
@@ -164,7 +177,8 @@ struct Preflight {
                 + Observation.advice(timing.electionTimeout(forRoundTrip: .zero)))
     }
 
-    /// Checks whether the shell can parse a command, and whether its first program exists.
+    /// Checks whether the shell can parse a command, and whether the first program in that command
+    /// exists.
     private mutating func checkShell(_ name: String, _ command: String?) {
         guard let command else { return }
         guard shell(#"/bin/sh -n -c "$1""#, command) else {
@@ -185,7 +199,8 @@ struct Preflight {
         }
     }
 
-    /// Runs a script with these arguments and without output; returns whether it succeeds.
+    /// Runs a shell script with the given arguments, discards its output, and returns whether it
+    /// succeeded.
     func shell(_ script: String, _ arguments: String...) -> Bool {
         let launch = Launch("/bin/sh", ["-c", "exec >/dev/null 2>&1; \(script)", "sh"] + arguments)
         guard var child = try? ChildProcess(launch) else { return false }
@@ -194,7 +209,8 @@ struct Preflight {
 }
 
 extension String {
-    /// The first word of a shell command, if the shell would leave it as it is.
+    /// The first word of this shell command, or `nil` if that word contains characters that the
+    /// shell might expand or interpret.
     fileprivate var firstPlainWord: String? {
         guard let word = split(whereSeparator: \.isWhitespace).first else { return nil }
         let isPlain = word.allSatisfy {
@@ -203,7 +219,7 @@ extension String {
         return isPlain ? String(word) : nil
     }
 
-    /// The nearest directory above this path that exists.
+    /// The nearest ancestor directory of this path that exists.
     fileprivate var nearestParent: String {
         var parts = split(separator: "/", omittingEmptySubsequences: true).dropLast()
         let root = hasPrefix("/") ? "/" : "./"

@@ -26,8 +26,9 @@ struct PreflightReport {
         }
     }
 
-    /// Adds a warning that only says that the peer runs.
+    /// Adds a warning whose only cause is that the peer is already running.
     ///
-    /// The JSON omits it, because `join` and `update` expect a running peer.
+    /// The JSON output omits this warning, because `raftctl join` and `raftctl update` expect the
+    /// peer to be running.
     mutating func addSignOfRunningPeer(_ text: String) { checklist.add(.doubtful, text) }
 }

@@ -3,11 +3,13 @@ import RaftConfiguration
 import RaftDaemon
 import RaftResources
 
-// What a peer needs of its machine for `--floating-ip` and `--unit`.
+// Prepares the resources that `--floating-ip` and `--unit` name.
 extension RunOptions {
-    /// Opens the addresses and units, and returns them with the complete options.
+    /// Looks up the service's systemd units, and opens handles for them and for the floating
+    /// addresses.
     ///
-    /// - Throws: `ResourceProblem` or ``MissingGates``, which says what to do.
+    /// - Returns: The daemon's options with the units filled in, and the handles.
+    /// - Throws: `ResourceError` or `MissingGatesError`, whose message says what to do.
     func prepareResources() throws -> (DaemonOptions, HeldResources) {
         if let problem = addressOfPeer { throw problem }
         var options = options
@@ -23,7 +25,10 @@ extension RunOptions {
         return (options, try HeldResources(options.guarding, cluster: cluster, id: "\(id)"))
     }
 
-    /// The problem if a floating address is that of a peer, which would lose it to the leader.
+    /// The error to report if a floating IP address is also the address of a peer, which would lose
+    /// it to the leader.
+    ///
+    /// The value is `nil` if there is no such conflict.
     var addressOfPeer: ResourceProblem? {
         guard !service.addresses.isEmpty else { return nil }
         let peers = configuration.peers.flatMap { peer in
@@ -31,7 +36,8 @@ extension RunOptions {
             return (found ?? []).map { (id: peer.id, address: $0) }
         }
         for floating in service.addresses {
-            // This machine's own name may lead to 127.0.1.1.
+            // This machine's own name may resolve to 127.0.1.1, so also check whether the machine
+            // needs the address to reach the other peers.
             let owner =
                 peers.first { $0.address.hostBytes == floating.address.hostBytes }?.id
                 ?? (floating.isNeeded(toReach: peers.map(\.address)) ? id : nil)
@@ -44,7 +50,8 @@ extension RunOptions {
     }
 }
 
-/// Some units could start on a machine without the lease.
+/// The error that some systemd units lack a gate, the drop-in that keeps a unit from starting
+/// without the leader's lease.
 struct MissingGates: Error, CustomStringConvertible {
     let units: [GatedUnit]
 
@@ -54,6 +61,7 @@ struct MissingGates: Error, CustomStringConvertible {
             .joined(separator: "; ") + " as below, and run systemctl daemon-reload"
     }
 
-    /// The drop-ins, each after a comment with its path.
+    /// The contents of the drop-in files that the operator has to write, each preceded by a comment
+    /// with its path.
     var dropIns: String { units.map { "# \($0.gate.dropInPath)\n\($0.dropIn)" }.joined() }
 }

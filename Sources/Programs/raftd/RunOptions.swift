@@ -7,40 +7,50 @@ import RaftConfiguration
 import RaftDaemon
 import RaftHost
 
-/// The peer to run, its cluster, and how to run it.
+/// The settings for one run of `raftd`, which combine its command line with the cluster file.
 struct RunOptions {
-    /// The path of the configuration.
+    /// The path of the cluster file.
     let path: String
 
     let configuration: ClusterConfiguration
     let id: NodeID
 
-    /// Whether the files are drafts for `raftd@NAME`, whose drop-ins are not written yet.
+    /// Whether `raftctl` is checking draft files for a `raftd@NAME` unit whose systemd drop-ins
+    /// have not been written yet.
     let isBeforeSetup: Bool
 
     let service: ServiceOptions
 
-    /// The options of the peer, without its units: systemd has to find them first.
+    /// The options for the daemon.
+    ///
+    /// They lack the service's systemd units, which `prepareResources()` looks up later.
     let options: DaemonOptions
 
-    /// Mistakes with which the peer can start, so that a cluster that has them starts after an
+    /// Configuration errors that `--check` rejects but that do not keep the peer from starting.
+    ///
+    /// They are tolerated so that a cluster that already runs with them can still start after an
     /// upgrade.
     let objections: [String]
 
-    /// Settings that have no effect, or another one than people expect.
+    /// Warnings about settings that have no effect, or a different effect than people expect.
     let doubts: [String]
 
-    /// The end of the warning about a command that cannot always be ended.
+    /// The text of the warning that the service could start processes that `raftd` has no
+    /// permission to kill.
+    ///
+    /// Callers put the subject of the sentence in front.
     static let escape =
         "has CAP_SETUID without CAP_KILL, so workers of another user would outlive the lease: add "
         + "CAP_KILL to AmbientCapabilities= and CapabilityBoundingSet="
 
-    /// Reads the options from the arguments; all flags are checked before any file is read.
+    /// Parses the command line, and loads the cluster file.
     ///
-    /// - Throws: `UsageError` or `ConfigurationError`, which names the first mistake.
+    /// All flags are validated before any file is read.
+    ///
+    /// - Throws: `UsageError` or `ConfigurationError`, which describes the first problem.
     init(_ arguments: ParsedArguments) throws {
         isBeforeSetup = arguments.has(.beforeSetup)
-        let given = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
+        let givenID = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
         var options = DaemonOptions.defaults
         options.listening = try arguments.address(.listen)
         service = try ServiceOptions(arguments)
@@ -56,22 +66,25 @@ struct RunOptions {
             try ClusterConfiguration.usualPath(given: arguments.value(.configuration))
             ?? ClusterConfiguration.fallbackPath(takesOnlyCluster: arguments.has(.check))
         let file = try ClusterConfiguration.load(path)
-        let chosen =
+        let chosenDirectory =
             arguments.value(.directory) ?? (arguments.has(.check) ? Self.unitDirectory(path) : nil)
-        let directory = chosen ?? Self.directory(file, given)
-        if let leaver = file.includingOwner(of: directory), given ?? leaver.id == leaver.id {
-            (id, configuration) = leaver
+        let directory = chosenDirectory ?? Self.directory(file, givenID)
+        if let leavingPeer = file.includingOwner(of: directory),
+            givenID == nil || givenID == leavingPeer.id
+        {
+            id = leavingPeer.id
+            configuration = leavingPeer.file
         } else {
-            id = try given ?? file.ownPeer(named: path, owner: file.owner(of: directory))
+            id = try givenID ?? file.ownPeer(named: path, owner: file.owner(of: directory))
             configuration = file
         }
         options.guarding.electionTimeout = configuration.timing.electionTimeout.lowerBound
         options.configurationPath = path
         options.watchesConfiguration = arguments.has(.watchConfiguration)
-        options.directory = chosen ?? Self.directory(configuration, id)
+        options.directory = chosenDirectory ?? Self.directory(configuration, id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
-        if let mistake = options.directory.pathMistake, !WholeFile.exists(options.directory) {
-            throw UsageError("--data-dir \(options.directory.printable): \(mistake)")
+        if let problem = options.directory.pathMistake, !WholeFile.exists(options.directory) {
+            throw UsageError("--data-dir \(options.directory.printable): \(problem)")
         }
         objections =
             configuration.objections
@@ -79,9 +92,10 @@ struct RunOptions {
                 path.pathMistake.map { "\(path.printable): \($0)" }
             }
         let mayEscape = !options.guarding.command.isEmpty && ThisProcess.mayStartUnkillable
-        let escape = mayEscape ? "raftd \(Self.escape)" : nil
+        let capabilityWarning = mayEscape ? "raftd \(Self.escape)" : nil
+        let unsignedWarning = configuration.unsignedAdvice(keyFile: options.keyFile)
         doubts =
-            [configuration.unsignedAdvice(keyFile: options.keyFile), escape].compactMap(\.self)
+            [unsignedWarning, capabilityWarning].compactMap(\.self)
             + arguments.conflicts(except: ServiceOptions.repeatable).map {
                 "\($0); the last one counts"
             }
@@ -89,9 +103,11 @@ struct RunOptions {
         self.options = options
     }
 
-    /// The data directory of the unit that has this configuration; `nil` if no such unit has run.
+    /// Returns the data directory of the `raftd@` systemd unit that uses the given cluster file, or
+    /// `nil` if no such unit has run.
     ///
-    /// A check that is typed in a shell is about that peer, whose address is not free while it runs.
+    /// When an operator types `raftd --check` in a shell, the check should be about that unit's
+    /// peer. Otherwise, the address of the running peer would be reported as taken.
     private static func unitDirectory(_ path: String) -> String? {
         guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
         let directory = ClusterConfiguration.systemDirectory
@@ -101,12 +117,15 @@ struct RunOptions {
             .map { "/var/lib/raft/\($0.dropLast(".json".count))" }.first { WholeFile.exists($0) }
     }
 
-    /// The data directory if none is given: the one that systemd has made for the unit
-    /// (`StateDirectory=`), unless the peer has run without that before.
+    /// Returns the data directory to use if `--data-dir` is not given.
+    ///
+    /// This is the unit's `StateDirectory=` under systemd, and `raft-data/CLUSTER/ID` otherwise. If
+    /// the peer already has data in `raft-data`, it keeps using that directory.
     private static func directory(_ configuration: ClusterConfiguration, _ id: NodeID?) -> String {
         let local = "raft-data/\(configuration.cluster)/\(id?.description ?? "")"
         guard !WholeFile.exists("\(local)/identity") else { return local }
-        // A drop-in may add a directory for the service; systemd sorts all of them by name.
+        // A drop-in may add a directory for the service, and systemd sorts the directories by name,
+        // so the peer's directory need not be the first.
         let directories = Environment.inherited["STATE_DIRECTORY"]?.split(separator: ":") ?? []
         let own = directories.first { $0.contains(text: "/raft/") } ?? directories.first
         return own.map(String.init) ?? local
@@ -114,7 +133,8 @@ struct RunOptions {
 }
 
 extension ParsedArguments {
-    /// The value of the flag as an address.
+    /// Parses the value of a flag as an address to listen on, or returns `nil` if the flag was not
+    /// given.
     fileprivate func address(_ flag: Flag) throws(UsageError) -> PeerAddress? {
         guard let text = value(flag) else { return nil }
         do throws(PeerAddress.Refusal) {

@@ -8,17 +8,19 @@ import RaftResources
 
 StandardStream.openMissing()
 
-/// Exits after a line with the problem and its remedy.
+/// Writes an error message to standard error in the given log format, and exits the process.
 func leave(
     _ status: ExitStatus, _ reason: String, as format: LogFormat = .text, of run: RunOptions? = nil,
     appending text: String = ""
 ) -> Never {
-    // A log in JSON has nothing but objects, so the text becomes a part of the message.
-    let message = reason.printable + (format == .text || text.isEmpty ? "" : "\n\(text)")
+    // A JSON log contains only objects, so there the appended text becomes part of the message.
+    let isTextInMessage = format != .text && !text.isEmpty
+    let message = reason.printable + (isTextInMessage ? "\n\(text)" : "")
     let line =
         format.lastLine(message, of: run?.configuration.cluster, run?.id)
         + (format == .text ? text : "")
-    // Do not wait for a reader that hangs, or the service manager would not notice the end.
+    // Do not wait long for a log reader that hangs, or the service manager would not notice the
+    // exit.
     _ = StandardStream.error.offer(line, for: .seconds(1))
     ThisProcess.exit(status.rawValue)
 }
@@ -33,13 +35,14 @@ func status(after error: any Error) -> ExitStatus {
     }
 }
 
-/// Prints a result, and ends the process.
+/// Prints text to standard output, and exits the process with the given status.
 func finish(_ status: ExitStatus, printing text: String) throws -> Never {
     try StandardStream.output.print(text)
     ThisProcess.exit(status.rawValue)
 }
 
-/// Prints the results of `--check`, and ends the process.
+/// Prints the report of `raftd --check`, and exits with a status that says whether all checks
+/// passed.
 func finishCheck(
     with report: PreflightReport, appending appendix: String = "", _ arguments: ParsedArguments
 ) throws -> Never {
@@ -63,13 +66,15 @@ do {
     leave(status(after: error), "\(error)")
 }
 
-/// Runs a peer, or only checks whether it could run; errors have the format of the log.
+/// Loads the configuration, and then runs or checks the peer.
+///
+/// Errors other than usage errors are reported in the format of `--log-format`.
 func start(_ arguments: ParsedArguments) throws -> Never {
     let format: LogFormat = try arguments.choice(.logFormat) ?? .text
-    var known: RunOptions?
+    var loadedOptions: RunOptions?
     do {
         let options = try RunOptions(arguments)
-        known = options
+        loadedOptions = options
         try run(options, arguments, format)
     } catch let error as UnclearPeer where arguments.has(.check) {
         var report = PreflightReport()
@@ -77,11 +82,11 @@ func start(_ arguments: ParsedArguments) throws -> Never {
         try finishCheck(with: report, arguments)
     } catch let error where !(error is UsageError) {
         let dropIns = (error as? MissingGates)?.dropIns ?? ""
-        leave(status(after: error), "\(error)", as: format, of: known, appending: dropIns)
+        leave(status(after: error), "\(error)", as: format, of: loadedOptions, appending: dropIns)
     }
 }
 
-/// Runs a peer until it is stopped, or only checks whether it could run.
+/// Runs a peer until it is stopped or, with `--check`, only tests whether it could start.
 func run(_ run: RunOptions, _ arguments: ParsedArguments, _ format: LogFormat) throws -> Never {
     guard run.configuration.peer(run.id) != nil else {
         let ids = run.configuration.membership.members.map(\.description)
