@@ -5,13 +5,15 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-/// What runs where: the views of several clusters, by machine.
+/// A grid that shows what each machine does for each cluster, for `raftctl state --all` and the
+/// start page of `raftctl serve --all`.
 struct Overview {
+    /// One cluster in the grid, with the state that its peers have reported.
     struct Row {
         let service: Services.Service
         let view: ClusterView
 
-        /// Its peers, each with the name of its machine.
+        /// The cluster's peers, each with the lowercased name of its machine.
         fileprivate var places: [(machine: String, peer: PeerView)] {
             let machines = Machines(service.configuration)
             return view.peers.map { (machines.name(of: $0.id).lowercased(), $0) }
@@ -20,38 +22,42 @@ struct Overview {
 
     let rows: [Row]
 
-    /// An object with each cluster's name, and what `raftctl state --json` prints for it.
+    /// A JSON object that maps each cluster's name to the output of `raftctl state --json` for that
+    /// cluster.
     var json: String {
         let fields = rows.map { "\($0.service.name.quoted): \($0.view.json.dropLast())" }
         return "{\n\(fields.joined(separator: ",\n"))\n}\n"
     }
 
-    /// The machines of all services, in the order in which the files first name them.
+    /// The machines of all clusters, in the order in which the cluster files first mention them.
     var machines: [String] {
         var machines: [String] = []
-        for place in rows.flatMap(\.places) where !machines.contains(place.machine) {
-            machines.append(place.machine)
+        for entry in rows.flatMap(\.places) where !machines.contains(entry.machine) {
+            machines.append(entry.machine)
         }
         return machines
     }
 
-    /// What each of the ``machines`` does for a service.
+    /// Returns one cell for each of the `machines`, which says what that machine does for the row's
+    /// cluster.
     func cells(of row: Row) -> [Table.Cell] {
-        let places = row.places
+        let peers = row.places
         let verdict = row.view.verdict
         return machines.map { machine in
-            places.first { $0.machine == machine }.map { verdict.cell(of: $0.peer) }
+            peers.first { $0.machine == machine }.map { verdict.cell(of: $0.peer) }
                 ?? .init("-", .faint)
         }
     }
 
-    /// A row for each service and a column for each machine; below, the verdicts that tell more.
+    /// Returns the lines of a table with a row for each cluster and a column for each machine.
+    ///
+    /// The health verdict of each cluster that has a problem follows below the table.
     func table(_ paint: Paint, width: Int? = nil) -> [String] {
         let cells = rows.map { [Table.Cell($0.service.name)] + self.cells(of: $0) }
         let table = Table(columns: (["SERVICE"] + machines).map { ($0, false) }, rows: cells)
         let verdicts = rows.flatMap { row -> [String] in
             let verdict = row.view.verdict
-            // The table shows a drain.
+            // A drain needs no extra line, because the table already shows it.
             guard verdict.problems.contains(where: { $0.code != .drained }) else { return [] }
             return verdict.lines(paint, prefix: "\(row.service.name): ")
         }

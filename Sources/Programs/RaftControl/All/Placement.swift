@@ -2,62 +2,86 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftVerdict
 
-/// Checks how several clusters share their machines: names, ports and priorities.
+/// The part of `raftctl check --all` that looks for conflicts between clusters that share machines.
+///
+/// It reports clusters that have the same name or port, and priorities that would put too many
+/// services on one machine after a failure.
+///
+/// Suppose that three clusters all give db1, db2 and db3 the priorities 3, 2 and 1. If db1 fails,
+/// all three services move to db2 while db3 stays idle, which is reported as a pile-up. If one of
+/// the clusters prefers db3 to db2, the services split two to one, and the failure of db1 is no
+/// longer reported.
 struct Placement {
+    /// A cluster, with the machine that each of its peers runs on.
     struct Cluster {
         let service: Services.Service
         fileprivate let seats: [Seat]
 
-        /// `resolved` has the address of each peer's host, as far as it is known.
+        /// Determines the machine of each of the cluster's peers.
+        ///
+        /// `resolved` holds each peer's IP address in the order of the cluster file. A peer whose
+        /// address is `nil` or missing is identified by its host name instead.
         init(_ service: Services.Service, resolved: [String?] = []) {
             let machines = Machines(service.configuration)
             let peers = service.configuration.peers
             self.service = service
             seats = peers.enumerated().map { index, peer in
                 let name = machines.name(of: peer.id).lowercased()
-                let known = resolved.dropFirst(index).first ?? nil
-                let host = known ?? peer.address.host.lowercased()
+                let resolvedAddress = resolved.dropFirst(index).first ?? nil
+                let host = resolvedAddress ?? peer.address.host.lowercased()
                 let isShared = name != peer.address.host.lowercased()
                 return Seat(peer: peer, host: host, machine: isShared ? name : host, name: name)
             }
         }
 
-        /// The machines that can lead if this one fails.
+        /// Returns the peers that can still become leader if the given machine fails.
         fileprivate func heirs(of failed: String) -> [Seat] {
             seats.filter { $0.machine != failed && $0.peer.priority > 0 }
         }
 
-        /// Those of them that may win the election.
+        /// Returns the machines that are expected to lead if the given machine fails, which are
+        /// those with the highest remaining priority.
         fileprivate func favourites(after failed: String) -> [String] {
             let best = heirs(of: failed).map(\.peer.priority).max()
             return heirs(of: failed).filter { $0.peer.priority == best }.map(\.machine)
         }
     }
 
-    /// A peer, and its machine: to compare, and as the operator names it.
+    /// A peer together with the machine that it runs on.
     fileprivate struct Seat {
         let peer: ClusterConfiguration.Peer
+        /// The peer's IP address, or its lowercased host name if the address is not known.
         let host: String
+        /// The key that identifies the peer's machine across clusters.
+        ///
+        /// It is normally `host`. If several peers of a cluster share a host, each counts as a
+        /// machine of its own.
         let machine: String
+        /// The name of the peer's machine as it appears in messages.
         let name: String
     }
 
+    /// One line of the checklist, with the mark that shows how serious it is.
     typealias Line = (mark: Checklist.Mark, text: String)
 
     private let clusters: [Cluster]
 
-    /// Fewer services than this on one machine are only worth a hint.
+    /// The number of services on one machine at which a pile-up fails the check.
+    ///
+    /// A smaller pile-up is only a warning.
     private static let smallestPile = 3
 
     private static let advice = "give each service its own order of priorities, such as 3, 2, 1"
 
     init(_ clusters: [Cluster]) { self.clusters = clusters }
 
+    /// A checklist line for each problem, or a single line that says that there is none.
     var findings: [Line] {
         let found = clashes + piles
         return found.isEmpty ? [(.good, "names, ports and priorities fit together")] : found
     }
 
+    /// A line for each name or address that two clusters share.
     private var clashes: [Line] {
         clusters.indices.flatMap { index in
             clusters[..<index].flatMap { clashes(between: $0, and: clusters[index]) }
@@ -71,9 +95,9 @@ struct Placement {
         if name == other.service.configuration.cluster {
             found.append((.bad, "\(files) both have the name \(name); rename one cluster"))
         }
-        let shared = one.seats.first { seat in
+        let shared = one.seats.first { placed in
             other.seats.contains {
-                $0.host == seat.host && $0.peer.address.port == seat.peer.address.port
+                $0.host == placed.host && $0.peer.address.port == placed.peer.address.port
             }
         }
         if let shared {
@@ -82,11 +106,17 @@ struct Placement {
         return found
     }
 
-    /// For each machine that may fail, the worst pile of services that another order would avoid.
+    /// A line for each machine whose failure would cause an avoidable pile-up of services on
+    /// another machine.
+    ///
+    /// Each line describes the worst such pile-up. If no cluster ranks its machines by priority, a
+    /// single general warning replaces these lines.
     private var piles: [Line] {
         var machines: [Seat] = []
-        for seat in clusters.flatMap(\.seats)
-        where !machines.contains(where: { $0.machine == seat.machine }) { machines.append(seat) }
+        for placed in clusters.flatMap(\.seats)
+        where !machines.contains(where: { $0.machine == placed.machine }) {
+            machines.append(placed)
+        }
         let found = machines.compactMap { failed -> Line? in
             let candidates = machines.map { ($0.name, pile(on: $0.machine, after: failed.machine)) }
             guard let (target, names) = candidates.max(by: { $0.1.count < $1.1.count }),
@@ -107,16 +137,19 @@ struct Placement {
         ]
     }
 
-    /// The services that may run on a machine after a failure; empty unless one of them could run on
-    /// a machine that has at least two services fewer.
+    /// Returns the names of the services that may end up on the machine `target` if the machine
+    /// `failed` goes down.
+    ///
+    /// The result is empty unless the pile-up is avoidable, which means that one of these services
+    /// could run on a machine with at least two fewer services.
     private func pile(on target: String, after failed: String) -> [String] {
-        let places = clusters.map { cluster -> String? in
-            let favourites = cluster.favourites(after: failed)
-            return favourites.contains(target) ? target : favourites.first
+        let destinations = clusters.map { cluster -> String? in
+            let preferred = cluster.favourites(after: failed)
+            return preferred.contains(target) ? target : preferred.first
         }
-        let pile = zip(clusters, places).filter { $0.1 == target }.map(\.0)
-        let isAvoidable = pile.flatMap { $0.heirs(of: failed) }.contains { heir in
-            places.count { $0 == heir.machine } + 2 <= pile.count
+        let pile = zip(clusters, destinations).filter { $0.1 == target }.map(\.0)
+        let isAvoidable = pile.flatMap { $0.heirs(of: failed) }.contains { alternative in
+            destinations.count { $0 == alternative.machine } + 2 <= pile.count
         }
         return isAvoidable ? pile.map(\.service.name) : []
     }

@@ -6,9 +6,11 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-// The commands with `--all`.
+// The implementations of the commands that accept `--all`.
 extension Services {
-    /// Runs the command that the arguments name, which is one of those with the flag.
+    /// Runs the command that the arguments name for all clusters.
+    ///
+    /// The command must be one that accepts `--all`.
     func run(_ context: CommandContext) throws -> ExitStatus {
         switch context.arguments.command {
         case "state": try state(context)
@@ -21,6 +23,7 @@ extension Services {
         }
     }
 
+    /// Runs `state --all`, which prints a grid of all clusters and machines.
     private func state(_ context: CommandContext) throws -> ExitStatus {
         let outcomes = try each(context) { try $0.state() }
         let overview = Overview(
@@ -34,7 +37,8 @@ extension Services {
             reporting: outcomes.compactMap(\.problem))
     }
 
-    /// Prints what is wrong with each cluster, or else its verdict; then how they fit together.
+    /// Runs `check --all`, which prints each cluster's problems and summary, followed by any
+    /// conflicts between the clusters.
     private func check(_ context: CommandContext) throws -> ExitStatus {
         guard !context.isJSON else {
             throw context.arguments.mistake("check --json is about one cluster: use --cluster")
@@ -56,6 +60,9 @@ extension Services {
         return checklist.isGood ? .done : .no
     }
 
+    /// Runs `metrics --all`, which merges the metrics of all clusters into one text.
+    ///
+    /// With `--here`, clusters that have no peer on this machine are skipped.
     private func metrics(_ context: CommandContext) throws -> ExitStatus {
         let outcomes = try each(context) { context in
             let isSkipped =
@@ -72,29 +79,35 @@ extension Services {
 
     private static let noPeerHere = "no peer of any cluster has an address of this machine"
 
-    /// Changes this machine's peers in every cluster that has one.
+    /// Applies a drain or an undrain to this machine's peers in every cluster, and prints a line
+    /// for each cluster.
+    ///
+    /// `change` returns the message to print. It is not called for a cluster that has no peer on
+    /// this machine.
     private func steer(
         _ context: CommandContext,
         _ change: @escaping @Sendable (CommandContext, [NodeID], ClusterClient) throws -> String
     ) throws -> ExitStatus {
-        // Many hand-overs at once take longer than one.
+        // Use a longer default timeout, because many simultaneous hand-overs take longer than one.
         let outcomes = try each(context.waitingByDefault(.seconds(2))) { context -> String? in
             let client = try context.connect()
             let ids = try context.ownPeers(client)
             return ids.isEmpty ? nil : try change(context, ids, client)
         }
         for outcome in outcomes {
-            guard case .success(let done) = outcome.result else { continue }
-            try context.console.write("\(outcome.service.name): \(done ?? "no peer is here")\n")
+            guard case .success(let message) = outcome.result else { continue }
+            try context.console.write("\(outcome.service.name): \(message ?? "no peer is here")\n")
         }
-        let isElsewhere = outcomes.allSatisfy { $0.value == .some(nil) }
+        let hasNoLocalPeer = outcomes.allSatisfy { $0.value == .some(nil) }
         return finish(
-            reporting: outcomes.compactMap(\.problem) + (isElsewhere ? [Self.noPeerHere] : []))
+            reporting: outcomes.compactMap(\.problem) + (hasNoLocalPeer ? [Self.noPeerHere] : []))
     }
 }
 
 extension CommandContext {
-    /// The peer that the command line names, otherwise this machine's; empty if it has none.
+    /// Returns the peer that the command line names, or else the cluster's peers on this machine.
+    ///
+    /// The result is empty if the cluster has no peer on this machine.
     fileprivate func ownPeers(_ client: ClusterClient) throws -> [NodeID] {
         if let word = arguments.operands.first {
             return try peersHere(client, named: id(word, client), by: "")
@@ -103,13 +116,14 @@ extension CommandContext {
         try searchHere(client)
         let peers = client.configuration.peers
         let here = try client.peersHere()
-        // A name without an address might be this machine's.
+        // A host name that could not be resolved might be this machine's name.
         if here.isEmpty, let problem = peers.indices.compactMap(client.lookupProblem).first {
             throw CommandError("cannot tell whether a peer is here: \(problem)")
         }
         return here.map { peers[$0].id }
     }
 
+    /// Undrains the given peers, and returns the message to print.
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
         for id in ids { _ = try demand(.undrain, of: id, client) }
         return "\(Machines(client.configuration).names(ids)) may lead"

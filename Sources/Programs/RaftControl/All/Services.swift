@@ -3,28 +3,42 @@ internal import RaftPOSIX
 internal import RaftConfiguration
 
 extension Flag {
+    /// The flag that applies a command to every cluster on this machine.
     static let all = Flag(
         "--all", "for every *.json in /etc/raft, or in the directory that --config names")
 }
 
-/// The clusters of one directory, which `--all` applies a command to.
+/// The clusters whose files are in one directory, usually `/etc/raft`, for commands that run with
+/// `--all`.
+///
+/// A machine can run several services, each with its own cluster and cluster file. This type loads
+/// those files, and `runConcurrently(_:_:)` runs a command for all clusters at once. A broken file
+/// or a failing cluster does not keep the command from handling the other clusters, but it does
+/// make the exit status 1.
 struct Services {
+    /// One cluster in the directory, with the path and the contents of its cluster file.
     struct Service: Sendable {
-        /// The cluster's name; if an earlier file has that name too, the name of its own file.
+        /// The name under which the cluster appears in the output.
+        ///
+        /// This is the cluster's name, or its file name if an earlier file uses the same cluster
+        /// name.
         let name: String
         let path: String
         let configuration: ClusterConfiguration
     }
 
-    /// The clusters, in the order of their files' names.
+    /// The clusters that were loaded, sorted by file name.
     private(set) var all: [Service] = []
 
-    /// Why the other files cannot be used, a sentence each that names the file.
+    /// An error message for each file that could not be loaded.
     private(set) var problems: [String] = []
 
-    /// Reads every file; a link such as `cluster.json` to another file is not another cluster.
+    /// Loads every `*.json` file in the given directory, or in `/etc/raft` if it is `nil`.
     ///
-    /// - Throws: ``CommandError``, if the directory has no cluster.
+    /// A file that is also reachable through a symbolic link, such as `cluster.json`, is loaded
+    /// only once.
+    ///
+    /// - Throws: `CommandError` if the directory contains no usable cluster file.
     init(in given: String?) throws {
         let directory = given ?? ClusterConfiguration.systemDirectory
         var seen: Set<String> = []
@@ -48,6 +62,7 @@ struct Services {
         }
     }
 
+    /// Loads one cluster file, and adds either the cluster or the reason why the file is unusable.
     private mutating func add(_ fileName: String, at path: String) {
         do throws(ConfigurationError) {
             let configuration = try ClusterConfiguration.load(path)
@@ -61,23 +76,29 @@ struct Services {
 }
 
 extension Services {
-    /// What a command has done for one cluster.
+    /// The result of running a command for one cluster, together with its captured output.
     struct Outcome<Value: Sendable>: Sendable {
         let service: Service
-        /// What it has printed.
+        /// The text that the command has written to standard output.
         let text: String
         let result: Result<Value, any Error>
 
+        /// The command's result, or `nil` if it has failed.
         var value: Value? { try? result.get() }
 
-        /// The error, in a sentence that names the cluster.
+        /// The error message, prefixed with the cluster's name.
+        ///
+        /// It is `nil` if the command has succeeded.
         var problem: String? {
             guard case .failure(let error) = result else { return nil }
             return "\(service.name): \("\(error)".printable)"
         }
     }
 
-    /// Runs an action for all clusters at once, so that together they take the time of the slowest.
+    /// Runs an action for every cluster, each on its own thread, and returns the outcomes in the
+    /// order of the clusters.
+    ///
+    /// The whole run takes only as long as the slowest cluster.
     func each<Value: Sendable>(
         _ context: CommandContext, _ action: @escaping @Sendable (CommandContext) throws -> Value
     ) throws -> [Outcome<Value>] {
@@ -94,25 +115,31 @@ extension Services {
         }
     }
 
-    /// Writes these problems and those of the files to standard error, and returns the exit status.
-    func finish(isGood: Bool = true, reporting others: [String] = []) -> ExitStatus {
-        for problem in problems + others { StandardStream.error.write("raftctl: \(problem)\n") }
-        return isGood && problems.isEmpty && others.isEmpty ? .done : .no
+    /// Prints the errors of unusable cluster files and the given errors on standard error, and
+    /// returns the exit status.
+    ///
+    /// The status is 0 only if there are no errors and `isGood` is true.
+    func finish(isGood: Bool = true, reporting commandErrors: [String] = []) -> ExitStatus {
+        for problem in problems + commandErrors {
+            StandardStream.error.write("raftctl: \(problem)\n")
+        }
+        return isGood && problems.isEmpty && commandErrors.isEmpty ? .done : .no
     }
 }
 
 extension CommandContext {
-    /// Runs an action for one cluster, and collects what it prints.
+    /// Runs an action with a copy of this context that points at one cluster, and captures its
+    /// standard output.
     fileprivate func run<Value: Sendable>(
         _ action: (CommandContext) throws -> Value, for service: Services.Service
     ) -> Services.Outcome<Value> {
         let printed = Locked<[UInt8]>([])
-        var own = self
-        own.configurationPath = service.path
-        own.console = Console(isTerminal: false, environment: Environment()) { bytes in
+        var clusterContext = self
+        clusterContext.configurationPath = service.path
+        clusterContext.console = Console(isTerminal: false, environment: Environment()) { bytes in
             printed.withLock { $0 += bytes }
         }
-        let result = Result { try action(own) }
+        let result = Result { try action(clusterContext) }
         let text = printed.withLock { String(decoding: $0, as: UTF8.self) }
         return Services.Outcome(service: service, text: text, result: result)
     }

@@ -6,13 +6,25 @@ internal import RaftPage
 internal import RaftVerdict
 internal import RaftWire
 
-/// The paths of `raftctl serve --all` that are about all clusters: `/`, `/state` and `/metrics`.
+/// Serves the paths of `raftctl serve --all` that combine all clusters, which are `/`, `/state` and
+/// `/metrics`.
+///
+/// A response needs fresh data from every cluster. While requests are waiting, `WebServer` calls
+/// `neededQueries(forClusterAt:paths:)` to learn what to query, and passes the results to
+/// `record(_:forClusterAt:)`. Once every cluster has contributed, `response(for:at:)` returns the
+/// response.
 struct StartPage {
     private let services: [Services.Service]
+    /// The error messages about clusters that cannot be served, which the page lists.
     private let problems: [String]
 
-    /// What each cluster has contributed to the requests that wait.
+    /// The state that each cluster has reported for the waiting requests.
+    ///
+    /// An element is `nil` until that cluster's query has finished.
     private var views: [ClusterView?]
+    /// The metrics that each cluster has reported for the waiting requests.
+    ///
+    /// An element is `nil` until that cluster's query has finished.
     private var metrics: [String?]
 
     init(_ services: [Services.Service], problems: [String]) {
@@ -22,19 +34,22 @@ struct StartPage {
         metrics = services.map { _ in nil }
     }
 
-    /// The queries that the cluster at this index still owes to requests for these paths.
+    /// Returns the queries that must still be sent to one cluster before the requests for the given
+    /// paths can be answered.
     func needs(of index: Int, for paths: [String]) -> [Questions.Kind] {
-        let needsView = views[index] == nil && paths.contains { $0 == "/" || $0 == "/state" }
+        let isViewRequested = paths.contains { $0 == "/" || $0 == "/state" }
+        let needsView = views[index] == nil && isViewRequested
         let needsMetrics = metrics[index] == nil && paths.contains("/metrics")
         return (needsView ? [.state] : []) + (needsMetrics ? [.metrics] : [])
     }
 
+    /// Stores the state or the metrics that a query to one cluster has returned.
     mutating func take(_ findings: ClusterSite.Findings, of index: Int) {
         views[index] = findings.view ?? views[index]
         metrics[index] = findings.metrics ?? metrics[index]
     }
 
-    /// The response for a path; `nil` until every cluster has contributed.
+    /// Returns the response for a path, or `nil` if the data of some cluster is still missing.
     func response(for path: String, at now: Instant) -> Response? {
         switch path {
         case "/": overview.map { page($0, at: now) }
@@ -45,7 +60,8 @@ struct StartPage {
         }
     }
 
-    /// Drops what no request waits for, so that the next one gets nothing old.
+    /// Discards the data that no waiting request needs, so that a later request does not get stale
+    /// data.
     mutating func forget(keepingFor paths: [String]) {
         if !paths.contains(where: { $0 == "/" || $0 == "/state" }) {
             views = views.map { _ in nil }
@@ -53,6 +69,7 @@ struct StartPage {
         if !paths.contains("/metrics") { metrics = metrics.map { _ in nil } }
     }
 
+    /// The grid of all clusters, or `nil` if the state of some cluster is still missing.
     private var overview: Overview? {
         let rows = zip(services, views).compactMap { service, view in
             view.map { Overview.Row(service: service, view: $0) }
@@ -60,6 +77,7 @@ struct StartPage {
         return rows.count == services.count ? Overview(rows: rows) : nil
     }
 
+    /// The merged metrics of all clusters, or `nil` if those of some cluster are still missing.
     private var exposition: Exposition? {
         guard !metrics.contains(nil) else { return nil }
         var exposition = Exposition()
@@ -69,14 +87,24 @@ struct StartPage {
 }
 
 extension StartPage {
-    /// The grid of `raftctl state --all`, below what is wrong.
+    /// Renders the HTML start page, which lists any problems above the grid of `raftctl state
+    /// --all`.
     private func page(_ overview: Overview, at now: Instant) -> Response {
         let headlines = overview.rows.map { headline(of: $0, at: now) }
-        let troubled = headlines.count { $0.tone != .good } + problems.count
+        let unhealthyCount = headlines.count { $0.tone != .good } + problems.count
         let total = counted(headlines.count + problems.count, "service")
         let isBad = !problems.isEmpty || headlines.contains { $0.tone == .bad }
-        let tone: Tone = isBad ? .bad : troubled > 0 ? .warning : .good
-        let title = troubled == 0 ? "All is well with \(total)" : "Look at \(troubled) of \(total)"
+        let tone: Tone =
+            if isBad {
+                .bad
+            } else if unhealthyCount > 0 {
+                .warning
+            } else {
+                .good
+            }
+        let title =
+            unhealthyCount == 0
+            ? "All is well with \(total)" : "Look at \(unhealthyCount) of \(total)"
         let findings =
             zip(overview.rows, headlines).flatMap { row, headline in
                 headline.findings.map { $0.html(about: row.service.name) }
@@ -97,17 +125,22 @@ extension StartPage {
         return Response(.ok, .html, page.html, policy: page.policy + "; frame-ancestors 'none'")
     }
 
-    /// A service's headline, with a duration in place of the marks that the live page fills in.
+    /// Returns the one-line status of a cluster for the start page.
+    ///
+    /// The start page is static, so a fixed duration replaces the `{since}` and `{for}`
+    /// placeholders that a cluster's live page fills in.
     private func headline(of row: Overview.Row, at now: Instant) -> Headline {
         var watch = ServiceWatch(Machines(row.service.configuration))
         var headline = watch.headline(for: row.view, at: now)
-        for mark in ["since {since}", "for {for}"] where headline.text.hasSuffix(mark) {
-            let span = now - (headline.since ?? now)
-            headline.text = "\(headline.text.dropLast(mark.count))for \(span.inWords)"
+        for placeholder in ["since {since}", "for {for}"] where headline.text.hasSuffix(placeholder)
+        {
+            let duration = now - (headline.since ?? now)
+            headline.text = "\(headline.text.dropLast(placeholder.count))for \(duration.inWords)"
         }
         return headline
     }
 
+    /// Returns the HTML table row for one cluster.
     private func html(of row: Overview.Row, _ headline: Headline, in overview: Overview) -> String {
         let name = row.service.name.inHTML
         let cells = overview.cells(of: row).map {
@@ -119,6 +152,7 @@ extension StartPage {
 }
 
 extension Headline.Remark {
+    /// Returns this finding as an HTML list item that begins with the service's name.
     fileprivate func html(about service: String) -> String {
         #"<li data-tone="\#(tone.rawValue)"><b>\#(service.inHTML): \#(cause.inHTML)</b>"#
             + ": \(remedy.inHTML).</li>"
@@ -126,7 +160,7 @@ extension Headline.Remark {
 }
 
 extension String {
-    /// The text with references for the characters that HTML would interpret.
+    /// The text with the characters that are special in HTML replaced by character references.
     fileprivate var inHTML: String {
         unicodeScalars.map { "&<>\"'".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }
             .joined()

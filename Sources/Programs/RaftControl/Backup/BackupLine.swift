@@ -1,31 +1,36 @@
 internal import RaftJSON
 internal import RaftStore
 
-/// One line of a backup: a key and its value.
+/// One line of a backup from `raftctl export`, which holds a key and its value.
 struct BackupLine: Hashable {
     let key: StoreKey
     let value: [UInt8]
 
-    /// How many lines its file must have; only `export --output` writes this.
+    /// The total number of keys in the export that this line belongs to, for detecting a truncated
+    /// file.
+    ///
+    /// It is `nil` unless the line was written by `export --output`.
     var exportedKeys: UInt64?
 
-    /// The name of the field for ``exportedKeys``.
+    /// The name of the JSON field that holds `exportedKeys`.
     static let countField = "exportedKeys"
 
-    /// How many bytes of the store's limit the key uses.
+    /// The number of bytes that this key and value count towards the store's size limit.
     var cost: Int { StoreLimits.cost(of: key, value) }
 
-    /// Why a line is invalid.
+    /// The reason why a line of a backup is invalid, and where in the line the problem is.
     struct Mistake: Error, Hashable {
         let problem: StoreProblem
 
-        /// The column, as editors count it; `nil` if the whole line is meant.
+        /// The column of the problem, counted in characters from 1 as in an editor.
+        ///
+        /// It is `nil` if the problem concerns the whole line.
         var column: Int?
     }
 }
 
 extension BackupLine {
-    /// Parses a line; fields that say nothing about the key and its value are ignored.
+    /// Parses one line of a backup, ignoring any JSON fields that the import does not need.
     init(_ line: LineReader.Line) throws(Mistake) {
         let object: JSONValue
         do throws(JSONProblem) {
@@ -40,6 +45,10 @@ extension BackupLine {
         }
     }
 
+    /// Reads the key and the value from a line's JSON object.
+    ///
+    /// Exports from etcd and Consul are rejected, because their Base64 values would otherwise be
+    /// imported as plain text.
     private init(_ object: JSONValue) throws(StoreProblem) {
         guard !object.isDocument else { throw .oneDocument }
         guard let name = try object.string("key") else { throw .lacking("key") }
@@ -64,32 +73,37 @@ extension BackupLine {
 }
 
 extension BackupLine.Mistake {
-    /// Explains why a line is not JSON.
+    /// Turns a JSON syntax error into a message that names the likely cause, such as a truncated
+    /// file or the wrong encoding.
     fileprivate init(_ error: JSONProblem, in line: LineReader.Line) {
         let bytes = line.bytes
         let offset = error.offset
-        let words = bytes.filter { $0 != 0x20 && $0 != 0x09 }
-        let valid = zip(bytes, String(decoding: bytes, as: UTF8.self).utf8).prefix { $0 == $1 }
-            .count
-        // The parser stops at the start of an escape or a word that is cut off.
-        let isCutOff =
-            offset == bytes.count || bytes.count - offset < 6 && !bytes[offset...].contains(0x7D)
+        let nonBlank = bytes.filter { $0 != 0x20 && $0 != 0x09 }
+        let validUTF8Count =
+            zip(bytes, String(decoding: bytes, as: UTF8.self).utf8).prefix { $0 == $1 }.count
+        // If an escape sequence or a literal such as `true` is cut off, the parser stops at its
+        // start, a few bytes before the end of the line.
+        let stopsNearEnd = bytes.count - offset < 6 && !bytes[offset...].contains(0x7D)
+        let isCutOff = offset == bytes.count || stopsNearEnd
         let isEscape = ["an escape that JSON knows", "four hexadecimal digits"].contains(
             error.expected)
-        if words.first == UInt8(ascii: "[") || words == [UInt8(ascii: "{")] && line.isEnded {
+        let beginsMultilineObject = nonBlank == [UInt8(ascii: "{")] && line.isEnded
+        if nonBlank.first == UInt8(ascii: "[") || beginsMultilineObject {
             self.init(problem: .oneDocument)
-        } else if words.first == UInt8(ascii: "{"), !line.isEnded, isCutOff,
+        } else if nonBlank.first == UInt8(ascii: "{"), !line.isEnded, isCutOff,
             error.expected != "the end of the file"
         {
             self.init(problem: .invalid("the file ends in the middle of a line"))
-        } else if valid < bytes.count {
-            self.init("this character is not UTF-8: save the file as UTF-8", at: valid, in: bytes)
+        } else if validUTF8Count < bytes.count {
+            self.init(
+                "this character is not UTF-8: save the file as UTF-8", at: validUTF8Count, in: bytes
+            )
         } else if isEscape, let start = bytes[..<offset].lastIndex(of: UInt8(ascii: "\\")) {
             let escape = String(decoding: bytes[start...], as: UTF8.self)
                 .prefix(error.expected.hasPrefix("four") ? 6 : 2).prefix { $0 != "\"" }
             self.init(
                 #"\#(escape) is no valid escape: write a backslash as \\"#, at: start, in: bytes)
-        } else if words.first == UInt8(ascii: "{") {
+        } else if nonBlank.first == UInt8(ascii: "{") {
             let expected = error.expected == "the end of the file" ? "the end of the line" : nil
             self.init("expected \(expected ?? error.expected)", at: offset, in: bytes)
         } else {
@@ -97,6 +111,7 @@ extension BackupLine.Mistake {
         }
     }
 
+    /// Creates an error for the given byte offset in a line, converting the offset to a column.
     private init(_ message: String, at offset: Int, in bytes: [UInt8]) {
         let column = String(decoding: bytes[..<offset], as: UTF8.self).count + 1
         self.init(problem: .invalid(message), column: column)
@@ -104,14 +119,18 @@ extension BackupLine.Mistake {
 }
 
 extension JSONValue {
-    /// Whether this holds a list of keys, instead of being one.
+    /// Whether this value is a whole document that contains a list of entries, rather than a single
+    /// entry.
     fileprivate var isDocument: Bool {
         if case .list = self { return true }
         guard case .object(let members) = self, self["key"] == nil else { return false }
         return members.contains { if case .list = $0.value { true } else { false } }
     }
 
-    /// Whether this has Consul's fields and no others: a number in `flags`, and then Base64 in `value`.
+    /// Whether this object looks like an entry from Consul's export.
+    ///
+    /// Such an entry has a number in `flags`, followed by Base64 in `value`, and no fields that
+    /// Consul does not write.
     fileprivate var isOfConsul: Bool {
         guard case .object(let members) = self, case .number? = self["flags"] else { return false }
         let names = members.map(\.key).filter { !["key", "namespace", "partition"].contains($0) }
@@ -123,7 +142,9 @@ extension JSONValue {
         }
     }
 
-    /// The text in a field; `nil` if the field is not there, or null.
+    /// Returns the string in the named field, or `nil` if the field is missing or null.
+    ///
+    /// It is an error if the field occurs twice or has another type.
     fileprivate func string(_ name: String) throws(StoreProblem) -> String? {
         guard case .object(let members) = self else { return nil }
         guard members.count(where: { $0.key == name }) <= 1 else {
@@ -144,19 +165,23 @@ extension JSONValue {
 extension StoreProblem {
     fileprivate static func invalid(_ message: String) -> Self { Self(.badRequest, message) }
 
+    /// The error for a line that is not a JSON object.
     fileprivate static let noEntry = invalid(#"expected {"key":"…","value":"…"}"#)
 
     fileprivate static func lacking(_ field: String) -> Self {
         invalid("\(noEntry.message), but \(field) is missing or null")
     }
 
+    /// The error for a file that is one JSON document instead of one object per line.
     fileprivate static let oneDocument = invalid(
         "this is one JSON document; import takes one object on each line, as jq -c prints them")
 
+    /// The error for a file that was exported from Consul, with the command that converts it.
     fileprivate static let ofConsul = invalid(
         "flags shows that this is Consul's export, and its Base64 belongs in value64; convert it "
             + #"with jq -c '{key, value64: (.value // "")}'"#)
 
+    /// The error for a file that was exported from etcd, with the command that converts it.
     fileprivate static let ofEtcd = invalid(
         "create_revision shows that this is etcd's output, with keys and values in Base64; convert "
             + #"it with jq -c '{key: (.key | @base64d), value64: (.value // "")}'"#)

@@ -1,24 +1,33 @@
 internal import RaftCommandLine
 internal import RaftStore
 
-/// Checks a file for `import` as its bytes arrive, and so never holds more than a store can.
+/// Parses and validates a backup for `raftctl import` as its bytes arrive.
+///
+/// Reading fails as soon as the keys exceed the store's size limit, so the reader never holds more
+/// data than a store can.
 struct BackupReader {
-    /// The most bytes that a file may have, so that an endless one ends: many times a full store.
+    /// The maximum size of a backup in bytes, which is many times the size of a full store.
+    ///
+    /// The limit makes sure that reading an endless stream comes to an end.
     static let longestFile = 1 << 26
 
-    /// The file's name in errors.
+    /// The name of the file as it appears in error messages.
     private let name: String
 
     private var reader = LineReader()
     private var lines: [BackupLine] = []
+    /// The keys read so far, for detecting duplicates.
     private var keys: Set<StoreKey> = []
-    private var (bytesRead, cost) = (0, 0)
+    private var bytesRead = 0
+
+    /// The number of bytes that the lines so far would count towards the store's size limit.
+    private var cost = 0
 
     init(of path: String) { name = path == "-" ? "standard input" : path.printable }
 
-    /// Takes the next bytes of the file.
+    /// Parses the next chunk of the file.
     ///
-    /// - Throws: The first mistake, with its line.
+    /// - Throws: An error that describes the first problem and gives its line number.
     mutating func take(_ bytes: [UInt8]) throws(StoreProblem) {
         bytesRead += bytes.count
         guard bytesRead <= Self.longestFile else {
@@ -28,12 +37,14 @@ struct BackupReader {
         for line in try split(bytes) { try add(line) }
     }
 
-    /// Ends the file, and returns its lines.
+    /// Parses the rest of the input at the end of the file, and returns all lines.
     ///
-    /// - Throws: A mistake in the last line, or that lines of an export are missing.
+    /// - Throws: An error if the last line is invalid, or if the file has fewer keys than were
+    ///   exported.
     mutating func finish() throws(StoreProblem) -> [BackupLine] {
         for line in try split(nil) { try add(line) }
-        // Several exports may have been joined, and lines may have been added by hand.
+        // Count the lines of each export separately, because several exports may have been
+        // concatenated, and lines may have been added by hand.
         let counts = lines.compactMap(\.exportedKeys)
         let found = Dictionary(counts.map { ($0, UInt64(1)) }, uniquingKeysWith: +)
         guard let count = counts.first(where: { found[$0, default: 0] < $0 }) else { return lines }
@@ -44,6 +55,8 @@ struct BackupReader {
                 + "jq -c 'del(.\(BackupLine.countField))'")
     }
 
+    /// Passes a chunk to the line reader, or `nil` at the end of the file, and returns the lines
+    /// that it completes.
     private mutating func split(_ bytes: [UInt8]?) throws(StoreProblem) -> [LineReader.Line] {
         do throws(LineReader.Failure) {
             return try reader.take(bytes)
@@ -62,24 +75,26 @@ struct BackupReader {
         }
     }
 
+    /// Parses one line and keeps it, unless its key is a duplicate or would overflow the store.
     private mutating func add(_ text: LineReader.Line) throws(StoreProblem) {
-        var place: String { "\(name), line \(text.number)" }
+        var location: String { "\(name), line \(text.number)" }
         let line: BackupLine
         do throws(BackupLine.Mistake) {
             line = try BackupLine(text)
         } catch {
             var problem = error.problem
-            problem.message = "\(place)\(error.column.map { ", column \($0)" } ?? ""): \(problem)"
+            problem.message =
+                "\(location)\(error.column.map { ", column \($0)" } ?? ""): \(problem)"
             throw problem
         }
         guard keys.insert(line.key).inserted else {
-            throw StoreProblem(.badRequest, "\(place): the key comes twice", key: line.key)
+            throw StoreProblem(.badRequest, "\(location): the key comes twice", key: line.key)
         }
         cost += line.cost
         guard cost <= StoreLimits.storeBytes else {
             throw StoreProblem(
                 .full,
-                "\(place): the keys up to here need more than the \(StoreLimits.storeBytes) bytes "
+                "\(location): the keys up to here need more than the \(StoreLimits.storeBytes) bytes "
                     + "of a full store; nothing was written", limit: StoreLimits.storeBytes)
         }
         lines.append(line)

@@ -1,40 +1,57 @@
-/// Cuts a text into lines as its bytes arrive, and keeps only the line that is not complete.
+/// Splits text into lines as its bytes arrive, buffering only the current incomplete line.
 ///
-/// The text may be in UTF-8 or UTF-16. A line may end with LF, CR LF, or CR alone.
+/// The text may be in UTF-8 or UTF-16. A line may end with LF, CR LF, or CR alone. Blank lines are
+/// skipped.
 struct LineReader {
-    /// A line that is not blank.
+    /// One non-blank line of the input.
     struct Line: Hashable {
-        /// Its number; the first line is 1.
+        /// The line number, counted from 1.
         var number = 1
 
-        /// Its text in UTF-8, which may be invalid, without a byte-order mark.
+        /// The line's text in UTF-8, without a byte-order mark or line terminator.
+        ///
+        /// The bytes are not validated.
         var bytes: [UInt8] = []
 
-        /// Whether a line end follows.
+        /// Whether the line ends with a line terminator, which the last line of a file may lack.
         var isEnded = true
     }
 
+    /// A reason why the input cannot be split into lines.
     enum Failure: Error, Hashable {
+        /// The line with this number is longer than `maximumLineLength`.
         case longLine(number: Int)
+        /// The input is in UTF-32, which is not supported.
         case utf32
+        /// The input begins with the signature of a gzip, zstd, xz, bzip2 or zip file.
         case compressed
     }
 
+    /// The encoding of the input, which is UTF-8 or one of the two byte orders of UTF-16.
     private enum Encoding { case utf8, littleEndian, bigEndian }
 
-    /// The longest line, in bytes: the longest key and value take 0.4 MiB if each byte is escaped.
+    /// The maximum length of a line in bytes.
+    ///
+    /// The longest key and value together take 0.4 MiB if every byte is escaped.
     static let longestLine = 1 << 20
 
-    /// The encoding; `nil` until the first four bytes have arrived.
+    /// The detected encoding of the input.
+    ///
+    /// It is `nil` until the first four bytes have arrived.
     private var encoding: Encoding?
 
-    /// The bytes that cannot be decoded without the next ones.
+    /// The bytes that cannot be decoded until more input arrives.
     private var undecoded: [UInt8] = []
 
+    /// The line that is currently being read.
     private var line = Line()
+    /// Whether the last byte was a CR, so that an LF at the start of the next chunk does not count
+    /// as another line.
     private var isAfterReturn = false
 
-    /// Takes the next bytes, or `nil` at the end, and returns the lines that are complete.
+    /// Consumes the next chunk of input, and returns the lines that it completes.
+    ///
+    /// Pass `nil` at the end of the input.
     mutating func take(_ bytes: [UInt8]?) throws(Failure) -> [Line] {
         undecoded += bytes ?? []
         guard encoding != nil || undecoded.count >= 4 || bytes == nil else { return [] }
@@ -45,7 +62,10 @@ struct LineReader {
         return lines
     }
 
-    /// JSON begins with ASCII, so in UTF-16 one of the first two bytes is zero, even without a mark.
+    /// Detects the encoding from the first four bytes of the input.
+    ///
+    /// JSON begins with an ASCII character, so in UTF-16 one of the first two bytes is zero even if
+    /// there is no byte-order mark.
     private static func encoding(of start: [UInt8]) throws(Failure) -> Encoding {
         let signatures: [[UInt8]] = [
             [0x1F, 0x8B], [0x28, 0xB5, 0x2F, 0xFD], [0xFD, 0x37, 0x7A, 0x58], Array("BZh".utf8),
@@ -61,7 +81,9 @@ struct LineReader {
         }
     }
 
-    /// Takes the bytes that can be decoded, as UTF-8; invalid UTF-16 becomes invalid UTF-8.
+    /// Removes as many buffered bytes as can be decoded, and returns them as UTF-8.
+    ///
+    /// Invalid UTF-16 becomes invalid UTF-8, so that the parser reports it.
     private mutating func decode(isLast: Bool) -> [UInt8] {
         guard encoding != .utf8 else {
             defer { undecoded = [] }
@@ -81,11 +103,14 @@ struct LineReader {
             switch decoder.decode(&rest) {
             case .scalarValue(let scalar): UTF8.encode(scalar) { text.append($0) }
             case .error: text.append(0xFF)
-            case .emptyInput: return isLast && !undecoded.isEmpty ? text + [0xFF] : text
+            case .emptyInput:
+                let endsWithOddByte = isLast && !undecoded.isEmpty
+                return endsWithOddByte ? text + [0xFF] : text
             }
         }
     }
 
+    /// Appends UTF-8 text to the current line, and returns the lines that the text completes.
     private mutating func split(_ text: [UInt8]) throws(Failure) -> [Line] {
         var lines: [Line] = []
         var start = 0
@@ -101,7 +126,8 @@ struct LineReader {
             }
             guard end < text.count else { break }
             if !line.bytes.isEmpty { endLine(into: &lines) }
-            // Takes the line ends that follow in one step, because there may be millions.
+            // Skip all consecutive line terminators in one tight loop, because there may be
+            // millions.
             var number = line.number
             var isReturn = isAfterReturn
             while end < text.count, text[end] == 0x0A || text[end] == 0x0D {
@@ -116,7 +142,10 @@ struct LineReader {
         return lines
     }
 
-    /// Any line may begin with a mark, because files may have been joined.
+    /// Appends the current line to `lines` unless it is blank, and starts a new one.
+    ///
+    /// A byte-order mark is removed from every line, not just the first, because several files may
+    /// have been concatenated.
     private mutating func endLine(into lines: inout [Line]) {
         if line.bytes.starts(with: "\u{FEFF}".utf8) { line.bytes.removeFirst(3) }
         if line.bytes.contains(where: { $0 != 0x20 && $0 != 0x09 }) { lines.append(line) }

@@ -2,16 +2,20 @@ internal import Raft
 internal import RaftJSON
 internal import RaftStore
 
-/// Writes the lines of a backup into the store.
+/// Writes the keys and values of a backup into the store, for `raftctl import`.
 struct StoreImport {
     let lines: [BackupLine]
 
-    /// Whether a key with another value is replaced; otherwise it is an error.
+    /// Whether to replace a key that already exists with a different value.
+    ///
+    /// If this is false, such a key is an error.
     var overwrites = false
 
-    /// Writes the keys that differ, in several requests, and returns their number.
+    /// Writes the keys whose values differ from the store's, in batches, and returns how many were
+    /// written.
     ///
-    /// Other store errors mean that nothing changed, so an error here says how many were written.
+    /// An error from the store usually means that nothing was changed. An import can fail halfway,
+    /// so its error says how many keys were already written.
     func write(to store: any StoreAccess) throws -> Int {
         var written = 0
         do {
@@ -24,7 +28,8 @@ struct StoreImport {
                         batch.map { .put($0.key, value: $0.value) })
                     written += batch.count
                 } catch let problem as StoreProblem where problem.kind == .conflict {
-                    // Another client has written one of the keys meanwhile.
+                    // Another client has written one of the keys in the meantime, so compare with
+                    // the store again.
                     rest = Self.batches(of: try differences(from: store))[...]
                 }
             }
@@ -37,22 +42,29 @@ struct StoreImport {
         return written
     }
 
-    /// The lines to write, if they all fit; those that make room come first.
+    /// Returns the lines whose values differ from the store's, in the order in which to write them.
+    ///
+    /// Lines that shrink a value come first, so that the store does not fill up halfway through the
+    /// import.
+    ///
+    /// - Throws: `StoreProblem` if the result would not fit in the store, or if a key has another
+    ///   value and `overwrites` is false.
     private func differences(from store: any StoreAccess) throws -> [BackupLine] {
         let present = try store.listing(of: "", hasValues: true).elements
-        let found = Dictionary(uniqueKeysWithValues: present.map { ($0.key, $0) })
-        let differing = lines.filter { found[$0.key]?.value != $0.value }
-        if !overwrites, let element = differing.lazy.compactMap({ found[$0.key] }).first {
+        let existing = Dictionary(uniqueKeysWithValues: present.map { ($0.key, $0) })
+        let differing = lines.filter { existing[$0.key]?.value != $0.value }
+        if !overwrites, let element = differing.lazy.compactMap({ existing[$0.key] }).first {
             throw StoreProblem(
                 .conflict,
                 "the key \("\(element.key)".quoted) has another value; replace it with --overwrite, "
                     + "or leave it out", key: element.key, revision: element.revision)
         }
-        func growth(_ line: BackupLine) -> Int { line.cost - (found[line.key]?.cost ?? 0) }
+        func growth(_ line: BackupLine) -> Int { line.cost - (existing[line.key]?.cost ?? 0) }
         try Self.checkRoom(for: differing.map(growth).reduce(0, +), beside: present)
         return differing.filter { growth($0) < 0 } + differing.filter { growth($0) >= 0 }
     }
 
+    /// Throws if the store cannot grow by `bytes` in addition to the keys that it already has.
     private static func checkRoom(for bytes: Int, beside present: [StoreListing.Element]) throws {
         let room = StoreLimits.storeBytes - present.map(\.cost).reduce(0, +)
         guard bytes > room else { return }
@@ -62,13 +74,17 @@ struct StoreImport {
                 + "keys first", limit: StoreLimits.storeBytes)
     }
 
-    /// Divides the lines into requests within the limits: each line takes a condition and a change.
+    /// Divides the lines into batches that each fit in one store request.
+    ///
+    /// Each line becomes a condition and a change, so it uses two of the request's parts, and its
+    /// key is counted twice.
     static func batches(of lines: [BackupLine]) -> [[BackupLine]] {
         var batches: [[BackupLine]] = []
         var room = 0
         for line in lines {
             let bytes = 2 * line.key.bytes.count + line.value.count
-            if bytes > room || (batches.last?.count ?? 0) * 2 >= StoreLimits.requestParts {
+            let partsInBatch = (batches.last?.count ?? 0) * 2
+            if bytes > room || partsInBatch >= StoreLimits.requestParts {
                 batches.append([])
                 room = StoreLimits.requestBytes
             }
@@ -80,5 +96,6 @@ struct StoreImport {
 }
 
 extension StoreListing.Element {
+    /// The number of bytes that this key and value count towards the store's size limit.
     fileprivate var cost: Int { StoreLimits.cost(of: key, value ?? []) }
 }

@@ -8,6 +8,8 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl check` command, which checks the cluster file, the peers, the network and the
+    /// service.
     static let check = Command(
         syntax: CommandSyntax(
             "check", "check the configuration, the names, the peers and the round trips",
@@ -33,11 +35,15 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Checks one cluster; the list has what is in order, then the findings, then the summary.
+    /// Runs all checks on one cluster, and returns the verdict on its health and the checklist to
+    /// print.
+    ///
+    /// The checklist begins with the checks that passed, continues with the findings, and ends with
+    /// a summary.
     func check(_ client: ClusterClient) throws -> (verdict: Verdict, checklist: Checklist) {
         let file = client.configuration
         try client.resolveNames(until: deadline)
-        var found =
+        var extraFindings =
             findings(in: file) + client.addressProblems.map { Finding(.badFile, detail: $0) }
         var (view, roundTrips) = try client.examine(
             until: .now + timeout, isGood: \.verdict.isSettled)
@@ -55,22 +61,23 @@ extension CommandContext {
                 continue
             }
             if let other = client.otherAddress(ofPeerAt: index) {
-                found.append(Finding(.otherAddress, [peer.id], detail: "\(other)"))
+                extraFindings.append(Finding(.otherAddress, [peer.id], detail: "\(other)"))
                 continue
             }
-            let span = roundTrips[index].map { " in \($0.milliseconds) ms" } ?? ""
+            let roundTripText = roundTrips[index].map { " in \($0.milliseconds) ms" } ?? ""
             checklist.add(
                 .good,
-                "peer \(peer.id) at \(peer.peer.address) answers\(span): \(report.role.rawValue) in term \(report.term)"
+                "peer \(peer.id) at \(peer.peer.address) answers\(roundTripText): \(report.role.rawValue) in term \(report.term)"
             )
         }
-        // Ten attempts at least, so that random losses do not look like a narrow path.
-        found += try client.peersBehindNarrowPath(
+        // Allow enough time for at least ten attempts, so that random packet loss does not look
+        // like a path that drops long datagrams.
+        extraFindings += try client.peersBehindNarrowPath(
             among: view.peers.indices.filter { view.peers[$0].report != nil },
             patience: max(timeout, .seconds(1))
         ).map { Finding(.narrowPath, [view.peers[$0].id]) }
         let verdict = Verdict(
-            view, adding: found + view.findings(roundTrips: roundTrips, file.timing))
+            view, adding: extraFindings + view.findings(roundTrips: roundTrips, file.timing))
         for finding in verdict.findings {
             checklist.add(finding.severity.mark, verdict.text(of: finding))
         }
@@ -78,6 +85,7 @@ extension CommandContext {
         return (verdict, checklist)
     }
 
+    /// Returns the errors and warnings that follow from the cluster file alone.
     private func findings(in file: ClusterConfiguration) -> [Finding] {
         let advice = [
             file.unsignedAdvice(keyFile: arguments.value(.keyFile) ?? file.keyFile)
@@ -90,9 +98,11 @@ extension CommandContext {
 }
 
 extension ClusterView {
-    /// A finding if a leader on this machine could not renew its lease in time with these round trips.
+    /// Returns a finding if, at the given round-trip times, a leader on this machine could not
+    /// renew its lease in time.
     ///
-    /// If the peers guard a command, the lease must be renewed before the command is asked to end.
+    /// If the peers run a service, the limit is tighter. The service is asked to stop some time
+    /// before the lease expires, so the lease must be renewed before then.
     func findings(roundTrips: [Duration?], _ timing: Timing) -> [Finding] {
         var timing = timing
         if reports.contains(where: { $0.command != nil }) {

@@ -6,14 +6,32 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-/// Drains peers of one cluster, follows the service to another machine, and brings it back if it
-/// fails everywhere else.
+/// Carries out `raftctl drain` for one cluster, which moves the service away from some peers and
+/// keeps them from leading.
+///
+/// A drain has three stages:
+///
+/// 1. It waits until another peer could take over the service at once. If none can, it drains
+///    nothing.
+/// 2. It tells the peers to drain, and waits until another peer leads.
+/// 3. It follows the service until it has proved to work on another machine. If the service fails
+///    on all other machines, the drain is undone and the service is brought back.
+///
+/// Suppose that the service runs on peer 1, and that its configuration is broken on peers 2 and 3.
+/// If the command returned after stage 2, `raftctl drain && reboot` would take down the only
+/// machine on which the service works. Stage 3 instead sees the service fail on peers 2 and 3,
+/// undrains peer 1, transfers leadership back to it, and exits with an error.
+///
+/// `handOver()` is the entry point for a plain drain, and `vacateMachine()` for `drain --all`.
 struct Drain {
+    /// The ids of the peers to drain.
     private let ids: [NodeID]
     private let context: CommandContext
     private let client: ClusterClient
 
-    /// The peers that this command has itself drained already, so that an undo lifts that too.
+    /// The peers that this run of `raftctl` has already drained before the hand-over began.
+    ///
+    /// If the drain has to be undone, these peers are undrained too.
     var drainedByThisCommand: [NodeID] = []
 
     private static let pollInterval = Duration.milliseconds(100)
@@ -24,13 +42,17 @@ struct Drain {
         self.client = client
     }
 
-    /// The drain of a leader, for which a service that is still starting elsewhere is a success.
+    /// Drains a peer that is the leader, and returns a message that says where the service has
+    /// moved.
+    ///
+    /// It counts as a success if the service is still starting on the new leader when the time runs
+    /// out.
     func handOver() throws -> String {
-        let before = try awaitSuccessor {
+        let viewBefore = try awaitSuccessor {
             let view = try viewWithOwnReports()
             return (view, view.obstacle(toHandingOverFrom: ids))
         }
-        let (status, view) = try moveService(from: before, usualWait: context.timeout)
+        let (status, view) = try moveService(from: viewBefore, usualWait: context.timeout)
         guard let leadership = view.agreement.leadership, status != .undecided else {
             throw serviceError(view)
         }
@@ -39,66 +61,77 @@ struct Drain {
         return "\(outcome); the service is still starting there: see raftctl state"
     }
 
-    /// The drain of `--all`, after which this machine may be switched off.
+    /// Drains this machine's peers for `drain --all`, and returns a message that names the leader.
+    ///
+    /// It succeeds only if this machine can be switched off afterwards, which means that the
+    /// service works elsewhere and that the other peers form a majority.
     func vacateMachine() throws -> String {
         guard ids.count < client.configuration.peers.count else {
             throw CommandError("all its peers are on this machine, so nothing was drained")
         }
-        let before = try awaitSuccessor {
+        let viewBefore = try awaitSuccessor {
             let deadline = Instant.now + context.timeout / 4
             let view = try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
             return (view, view.obstacle(toDraining: ids))
         }
-        let (status, served) = try moveService(from: before, usualWait: context.timeout * 2)
-        guard status == .works else { throw serviceError(served) }
-        let (found, view) = try client.leader(until: .now + context.timeout) {
+        let (status, viewAfterMove) = try moveService(
+            from: viewBefore, usualWait: context.timeout * 2)
+        guard status == .works else { throw serviceError(viewAfterMove) }
+        let (newLeader, view) = try client.leader(until: .now + context.timeout) {
             $1.obstacle(toLosing: ids) == nil
         }
-        guard let found else {
+        guard let newLeader else {
             let reason = view.obstacle(toLosing: ids) ?? view.verdict.summaryWithCause
             throw CommandError("\(subject) drained, but \(reason)")
         }
-        return "\(subject) drained; \(machines.describe(found))"
+        return "\(subject) drained; \(machines.describe(newLeader))"
     }
 
-    /// Waits until another peer could take the service over at once, and returns the last view.
+    /// Waits until another peer could take over the service at once, and returns the last view of
+    /// the cluster.
+    ///
+    /// `examine` returns a fresh view, and the finding that blocks a hand-over, if any. Only a
+    /// standby or a state machine that is still warming up is worth waiting for. Any other blocker
+    /// is an error.
     private func awaitSuccessor(_ examine: () throws -> (ClusterView, Finding?)) throws
         -> ClusterView
     {
         let deadline = serviceContext.deadline
         while true {
-            let (view, obstacle) = try examine()
-            guard let obstacle else { return view }
-            let isWarming =
-                obstacle.code == .standbysWarming || obstacle.code == .stateMachineWarming
+            let (view, blocker) = try examine()
+            guard let blocker else { return view }
+            let isWarming = blocker.code == .standbysWarming || blocker.code == .stateMachineWarming
             guard isWarming, .now < deadline else {
                 let wasDrained = ids.allSatisfy { view.report(of: $0)?.isDrained == true }
                 let outcome =
                     wasDrained
                     ? "\(subject) still drained, and the service was not moved"
                     : "nothing was drained"
-                throw CommandError("\(outcome), because \(view.verdict.text(of: obstacle))")
+                throw CommandError("\(outcome), because \(view.verdict.text(of: blocker))")
             }
             Poll.pause(for: Self.pollInterval)
         }
     }
 
-    /// Drains the peers, and waits until the service works elsewhere or the time runs out.
+    /// Drains the peers, and waits until the service works on another machine or the time runs out.
     ///
-    /// Without `--timeout`, another peer has `usualWait` to take over. It is an error if none does,
-    /// or if the service fails on all of them.
+    /// Another peer must become leader within `defaultTimeout`, or within `--timeout` if that is
+    /// given.
+    ///
+    /// - Throws: `CommandError` if no other peer takes over, or if the service fails on all other
+    ///   peers.
     private func moveService(from before: ClusterView, usualWait: Duration) throws
         -> (ServiceMove.Status, ClusterView)
     {
         var move = ServiceMove(awayFrom: ids, before: before, at: .now)
         try drainPeers(context.waitingByDefault(usualWait).restarted)
-        var patience = Patience(serviceContext)
+        var wait = Patience(serviceContext)
         while true {
             let view = try currentView()
-            patience.note(view)
+            wait.note(view)
             let status = move.update(with: view, at: .now)
             if status == .failed { throw undo(before: before, failure: view) }
-            if status == .works || .now >= patience.deadline + CommandReport.trial {
+            if status == .works || .now >= wait.deadline + CommandReport.trial {
                 return (status, view)
             }
             Poll.pause(for: Self.pollInterval)
@@ -120,34 +153,40 @@ struct Drain {
                 + "within \(waited); see raftctl state")
     }
 
-    /// Lifts this drain, but no earlier one, and returns the error that reports the outcome.
+    /// Undoes this drain after the service has failed everywhere else, and returns an error that
+    /// describes the outcome.
+    ///
+    /// Peers that were already drained before this command stay drained.
     private func undo(before: ClusterView, failure: ClusterView) -> CommandError {
-        let lifted = ids.filter {
+        let idsToUndrain = ids.filter {
             drainedByThisCommand.contains($0) || before.report(of: $0)?.isDrained == false
         }
-        guard let host = lifted.first(where: { before.report(of: $0)?.priority != 0 }) else {
+        guard let host = idsToUndrain.first(where: { before.report(of: $0)?.priority != 0 }) else {
             return serviceError(failure)
         }
         let cause = "the service does not work on another machine: \(obstacle(in: failure))"
         do {
-            for id in lifted { _ = try context.restarted.demand(.undrain, of: id, client) }
+            for id in idsToUndrain { _ = try context.restarted.demand(.undrain, of: id, client) }
         } catch {
             return CommandError("\(subject) still drained (\(error)), and \(cause); \(remedy)")
         }
-        let undone = "\(cause); the drain of \(machines.names(lifted)) was undone"
+        let undone = "\(cause); the drain of \(machines.names(idsToUndrain)) was undone"
         guard let leader = try? bringServiceBack(to: host) else {
             return CommandError("\(undone), but the service does not work yet; see raftctl state")
         }
         return CommandError("\(undone), and the service runs on \(machines.names([leader]))")
     }
 
-    /// Moves the leadership to a peer, and returns where the service works; `nil` if it does not.
+    /// Transfers leadership back to the peer `host`, and waits until the service works again.
+    ///
+    /// - Returns: The peer on which the service works, or `nil` if the time runs out or `host`
+    ///   loses leadership again.
     private func bringServiceBack(to host: NodeID) throws -> NodeID? {
-        var patience = Patience(serviceContext)
+        var wait = Patience(serviceContext)
         var hasLed = false
-        while .now < patience.deadline + CommandReport.trial {
+        while .now < wait.deadline + CommandReport.trial {
             let view = try currentView()
-            patience.note(view)
+            wait.note(view)
             if let leader = view.leaderReport?.id {
                 if view.obstacleToService(without: []) == nil { return leader }
                 if leader == host {
@@ -155,7 +194,8 @@ struct Drain {
                 } else if hasLed {
                     return nil
                 } else {
-                    // The leader refuses until it has heard of the undrain, and while it resigns.
+                    // The leader refuses the transfer until it learns of the undrain, and also
+                    // while it is stepping down. The loop simply tries again.
                     _ = try? context.restarted.ask(.transfer(to: host), of: leader, client)
                 }
             }
@@ -164,7 +204,11 @@ struct Drain {
         return nil
     }
 
-    /// A view in which the peers to drain have answered; without them, no safeguard would apply.
+    /// Polls until every peer that is to be drained has replied, and returns that view of the
+    /// cluster.
+    ///
+    /// Without those replies, the command could not tell that one of these peers leads, and would
+    /// skip the safety checks.
     private func viewWithOwnReports() throws -> ClusterView {
         let deadline = context.restarted.deadline
         while true {
@@ -183,27 +227,35 @@ struct Drain {
         try client.view(until: .now + .milliseconds(500)) { $0.isComplete }
     }
 
-    /// A standby that warms up and a health check take longer than a hand-over.
+    /// A context with a fresh deadline and a default timeout of 30 s, for steps that wait for the
+    /// service.
+    ///
+    /// Warming up a standby or passing a health check takes longer than a hand-over of leadership.
     private var serviceContext: CommandContext { context.waitingByDefault(.seconds(30)).restarted }
 }
 
-// The messages.
+// The parts of the drain's messages.
 extension Drain {
     private var machines: Machines { Machines(client.configuration) }
 
-    /// The beginning of a sentence, such as `db1 is`.
+    /// The names of the drained machines with a matching verb, such as `db1 is`, to begin a
+    /// message.
     private var subject: String { "\(machines.names(ids)) \(ids.count == 1 ? "is" : "are")" }
 
+    /// The advice that tells the user how to bring the service back to the drained machine.
     private var remedy: String {
         let raftctl = "raftctl --config \(context.configurationPath.inShell)"
         return "to run the service here, type: "
             + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
     }
 
+    /// Returns the reason why the service does not work without the drained peers.
     private func obstacle(in view: ClusterView) -> String {
         view.obstacleToService(without: ids) ?? view.verdict.summaryWithCause
     }
 
+    /// Returns the error for a drain that remains in effect although the service does not work
+    /// elsewhere.
     private func serviceError(_ view: ClusterView) -> CommandError {
         CommandError("\(subject) drained, but \(obstacle(in: view)); \(remedy)")
     }

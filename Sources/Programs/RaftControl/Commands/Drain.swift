@@ -7,6 +7,11 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl drain` command, which keeps a peer from leading, for example during
+    /// maintenance.
+    ///
+    /// A follower is drained with a single request. If the peer leads, `Drain` also moves the
+    /// service to another machine.
     static let drain = Command(
         syntax: CommandSyntax(
             "drain", "keep a peer from leading until undrain",
@@ -41,7 +46,7 @@ extension Command {
         let state = try context.state(of: id, client)
         if !state.isLeader {
             let report = try context.restarted.demand(.drain, of: id, client)
-            // The peer may have been elected in the meantime.
+            // The peer may have become leader since it reported its state.
             if report.leader != id {
                 let machines = Machines(client.configuration)
                 return try context.say("\(machines.names([id])) is drained", report, machines)
@@ -52,6 +57,7 @@ extension Command {
         return .done
     }
 
+    /// The `raftctl undrain` command, which allows a drained peer to lead again.
     static let undrain = Command(
         syntax: CommandSyntax(
             "undrain", "let a drained peer lead again",
@@ -70,7 +76,7 @@ extension Command {
 }
 
 extension CommandContext {
-    /// The peer that the command line names, otherwise the only peer of this machine.
+    /// Returns the peer that the command line names, or else the only peer on this machine.
     fileprivate func peer(_ client: ClusterClient) throws -> NodeID {
         let named = try arguments.operands.first.map { try id($0, client) }
         let ids = try peersHere(
@@ -82,7 +88,8 @@ extension CommandContext {
         return ids[0]
     }
 
-    /// Prints an outcome, and the leader that the peer knows.
+    /// Prints the outcome of a drain or undrain, followed by the leader that the peer's reply
+    /// names.
     fileprivate func say(_ outcome: String, _ report: TransferReport, _ machines: Machines) throws
         -> ExitStatus
     {

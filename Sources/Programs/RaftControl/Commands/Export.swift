@@ -8,6 +8,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl export` command, which prints or saves all keys and values of the store as JSON
+    /// lines.
     static let export = Command(
         syntax: CommandSyntax(
             "export", "print all keys and values of the cluster's store",
@@ -32,6 +34,8 @@ extension Command {
 }
 
 extension CommandContext {
+    /// Replaces the file at `path` atomically, or writes to standard output if the path is a
+    /// hyphen.
     fileprivate func write(_ bytes: [UInt8], to path: String) throws {
         guard path != "-" else { return try console.write(bytes) }
         do throws(SystemError) {

@@ -12,6 +12,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl get` command, which prints the value of a key, or with `--watch` follows its
+    /// changes.
     static let get = Command(
         syntax: CommandSyntax(
             "get", "print the value of a key in the cluster's store",
@@ -31,7 +33,8 @@ extension Command {
             flags: [.fallback, .watch], operands: [.init("KEY")],
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
     ) { context in
-        let (key, store) = try (context.storeKey(), context.store())
+        let key = try context.storeKey()
+        let store = try context.store()
         guard !context.arguments.has(.watch) else { return try context.watch(key, in: store) }
         guard case .value(let entry) = try store.ask(.value(key, unless: nil)) else {
             throw StoreProblem.notUnderstood
@@ -47,26 +50,31 @@ extension Command {
 }
 
 extension CommandContext {
-    /// How often a watched key is read.
+    /// How often `get --watch` reads the key.
     private static let interval = Duration.milliseconds(100)
 
+    /// The value of `--default`, or `nil` if the flag is absent.
     fileprivate var fallback: [UInt8]? { arguments.value(.fallback)?.systemBytes }
 
-    fileprivate func watch(_ key: StoreKey, in first: any StoreAccess) throws -> ExitStatus {
+    /// Runs `get --watch`, which polls a key and prints each new value until a signal arrives or
+    /// the reader goes away.
+    fileprivate func watch(_ key: StoreKey, in initialStore: any StoreAccess) throws -> ExitStatus {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
-        // Signals are noticed between two questions, so only the first one waits for long.
-        let hasty = try store(waitingAtMost: .seconds(1))
+        // Signals are noticed only between requests, so every request after the first has a short
+        // timeout.
+        let pollingStore = try store(waitingAtMost: .seconds(1))
         var watch = KeyWatch(key, patience: storePatience)
         while signals.next() == nil, StandardStream.output.hasReader {
             let isFirst = watch.known == nil
-            let news: [KeyWatch.News]
+            let events: [KeyWatch.News]
             do {
-                let answer = try (isFirst ? first : hasty).ask(.value(key, unless: watch.known))
-                news = watch.take(answer, at: .now)
+                let answer = try (isFirst ? initialStore : pollingStore).ask(
+                    .value(key, unless: watch.known))
+                events = watch.take(answer, at: .now)
             } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {
-                news = watch.miss(at: .now)
+                events = watch.miss(at: .now)
             }
-            for item in news { try write(item, about: key, isFirst: isFirst) }
+            for event in events { try write(event, about: key, isFirst: isFirst) }
             _ = try Poll.wait(
                 for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
                 until: .now + Self.interval)
@@ -74,11 +82,14 @@ extension CommandContext {
         return .done
     }
 
-    private func write(_ news: KeyWatch.News, about key: StoreKey, isFirst: Bool) throws {
-        switch news {
+    /// Prints one event of `get --watch`, with values on standard output and everything else on
+    /// standard error.
+    private func write(_ event: KeyWatch.News, about key: StoreKey, isFirst: Bool) throws {
+        switch event {
         case .value(let entry):
             let value = entry?.value ?? fallback
-            guard value != nil || isJSON && !isFirst else { return }
+            let printsMissingKey = isJSON && !isFirst
+            guard value != nil || printsMissingKey else { return }
             try write(key, value, entry?.revision ?? .zero)
         case .note(let sentence): if !isJSON { console.note(sentence) }
         case .blind(let problem):
@@ -87,7 +98,8 @@ extension CommandContext {
         }
     }
 
-    /// Prints a line: the value, or a JSON object about the key.
+    /// Prints a key's value on one line, or with `--json` an object with the key, the value and the
+    /// revision.
     fileprivate func write(_ key: StoreKey, _ value: [UInt8]?, _ revision: LogIndex) throws {
         guard !isJSON else { return try console.write(key.json(value: value, revision)) }
         try console.write(console.shown(value ?? [], keeping: "\t") + [UInt8(ascii: "\n")])
@@ -95,8 +107,10 @@ extension CommandContext {
 }
 
 extension StoreKey {
-    /// The key, its value and its revision as a JSON object on a line; `count` is the number of
-    /// lines of a backup.
+    /// Returns this key, its value and its revision as a JSON object on one line.
+    ///
+    /// For a backup, `count` is the total number of exported keys, which lets `raftctl import`
+    /// detect a truncated file.
     func json(value: [UInt8]?, _ revision: LogIndex, oneOf count: Int? = nil) -> String {
         JSONWriter.line { json in
             json.write("\(self)", "key")

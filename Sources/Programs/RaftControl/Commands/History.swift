@@ -7,6 +7,8 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl history` command, which merges and prints the leader changes that the peers
+    /// remember.
     static let history = Command(
         syntax: CommandSyntax(
             "history", "show the changes of leader that the peers remember",
@@ -44,14 +46,16 @@ extension Command {
 }
 
 extension WallClock {
-    /// The time of day at an instant of the past, in UTC.
+    /// Returns the UTC timestamp of a past instant of the monotonic clock.
     static func timestamp(of instant: Instant, at now: Instant) -> String {
         timestamp(millisecondsAgo: Int((now - instant).milliseconds))
     }
 }
 
 extension ClusterConfiguration {
-    /// The changes of leader that these peers remember, merged; `nil` if none of them answers.
+    /// Merges the leader changes that the peers have reported into one timeline.
+    ///
+    /// Returns `nil` if no peer has replied.
     func timeline(of targets: [PeerQuery.Target]) -> LeaderTimeline? {
         let histories = zip(peers, targets).compactMap { peer, target in
             target.replies.isEmpty ? nil : RememberedChanges(of: peer.id, target.replies)
@@ -59,8 +63,10 @@ extension ClusterConfiguration {
         return histories.isEmpty ? nil : LeaderTimeline(histories)
     }
 
-    /// The error if none of these peers answers in this time; without indices, it is about all
-    /// peers.
+    /// Returns the error to report when none of the queried peers has replied within the time
+    /// limit.
+    ///
+    /// If `indices` is `nil`, all peers were queried.
     func nobodyAnswers(of indices: [Int]? = nil, within limit: Duration) -> CommandError {
         let indices = indices ?? Array(peers.indices)
         let subject =

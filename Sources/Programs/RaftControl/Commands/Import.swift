@@ -9,6 +9,7 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl import` command, which writes the keys of an exported file into the store.
     static let `import` = Command(
         syntax: CommandSyntax(
             "import", "write keys from a file into the cluster's store",
@@ -29,12 +30,12 @@ extension Command {
         let lines = try BackupReader.lines(of: context.arguments.operands[0])
         let written = try StoreImport(lines: lines, overwrites: context.arguments.has(.overwrite))
             .write(to: context.store())
-        let equal = lines.count - written
+        let unchanged = lines.count - written
+        let suffix = unchanged > 0 ? "; \(unchanged) had the same value already" : ""
         context.console.note(
             lines.isEmpty
                 ? "wrote 0 keys: the file has no keys"
-                : "wrote \(counted(written, "key"))"
-                    + (equal > 0 ? "; \(equal) had the same value already" : ""))
+                : "wrote \(counted(written, "key"))" + suffix)
         guard context.isJSON else { return .done }
         try context.console.write(
             JSONWriter.line { json in
@@ -46,7 +47,8 @@ extension Command {
 }
 
 extension BackupReader {
-    /// Reads a file, or standard input if the path is a hyphen.
+    /// Reads and validates all lines of a backup file, or of standard input if the path is a
+    /// hyphen.
     fileprivate static func lines(of path: String) throws -> [BackupLine] {
         var reader = BackupReader(of: path)
         do {

@@ -20,12 +20,22 @@ extension Flag {
         "how long a leader can be silent before it is replaced, from 200ms to 3333ms (default 3s)")
     fileprivate static let force = Flag("--force", "go on although other machines are silent")
 
-    /// The flags of `raftctl` that name a cluster in another way than NAME, or choose a format.
+    /// The global flags that `init`, `invite` and `leave` do not accept.
+    ///
+    /// These commands identify the cluster by their NAME operand, and have no JSON output.
     static let foreignToSetup = foreignToChange + [.json]
+    /// The global flags that `join` and `update` do not accept, because these commands find the
+    /// cluster's files by its name.
     static let foreignToChange: [Flag] = [.configuration, .cluster, .keyFile]
 }
 
 extension Command {
+    /// The `raftctl init` command, which bootstraps a new cluster on this machine and starts its
+    /// service.
+    ///
+    /// The command first undoes any earlier `init` that was interrupted. It then checks this
+    /// machine, the other machines and the health check. Only after that does it build a
+    /// `SetupPlan`, which the `SetupExecutor` carries out.
     static let initialize = Command(
         syntax: CommandSyntax(
             "init", "found a cluster on this machine, and start its service",
@@ -78,7 +88,7 @@ extension Command {
                 return try context.reportDryRun(undo, machine.paths)
             }
         }
-        if let objection = machine.traces.objectionToInit { throw CommandError(objection) }
+        if let blocker = machine.traces.objectionToInit { throw CommandError(blocker) }
         let setup = try founding.check(on: machine)
         let id = setup.id
         try setup.expectSuitableUnits()
@@ -89,7 +99,8 @@ extension Command {
         executor.reservation = try setup.askOthers(isForced: context.arguments.has(.force))
         for warning in setup.warnings { context.console.note("warning: \(warning)") }
         var trial = try machine.trial(of: setup.service, nil, context.arguments)
-        // A drop-in that was left behind does not show that its check works.
+        // Test the health check even if a leftover drop-in already contains it, because that does
+        // not prove that it works.
         trial.knownChecks = []
         if trial.decision == .run {
             let failure = try machine.failureOfCheck(
@@ -117,7 +128,8 @@ extension Command {
 }
 
 extension Founding {
-    /// Checks this machine, and draws a key.
+    /// Generates the cluster's key, and checks that this machine can run the first peer and the
+    /// service.
     fileprivate func check(on machine: Installation) throws -> CheckedSetup {
         let id = try machine.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
@@ -130,33 +142,46 @@ extension Founding {
 }
 
 extension CheckedSetup {
-    /// Makes sure that no other machine has this cluster or its addresses.
+    /// Makes sure that no other machine already runs this cluster or has one of its floating
+    /// addresses.
     ///
-    /// It asks twice, because another `init` leaves its port for a moment before its peer takes it.
+    /// The other machines must reject a probe of the cluster's port, which shows that no peer runs
+    /// there. Unless `isForced` is true, a second probe starts at least 600 ms after the first.
+    ///
+    /// Suppose that `init` starts on db1 while another `init` is already running on db2. The `init`
+    /// on db2 releases its port for a moment just before its peer binds it. A single probe from db1
+    /// at that moment would be rejected, and both machines would bootstrap a cluster.
+    ///
+    /// - Returns: A reservation that holds this machine's port until its peer starts.
     fileprivate func askOthers(isForced: Bool) throws -> PortReservation {
         let reservation = PortReservation(configuration.peers[0].address.port)
-        let second = Instant.now + .milliseconds(600)
+        let secondProbeTime = Instant.now + .milliseconds(600)
         try expectRefusals(isForced: isForced)
         for address in service.options.addresses {
             guard let holder = try address.otherHolder() else { continue }
             throw CommandError("another machine has \(address.address.hostText) already: \(holder)")
         }
-        _ = try Poll.wait(for: [], until: second)
+        _ = try Poll.wait(for: [], until: secondProbeTime)
         if !isForced { try expectRefusals(isForced: false) }
         return reservation
     }
 
+    /// Probes the cluster's port on the other machines, and throws unless each replies that the
+    /// port is closed.
+    ///
+    /// If `isForced` is true, a machine that does not respond at all is accepted too.
     private func expectRefusals(isForced: Bool) throws {
         guard configuration.peers.count > 1 else { return }
         let client = try ClusterClient(configuration)
-        // Linux sends this machine one refusal a second, and a peer here that misses a member would get
-        // them all. So ask much more often than a peer does.
+        // Linux sends this machine only one ICMP "port unreachable" a second. A local peer that
+        // keeps calling a missing member would receive all of them, so retry much more often than a
+        // peer does.
         var query = client.query(.state, RetryPolicy(retries: [.milliseconds(3)], repetition: nil))
         query.limit(to: configuration.peers.indices.filter { configuration.peers[$0].id != id })
         try client.run(&query, until: .now + .milliseconds(3_500))
         let others = query.view(of: configuration, at: .now).peers.filter { $0.id != id }
-        if let objection = Founding.objection(after: others, isForced: isForced) {
-            throw CommandError(objection)
+        if let blocker = Founding.objection(after: others, isForced: isForced) {
+            throw CommandError(blocker)
         }
     }
 }

@@ -5,6 +5,8 @@ internal import RaftConfiguration
 internal import RaftPOSIX
 
 extension Command {
+    /// The `raftctl invite` command, which prints the cluster file, the key and the service for
+    /// `raftctl join` on another machine.
     static let invite = Command(
         syntax: CommandSyntax(
             "invite", "print an invitation for another machine",
@@ -31,10 +33,11 @@ extension Command {
 }
 
 extension Installation {
-    /// The files and the service that this machine has at present.
+    /// Reads the cluster file, the key file and the service that are currently installed on this
+    /// machine.
     func sharedFiles() throws -> SharedFiles {
         let traces = traces
-        if let objection = traces.objectionToInvite { throw CommandError(objection) }
+        if let blocker = traces.objectionToInvite { throw CommandError(blocker) }
         let file = try ClusterConfiguration.load(paths.configuration)
         if let path = file.keyFile { _ = try KeyFile.load(path) }
         return SharedFiles(
@@ -42,6 +45,10 @@ extension Installation {
             service: try service(in: file, traces))
     }
 
+    /// Creates an invitation from this machine's files.
+    ///
+    /// If the files have changed since the last invitation, this also records the time of that
+    /// change, so that `join` can reject older invitations.
     fileprivate func invitation() throws -> Invitation {
         let files = try sharedFiles()
         let traces = traces
@@ -51,15 +58,18 @@ extension Installation {
         return Invitation(name: paths.name, files: files, histories: traces.histories, age: age)
     }
 
-    /// The service of this machine's unit; a witness passes on the service of its own invitation.
+    /// Returns the service that this machine's `raftd` unit is configured to run.
+    ///
+    /// A witness votes but never runs the service, so its unit has none. On a witness, the result
+    /// is the service from the invitation that it joined with.
     private func service(in file: ClusterConfiguration, _ traces: Traces) throws -> Service {
         let line = try checkedStartLine()
-        let elsewhere = [Flag.configuration, .keyFile].first { flag in
+        let pathFlag = [Flag.configuration, .keyFile].first { flag in
             line.own.contains { $0.spelling.hasPrefix(flag.name) }
         }
-        if let elsewhere {
+        if let pathFlag {
             throw CommandError(
-                "\(paths.unit) has \(elsewhere.name), but an invitation has only \(paths.configuration) "
+                "\(paths.unit) has \(pathFlag.name), but an invitation has only \(paths.configuration) "
                     + "and the key file that it names", status: .badConfiguration)
         }
         guard !line.service.isEmpty else { return try serviceOfWitness(in: file, traces) }
@@ -70,11 +80,16 @@ extension Installation {
         }
     }
 
+    /// Returns the service that was saved during setup, for a machine whose unit has no service.
+    ///
+    /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
+    ///   know the service.
     private func serviceOfWitness(in file: ClusterConfiguration, _ traces: Traces) throws -> Service
     {
-        let known = traces.note?.service ?? []
-        guard !traces.hasDropIn, !known.isEmpty || traces.owner.flatMap(file.peer)?.priority == 0
-        else { return try Service(known) }
+        let savedArguments = traces.note?.service ?? []
+        let isWitness = traces.owner.flatMap(file.peer)?.priority == 0
+        let mayHaveService = !savedArguments.isEmpty || isWitness
+        guard !traces.hasDropIn, mayHaveService else { return try Service(savedArguments) }
         throw CommandError(
             "this machine has left \(paths.name), or is a witness that does not know the service; "
                 + "type this on another machine")

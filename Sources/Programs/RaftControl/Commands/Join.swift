@@ -10,6 +10,11 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl join` command, which sets up or updates this machine from an invitation on
+    /// standard input.
+    ///
+    /// After installing the files, the command waits briefly for the cluster, and prints what is
+    /// left to do.
     static let join = Command(
         syntax: CommandSyntax(
             "join", "set up this machine from an invitation, or update it",
@@ -30,14 +35,14 @@ extension Command {
             flags: [.untriedCheck, .dryRun], excluding: Flag.foreignToChange,
             examples: ["raftctl invite web | ssh db2 raftctl join"]
         )
-    ) { given in
+    ) { baseContext in
         guard !StandardStream.isInputTerminal else {
-            throw given.arguments.mistake(
+            throw baseContext.arguments.mistake(
                 "join reads an invitation from a pipe or a file: raftctl invite NAME | ssh MACHINE "
                     + "raftctl join")
         }
-        let invitation = try Invitation(given.standardInput(atMost: Invitation.greatestBytes))
-        var context = given.waitingByDefault(.seconds(10))
+        let invitation = try Invitation(baseContext.standardInput(atMost: Invitation.greatestBytes))
+        var context = baseContext.waitingByDefault(.seconds(10))
         context.configurationPath = SetupPaths(name: invitation.name).configuration
         let view = try? context.connect().view(until: .now + .milliseconds(300))
         let (outcome, plan) = try context.take(invitation, view)
@@ -45,22 +50,26 @@ extension Command {
             let lines = plan.preview(outcome.paths) + outcome.forecast.map(\.printable)
             return try context.report(outcome, lines + [CommandContext.endOfDryRun])
         }
-        let done = outcome.sentences.map(\.printable)
-        if !context.isJSON { try context.console.write(lines: done) }
-        let rest = try context.restarted.awaitCluster(after: outcome).map(\.printable)
-        return try context.report(
-            outcome, (context.isJSON ? done : []) + (rest.isEmpty ? [outcome.readiness] : rest))
+        let outcomeLines = outcome.sentences.map(\.printable)
+        if !context.isJSON { try context.console.write(lines: outcomeLines) }
+        let remainingSteps = try context.restarted.awaitCluster(after: outcome).map(\.printable)
+        let unprintedLines = context.isJSON ? outcomeLines : []
+        let closingLines = remainingSteps.isEmpty ? [outcome.readiness] : remainingSteps
+        return try context.report(outcome, unprintedLines + closingLines)
     }
 }
 
 extension CommandContext {
-    /// Installs an invitation, and starts or reloads the peer.
+    /// Checks an invitation, installs its files, and starts or reloads this machine's peer.
+    ///
+    /// `view` is the state of the cluster beforehand. It is `nil` if the peers could not be
+    /// queried, for example because this machine has no cluster file yet.
     fileprivate func take(_ invitation: Invitation, _ view: ClusterView?) throws
         -> (JoinOutcome, SetupPlan)
     {
         let machine = try Installation(invitation.name, for: "join", isDryRun: isDryRun)
-        if let objection = machine.traces.objection(to: invitation) {
-            throw CommandError(objection)
+        if let blocker = machine.traces.objection(to: invitation) {
+            throw CommandError(blocker)
         }
         let setup = try machine.check(invitation.files)
         try expectWorkingCheck(of: setup, on: machine, view)
@@ -73,17 +82,20 @@ extension CommandContext {
         return (outcome, plan)
     }
 
+    /// Runs the invitation's health check if it is new and this machine can test it, and throws if
+    /// it fails.
     private func expectWorkingCheck(
         of setup: CheckedSetup, on machine: Installation, _ view: ClusterView?
     ) throws {
         guard setup.service.options.check != nil else { return }
         var report = view?.report(of: setup.id)
-        // A busy leader that has missed the first, short query must not skip the trial.
+        // A busy leader may have missed the first, short query. Ask again, or the health check
+        // would go untested.
         if report == nil, try machine.process() != nil {
-            let second = try? connect().view(until: .now + .seconds(2)) {
+            let secondView = try? connect().view(until: .now + .seconds(2)) {
                 $0.report(of: setup.id) != nil
             }
-            report = second?.report(of: setup.id)
+            report = secondView?.report(of: setup.id)
         }
         guard try machine.trial(of: setup.service, report, arguments).decision == .run,
             let failure = try machine.failureOfCheck(
@@ -98,7 +110,7 @@ extension CommandContext {
         throw CheckTrial.refusal(failure, remedy: remedy)
     }
 
-    /// Prints the result of `join` or `update`.
+    /// Prints the result of `join` or `update`, as text or as JSON.
     func report(_ outcome: JoinOutcome, _ lines: [String]) throws -> ExitStatus {
         let json = JSONWriter.line { json in
             json.write(outcome.isChanged, "changed")
@@ -109,20 +121,25 @@ extension CommandContext {
         return .done
     }
 
-    /// What is left to do, once the steps that need no operator are over; empty if nothing is.
+    /// Waits for the cluster to settle after a `join`, and returns lines that say what is still to
+    /// be done.
+    ///
+    /// The result is empty if the cluster is ready.
     fileprivate func awaitCluster(after outcome: JoinOutcome) throws -> [String] {
         let client = try connect()
-        func ask() throws -> JoinProgress {
+        func fetchProgress() throws -> JoinProgress {
             let status = try client.membersStatus(within: .milliseconds(500))
             return JoinProgress(cluster: outcome.paths.name, own: outcome.id, members: status)
         }
-        var progress = try ask()
+        var progress = try fetchProgress()
         let start = Instant.now
+        // If all peers have the same ids in their files, the membership change finishes by itself
+        // and is worth waiting for. Otherwise it probably needs the operator, so wait only briefly.
         while !progress.members.waitingFor.isEmpty, .now < deadline,
             progress.members.isUnanimous || .now < start + progress.gracePeriod
         {
             Poll.pause(for: .milliseconds(50))
-            progress = try ask()
+            progress = try fetchProgress()
         }
         guard progress.members.waitingFor.isEmpty else { return progress.linesAboutMembers }
         let limit = max(min(deadline, .now + .seconds(2)), .now + .milliseconds(500))

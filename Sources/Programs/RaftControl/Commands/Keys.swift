@@ -3,6 +3,7 @@ internal import RaftPOSIX
 internal import RaftStore
 
 extension Command {
+    /// The `raftctl keys` command, which lists the keys in the store.
     static let keys = Command(
         syntax: CommandSyntax(
             "keys", "print the keys in the cluster's store",
@@ -24,7 +25,9 @@ extension Command {
 }
 
 extension StoreAccess {
-    /// The keys that begin with a prefix, in the order of their bytes.
+    /// Fetches the keys that begin with a prefix, sorted by their bytes.
+    ///
+    /// If `hasValues` is true, the listing includes each key's value.
     func listing(of prefix: StoreKey.Prefix, hasValues: Bool) throws -> StoreListing {
         guard case .keys(let listing) = try ask(.keys(withPrefix: prefix, hasValues: hasValues))
         else { throw StoreProblem.notUnderstood }

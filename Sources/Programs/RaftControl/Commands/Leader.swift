@@ -14,6 +14,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl leader` command, which prints the leader, or with `--here` tests whether this
+    /// machine's peer leads.
     static let leader = Command(
         syntax: CommandSyntax(
             "leader", "show the leader that a majority agrees on",
@@ -48,12 +50,12 @@ extension Command {
         if let id = try context.id(.here, client) { client.expectHere(id) }
         let (found, view) = try client.leaderHere(until: context.deadline)
         guard let leader = found?.leader else { throw CommandError(context.verdict(on: view)) }
-        // Print nothing if another machine's peer leads: cron would mail the message.
+        // Print nothing if a peer on another machine leads, because cron would email any output.
         guard try client.peersHere().contains(where: { view.peers[$0].id == leader }),
-            let report = view.report(of: leader), report.holdsLease,
-            !arguments.has(.running) || report.command?.state == .running,
-            try client.hasLease(leader, until: context.deadline)
+            let report = view.report(of: leader), report.holdsLease
         else { return .no }
+        if arguments.has(.running), report.command?.state != .running { return .no }
+        guard try client.hasLease(leader, until: context.deadline) else { return .no }
         return .done
     }
 }

@@ -13,6 +13,10 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl leave` command, which stops and disables this machine's peer permanently.
+    ///
+    /// With `--undo`, it also removes the cluster's files. On the last member, it then lets the
+    /// service's units run as ordinary systemd units again.
     static let leave = Command(
         syntax: CommandSyntax(
             "leave", "stop this machine's peer for good",
@@ -30,26 +34,27 @@ extension Command {
             flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
             excluding: Flag.foreignToSetup + [.timeout],
             examples: ["raftctl leave web", "raftctl leave web --undo"])
-    ) { given in
-        let isUndo = given.arguments.has(.undo)
-        if given.arguments.has(.force), !isUndo {
-            throw given.arguments.mistake("--force needs --undo")
+    ) { baseContext in
+        let isUndo = baseContext.arguments.has(.undo)
+        if baseContext.arguments.has(.force), !isUndo {
+            throw baseContext.arguments.mistake("--force needs --undo")
         }
-        let name = try given.arguments.instanceName()
-        let machine = try Installation(name, for: "leave", isDryRun: given.isDryRun)
+        let name = try baseContext.arguments.instanceName()
+        let machine = try Installation(name, for: "leave", isDryRun: baseContext.isDryRun)
         let traces = machine.traces
-        var context = given
+        var context = baseContext
         context.configurationPath = machine.paths.configuration
         let cluster = (try? context.configuration())?.cluster ?? name
-        guard
-            traces.hasConfiguration || traces.hasDropIn || traces.note != nil
-                || !machine.gatedUnits(of: cluster).isEmpty
-        else { throw CommandError("this machine has no cluster \(name)") }
+        let hasClusterFiles = traces.hasConfiguration || traces.hasDropIn || traces.note != nil
+        guard hasClusterFiles || !machine.gatedUnits(of: cluster).isEmpty else {
+            throw CommandError("this machine has no cluster \(name)")
+        }
         let view = try? context.connect().view(until: .now + .seconds(1))
         let executor = SetupExecutor(machine: machine, context: context, view: view)
         guard isUndo else { return try executor.leave(cluster) }
         try context.expectUndoable(traces, view)
-        if traces.isFounding, traces.note?.undo != nil || traces.record == nil {
+        let canRevertInit = traces.note?.undo != nil || traces.record == nil
+        if traces.isFounding, canRevertInit {
             let plan = SetupPlan.undoingInit(on: try machine.facts(cluster: name), data: .setAside)
             return try executor.run(plan, thenSay: ["This machine is as it was before init."])
         }
@@ -58,14 +63,17 @@ extension Command {
 }
 
 extension CommandContext {
+    /// Throws if `leave --undo` is not safe on this machine, for example because it is one of
+    /// several members.
     func expectUndoable(_ traces: Traces, _ view: ClusterView?) throws {
-        if let objection = traces.objectionToUndo(view, isForced: arguments.has(.force)) {
-            throw CommandError(objection)
+        if let blocker = traces.objectionToUndo(view, isForced: arguments.has(.force)) {
+            throw CommandError(blocker)
         }
     }
 }
 
 extension SetupExecutor {
+    /// Runs a plan and then prints `lines`, or in a dry run only prints the plan.
     fileprivate func run(_ plan: SetupPlan, thenSay lines: @autoclosure () -> [String]) throws
         -> ExitStatus
     {
@@ -75,6 +83,8 @@ extension SetupExecutor {
         return .done
     }
 
+    /// Runs a plain `leave`, which stops and disables the peer and the service's units, but keeps
+    /// the files and the data.
     fileprivate func leave(_ cluster: String) throws -> ExitStatus {
         let facts = try machine.facts(cluster: cluster)
         let generated = facts.gatedUnits.filter { facts.unitFiles[$0] == .generated }
@@ -87,28 +97,36 @@ extension SetupExecutor {
             .leaving(on: facts), thenSay: lines + [machine.traces.adviceAfterLeaving(view)])
     }
 
+    /// Runs `leave --undo`, which removes the cluster from this machine.
+    ///
+    /// Only the last member enables and starts the service's units again. On any other machine,
+    /// that would run a second copy of the service.
     fileprivate func leaveForPlainService(_ cluster: String) throws -> ExitStatus {
         let traces = machine.traces
         let configured = machine.configuredService.flatMap { $0.words.isEmpty ? nil : $0 }
         let service = try (configured ?? Service(traces.note?.service ?? []).withRealNames).options
-        let isLast = traces.members(view) == [traces.owner]
+        let isLastMember = traces.members(view) == [traces.owner]
         let facts = try machine.facts(cluster: cluster, units: service.units)
         var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
         for unit in service.units {
-            switch (isLast, facts.unitFiles[unit] == .generated) {
+            switch (isLastMember, facts.unitFiles[unit] == .generated) {
             case (true, false): lines.append("\(unit) is enabled and started.")
             case (true, true): lines.append("\(unit) is started; its generator enables it.")
             case (false, false): lines.append("\(unit) stays stopped and disabled.")
             case (false, true): lines.append(unit.warningAboutGenerator)
             }
         }
-        if isLast { lines += service.addresses.map { "The floating address \($0.host) is gone." } }
+        if isLastMember {
+            lines += service.addresses.map { "The floating address \($0.host) is gone." }
+        }
         return try run(
-            .leavingForPlainService(isLast ? service.units : [], on: facts), thenSay: lines)
+            .leavingForPlainService(isLastMember ? service.units : [], on: facts), thenSay: lines)
     }
 }
 
 extension UnitName {
+    /// The warning that this unit may start at the next boot, because a unit from a systemd
+    /// generator cannot be disabled.
     fileprivate var warningAboutGenerator: String {
         "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
             + "starting at the next boot, type: systemctl mask \(description.inShell)"

@@ -11,6 +11,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl members` command, which shows the cluster's members and what is blocking a
+    /// membership change.
     static let members = Command(
         syntax: CommandSyntax(
             "members", "show the members, and what a change of them waits for",
@@ -28,28 +30,34 @@ extension Command {
                 """,
             flags: [.untilSettled],
             examples: ["systemctl reload raftd@web && raftctl members --wait"])
-    ) { given in
-        let isWaiting = given.arguments.has(.untilSettled)
-        let context = isWaiting ? given.waitingByDefault(.seconds(60)) : given
+    ) { baseContext in
+        let isWaiting = baseContext.arguments.has(.untilSettled)
+        let context = isWaiting ? baseContext.waitingByDefault(.seconds(60)) : baseContext
         let client = try context.connect()
-        let round = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
-        var status = try client.membersStatus(within: round)
-        // A member that is just starting may have an empty disk.
-        let grace = Instant.now + .seconds(1)
-        // New machines that have just founded a cluster hear an older one within two of its rounds.
-        var quietFrom = Instant.now
-        var patience = Patience(context, while: [.stopping])
-        while isWaiting, .now < patience.deadline {
-            if !status.waitingFor.isEmpty {
-                if .now > grace { patience.note(try client.leader(until: .now + round / 4).view) }
-                quietFrom = .now
-            } else if !(status.hasSilentPeer && .now < grace),
-                !status.mayBeNew || .now >= quietFrom + .milliseconds(500)
-            {
-                break
+        let queryTimeout = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
+        var status = try client.membersStatus(within: queryTimeout)
+        // Give silent members a moment to reply, because one that is just starting may turn out to
+        // have an empty disk.
+        let graceEnd = Instant.now + .seconds(1)
+        // If new machines have just bootstrapped a second cluster, they hear from the older cluster
+        // within two of its rounds of messages. So a new cluster counts as settled only after 500
+        // ms without a blocker.
+        var unblockedSince = Instant.now
+        var wait = Patience(context, while: [.stopping])
+        while isWaiting, .now < wait.deadline {
+            if status.waitingFor.isEmpty {
+                let awaitsSilentPeer = status.hasSilentPeer && .now < graceEnd
+                let mayHearOlderCluster =
+                    status.mayBeNew && .now < unblockedSince + .milliseconds(500)
+                if !awaitsSilentPeer, !mayHearOlderCluster { break }
+            } else {
+                if .now > graceEnd {
+                    wait.note(try client.leader(until: .now + queryTimeout / 4).view)
+                }
+                unblockedSince = .now
             }
             Poll.pause(for: .milliseconds(20))
-            status = try client.membersStatus(within: round)
+            status = try client.membersStatus(within: queryTimeout)
         }
         let lines = status.lines(context.console.paint, width: context.console.width)
         try context.write(json: status.json, lines: lines)
@@ -58,11 +66,14 @@ extension Command {
 }
 
 extension ClusterClient {
-    /// Asks the peers of the file, and the members that they name.
-    func membersStatus(within span: Duration) throws -> MembersStatus {
-        var status = MembersStatus(configuration, try membersReports(until: .now + span))
+    /// Fetches the membership status from the peers in the cluster file, and from any further
+    /// members that they report.
+    ///
+    /// This takes up to three queries, each of which may last for `timeout`.
+    func membersStatus(within timeout: Duration) throws -> MembersStatus {
+        var status = MembersStatus(configuration, try membersReports(until: .now + timeout))
         if let record = status.record, follow(record) {
-            status = MembersStatus(configuration, try membersReports(until: .now + span))
+            status = MembersStatus(configuration, try membersReports(until: .now + timeout))
         }
         status.moved = status.answering.compactMap { id in
             index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }
@@ -70,7 +81,7 @@ extension ClusterClient {
         guard status.needsStates else { return status }
         var query = query(.state)
         query.limit(to: status.answering.compactMap(index))
-        try run(&query, until: .now + span)
+        try run(&query, until: .now + timeout)
         status.states = query.view(of: configuration, at: .now).reports
         return status
     }

@@ -7,11 +7,14 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
+    /// The `--here` flag of `raftctl metrics`, which limits the output to this machine's peer.
     static let metricsHere = Flag(
         "--here", .optional("ID"), "only the metrics of this machine's peer, or of peer ID")
 }
 
 extension Command {
+    /// The `raftctl metrics` command, which prints the peers' metrics in the Prometheus text
+    /// format.
     static let metrics = Command(
         syntax: CommandSyntax(
             "metrics", "print the peers' metrics in the Prometheus text format",
@@ -48,7 +51,8 @@ extension Command {
             let view = try client.view(ofPeersAt: answering, until: deadline)
             text = configuration.exposition(of: targets, at: asked, outagesIn: view)
         } else {
-            // A silent peer has already used up one timeout, so only the others are asked again.
+            // A silent peer has already cost one full timeout, so query only the peers that have
+            // replied.
             let view =
                 try answering == asked
                 ? client.examine(until: deadline, isGood: \.verdict.isSettled).view
@@ -64,9 +68,11 @@ extension Command {
 }
 
 extension ClusterConfiguration {
-    /// The metrics of these peers, merged, whether each of them answered, and the verdict on a view.
+    /// Merges the metrics of the peers at the given indices into one text in the Prometheus format.
     ///
-    /// A `partial` view lacks the other machines, so it gives no verdict, but only its peers' outages.
+    /// The text also says whether each peer has replied. If a full `view` is given, it adds the
+    /// verdict on the cluster's health and the peers' outages. A `partial` view covers only this
+    /// machine, which is not enough for a verdict, so it adds only the outages.
     func exposition(
         of targets: [PeerQuery.Target], at indices: [Int], judging view: ClusterView? = nil,
         outagesIn partial: ClusterView? = nil
@@ -87,7 +93,9 @@ extension [PeerQuery.Target] {
 }
 
 extension PeerQuery.Target {
-    /// The text of all pages; `nil` if the last one is missing.
+    /// The peer's metrics, joined from all pages of its reply.
+    ///
+    /// It is `nil` if the last page has not arrived.
     fileprivate var metrics: String? {
         let pages = replies.compactMap { received -> MetricsPage? in
             if case .metrics(let page) = received.reply { page } else { nil }

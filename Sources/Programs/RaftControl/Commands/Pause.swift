@@ -7,6 +7,8 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl pause` command, which stops the leader from supervising the service so that the
+    /// operator can stop and start it by hand.
     static let pause = Command(
         syntax: CommandSyntax(
             "pause", "leave the service to the operator until resume",
@@ -28,6 +30,7 @@ extension Command {
         return .done
     }
 
+    /// The `raftctl resume` command, which ends a `raftctl pause`.
     static let resume = Command(
         syntax: CommandSyntax(
             "resume", "end a pause",
@@ -43,7 +46,10 @@ extension Command {
 }
 
 extension CommandContext {
-    /// Begins or ends the pause of the leader, which must be on this machine, and returns its name.
+    /// Tells the leader to pause or resume its supervision of the service, and returns the name of
+    /// the leader's machine.
+    ///
+    /// It is an error if the leader is not on this machine.
     fileprivate func pause(_ isPaused: Bool) throws -> String {
         let client = try connect()
         let context = waitingByDefault(.seconds(2))

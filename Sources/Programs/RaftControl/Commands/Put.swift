@@ -13,7 +13,8 @@ extension Flag {
     fileprivate static let prefix = Flag("--prefix", "remove all keys that begin with KEY")
 }
 
-/// The part of the help that `put` and `delete` share.
+/// The paragraph about fencing and exit statuses that appears in the help of both `put` and
+/// `delete`.
 private let fencing = """
     In the guarded command, this takes effect only while its leadership lasts; with --term, only in that
     term. Exits with 1 if the condition is not met, with 73 if the store is full, and with 77 if the
@@ -22,6 +23,7 @@ private let fencing = """
     """
 
 extension Command {
+    /// The `raftctl put` command, which writes one key to the store.
     static let put = Command(
         syntax: CommandSyntax(
             "put", "write a key into the cluster's store",
@@ -47,6 +49,8 @@ extension Command {
         return .done
     }
 
+    /// The `raftctl delete` command, which removes one key from the store, or all keys with a
+    /// prefix.
     static let delete = Command(
         syntax: CommandSyntax(
             "delete", "remove a key from the cluster's store",
@@ -69,7 +73,10 @@ extension Command {
 }
 
 extension StoreAccess {
-    /// Removes the keys that begin with a prefix, in several requests, and returns their number.
+    /// Deletes all keys that begin with a prefix, and returns how many there were.
+    ///
+    /// The keys are deleted in batches, so a failure can leave some of them deleted. The error then
+    /// says how many.
     func delete(prefix: StoreKey.Prefix) throws -> Int {
         let keys = try listing(of: prefix, hasValues: false).elements.map(\.key)
         for start in stride(from: 0, to: keys.count, by: StoreLimits.requestParts) {
@@ -86,12 +93,13 @@ extension StoreAccess {
 }
 
 extension CommandContext {
+    /// Runs `delete --prefix`.
     fileprivate func deletePrefix() throws -> ExitStatus {
         let prefix = arguments.operands[0].systemBytes
         guard !arguments.has(.ifRevision) else {
             throw arguments.mistake("--prefix and --if-revision exclude each other")
         }
-        // A variable that is not set must not empty the store.
+        // An unset shell variable yields an empty prefix, which must not delete the whole store.
         guard !prefix.isEmpty else { throw arguments.mistake("the prefix is empty") }
         let count = try store().delete(prefix: StoreKey.Prefix(prefix))
         console.note("deleted \(counted(count, "key"))")
@@ -99,7 +107,7 @@ extension CommandContext {
         return .done
     }
 
-    /// Changes one key under the conditions of the flags.
+    /// Writes or deletes one key, subject to the condition that `--create` or `--if-revision` sets.
     fileprivate func change(_ key: StoreKey, _ change: StoreChange) throws {
         let revision = try arguments.number(.ifRevision, in: 0...UInt64(Int64.max))
         guard revision == nil || !arguments.has(.create) else {
@@ -107,12 +115,12 @@ extension CommandContext {
         }
         let expected = arguments.has(.create) ? 0 : revision
         let conditions = expected.map { [StoreCondition(key, .revision(LogIndex($0)))] } ?? []
-        let changed = try store().change(if: conditions, [change])
+        let newRevision = try store().change(if: conditions, [change])
         guard isJSON else { return }
         try console.write(
             JSONWriter.line { json in
                 json.write("\(key)", "key")
-                json.write(changed.number, "revision")
+                json.write(newRevision.number, "revision")
             })
     }
 }

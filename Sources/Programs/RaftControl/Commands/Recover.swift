@@ -12,6 +12,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl recover` command, which lets the remaining peers continue as the cluster after
+    /// a majority of the members is lost.
     static let recover = Command(
         syntax: CommandSyntax(
             "recover", "go on with the remaining peers after a majority is lost",
@@ -31,11 +33,12 @@ extension Command {
                 default timing of init.
                 """,
             flags: [.gone], examples: ["raftctl recover --gone db2,db3"])
-    ) { given in
-        let gone = try given.goneIDs()
-        let client = try given.connect()
-        // Three timeouts until the recovery begins, and one for its election.
-        let context = given.waitingByDefault(.seconds(15))
+    ) { baseContext in
+        let gone = try baseContext.goneIDs()
+        let client = try baseContext.connect()
+        // Allow three election timeouts for the recovery to begin, and one for the election that
+        // follows.
+        let context = baseContext.waitingByDefault(.seconds(15))
             .allowing(electionTimeouts: 4, of: client.configuration.timing)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
@@ -43,11 +46,12 @@ extension Command {
                 "peer \(id) is still in \(context.configurationPath.printable); list only the "
                     + "remaining machines with raftctl update, or edit their files and reload")
         }
-        // The peers need an election timeout to notice that their majority is gone.
+        // Keep trying for a while, because the peers need an election timeout to notice that their
+        // majority is gone.
         let limit = min(
             context.deadline, .now + client.configuration.timing.electionTimeout.upperBound * 3)
-        while let obstacle = try context.recover(remaining, without: gone, client) {
-            guard .now < limit else { throw CommandError("nothing was changed: \(obstacle)") }
+        while let blocker = try context.recover(remaining, without: gone, client) {
+            guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
             Poll.pause(for: .milliseconds(50))
         }
         let (leadership, view) = try client.leader(until: context.deadline)
@@ -63,18 +67,22 @@ extension Command {
 }
 
 extension CommandContext {
+    /// Returns the ids of the members that `--gone` lists by id or by host.
     fileprivate func goneIDs() throws -> [NodeID] {
         let words = arguments.value(.gone)?.split(separator: ",", omittingEmptySubsequences: false)
         return try (words ?? []).map { word in
             if let number = UInt64(word), number <= Term.last.number { return NodeID(number) }
-            // The search adds the lost members to its client, so that is not the caller's.
+            // Use a separate client, because looking up a host adds the lost members to the
+            // client's list of peers.
             return try restarted.id(String(word), connect())
         }
     }
 
-    /// Asks a remaining peer to recover, unless this machine sees a reason against it.
+    /// Asks one of the remaining peers to start the recovery, unless the peers' state shows a
+    /// reason not to.
     ///
-    /// - Returns: That reason, or the peer's; `nil` if the recovery has begun.
+    /// - Returns: The reason why the recovery has not started, which may be the peer's reason for
+    ///   refusing. It is `nil` if the recovery has started.
     fileprivate func recover(
         _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
     ) throws -> String? {
@@ -86,17 +94,21 @@ extension CommandContext {
         if let id = remaining.first(where: { view.report(of: $0) == nil }) {
             return "peer \(id) does not answer"
         }
-        let here = try client.peersHere().map { client.configuration.peers[$0].id }
-        // Only a peer that waits for its voting rights knows that it counts in no majority.
+        let localIDs = try client.peersHere().map { client.configuration.peers[$0].id }
+        // Prefer a peer that is waiting for its voting rights, because only that peer knows that it
+        // does not count towards a majority.
         let waiting = remaining.filter { view.report(of: $0)?.awaitedPeers.isEmpty == false }
         let id =
-            (waiting + remaining).first { client.isSigning || here.contains($0) } ?? remaining[0]
+            (waiting + remaining).first { client.isSigning || localIDs.contains($0) }
+            ?? remaining[0]
         let report = try ask(.recover(gone: gone), of: id, client)
         guard report.reason != TransferReport.notLocal else {
             throw client.refusal(report, of: id, "refuses")
         }
         guard !report.isAccepted else { return nil }
-        // That peer knows only of its own reload, and would ask for a step that was just done.
+        // If another peer has refused to reload its file, report that instead. The queried peer
+        // knows only about its own reload, and would ask for a step that the operator has just
+        // done.
         let refusal = view.verdict.detected.first {
             $0.code == .reloadRefused && !$0.peers.contains(id)
         }

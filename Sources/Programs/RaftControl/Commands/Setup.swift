@@ -2,8 +2,9 @@ internal import RaftAuthentication
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-// Commands that help to set up a machine, and ask no peer.
+// These commands help to set up a machine, and do not contact any peer.
 extension Command {
+    /// The `raftctl keygen` command, which prints a new random key for the key file.
     static let keygen = Command(
         syntax: CommandSyntax(
             "keygen", "print a new line for the key file",
@@ -19,6 +20,8 @@ extension Command {
         return .done
     }
 
+    /// The `raftctl completions` command, which prints a tab-completion script for bash, zsh or
+    /// fish.
     static let completions = Command(
         syntax: CommandSyntax(
             "completions", "print a script that completes command lines in your shell",
@@ -41,7 +44,7 @@ extension Command {
 }
 
 extension KeyFile {
-    /// A line with a new key.
+    /// Generates a random key, and returns it as a line for the key file.
     static func randomLine() -> String {
         line(of: (0..<Key.byteCount).map { _ in UInt8.random(in: .min ... .max) }) + "\n"
     }

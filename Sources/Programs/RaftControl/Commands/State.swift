@@ -6,6 +6,7 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl state` command, which shows how each peer sees the cluster.
     static let state = Command(
         syntax: CommandSyntax(
             "state", "show how each peer sees the cluster",
@@ -34,10 +35,10 @@ extension Command {
 }
 
 extension CommandContext {
-    /// How each peer sees the cluster.
+    /// Queries every peer for its state, and returns the view that `raftctl state` prints.
     func state() throws -> ClusterView {
-        // A lease query delays a successor, so send it only for programs, which may rely on the
-        // lease.
+        // Asking for the lease delays the next leader. So ask only for JSON output, whose readers
+        // are programs that may rely on the lease.
         let client = try connect()
         var view =
             isJSON

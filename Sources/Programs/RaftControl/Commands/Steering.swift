@@ -5,38 +5,47 @@ internal import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
 
-// Requests that change something: Transfer, Drain, Undrain, Vouch.
+// These helpers send control requests, such as transfer, drain, undrain and vouch, to a single
+// peer.
 extension CommandContext {
-    /// Waits for the successor of a peer that was asked to hand off.
+    /// Waits for a new leader that satisfies `isWanted`, after the old leader was asked to hand
+    /// over.
     ///
-    /// Without `--timeout`, it waits for as long as the peer's command takes to end.
+    /// Unless `--timeout` is given, the wait is extended for as long as the old leader's service
+    /// takes to stop. Returns `nil` if the time runs out.
     func successor(_ client: ClusterClient, where isWanted: (Leadership) -> Bool) throws
         -> Leadership?
     {
-        var patience = Patience(self, while: [.stopping])
-        return try patience.leader(of: client) { found, _ in isWanted(found) }.leadership
+        var wait = Patience(self, while: [.stopping])
+        return try wait.leader(of: client) { found, _ in isWanted(found) }.leadership
     }
 
-    /// Sends a peer a request for a change, once, and returns the reply.
+    /// Sends one control request to a peer, and returns its reply, which may be a refusal.
     func ask(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
         try ask(query, of: id, client) { $0.transferReport }
     }
 
-    /// The state of a peer, which must answer.
+    /// Queries one peer for its state, and throws if it does not reply.
     func state(of id: NodeID, _ client: ClusterClient) throws -> StateReport {
         try ask(.state, of: id, client) { reply in
             if case .state(let report) = reply { report } else { nil }
         }
     }
 
+    /// Sends a query to one peer, and returns what `extract` finds in the reply.
+    ///
+    /// If there is no usable reply, the error explains the most likely cause.
     private func ask<Answer>(
-        _ query: Query, of id: NodeID, _ client: ClusterClient, expecting answer: (Reply) -> Answer?
+        _ query: Query, of id: NodeID, _ client: ClusterClient,
+        expecting extract: (Reply) -> Answer?
     ) throws -> Answer {
         guard let index = client.index(of: id) else {
             preconditionFailure("peer \(id) is in the file")
         }
         let replies = try client.replies(to: query, ofPeersAt: [index], until: deadline)
-        if let last = replies[index].replies.last, let report = answer(last.reply) { return report }
+        if let last = replies[index].replies.last, let report = extract(last.reply) {
+            return report
+        }
         if let reason = replies[index].unreachable {
             throw CommandError("peer \(id) cannot be asked: \(reason)")
         }
@@ -50,7 +59,7 @@ extension CommandContext {
                 + "again with a longer --timeout")
     }
 
-    /// Sends a peer a request for a change, once, which the peer must accept.
+    /// Sends one control request to a peer and returns its reply, or throws if the peer refuses.
     func demand(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
         let report = try ask(query, of: id, client)
         guard report.isAccepted else { throw client.refusal(report, of: id, "refuses") }
@@ -59,17 +68,22 @@ extension CommandContext {
 }
 
 extension ClusterClient {
-    /// The error for a rejected request: the reason, and on which machine to repeat the command.
-    func refusal(_ report: TransferReport, of id: NodeID, _ words: String) -> CommandError {
+    /// Returns the error for a control request that a peer has refused.
+    ///
+    /// `verb` describes the refusal in the message, as in "peer 2 does not hand over".
+    func refusal(_ report: TransferReport, of id: NodeID, _ verb: String) -> CommandError {
         let host = configuration.peer(id)?.address.host ?? "-"
-        return CommandError("peer \(id) \(words): \(report.refusal(at: host))")
+        return CommandError("peer \(id) \(verb): \(report.refusal(at: host))")
     }
 }
 
 extension TransferReport {
-    /// Why the peer on this host has rejected a request, and where it would accept the request.
+    /// Returns the peer's reason for refusing a request.
+    ///
+    /// If the peer accepts such requests only from its own machine, the text tells the user to run
+    /// the command on `host`.
     func refusal(at host: String) -> String {
-        let place = reason == Self.notLocal ? "; run this on \(host), its machine" : ""
-        return (reason?.printable ?? "it gives no reason") + place
+        let advice = reason == Self.notLocal ? "; run this on \(host), its machine" : ""
+        return (reason?.printable ?? "it gives no reason") + advice
     }
 }

@@ -13,6 +13,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl transfer` command, which asks the leader to hand over to another peer and waits
+    /// for the result.
     static let transfer = Command(
         syntax: CommandSyntax(
             "transfer", "transfer the leadership to another peer",
@@ -40,22 +42,20 @@ extension Command {
             context.warnOfPreemption(of: old.leader, after: old.leader, client)
             return .done
         }
-        let begun = Instant.now
+        let start = Instant.now
         let new = try context.transfer(old, to: target, client)
-        if let complaint = new.complaint(after: old, wanted: target) {
-            throw CommandError(complaint)
-        }
-        let span = (.now - begun).inWords
+        if let failure = new.complaint(after: old, wanted: target) { throw CommandError(failure) }
+        let duration = (.now - start).inWords
         let leader = view.machines.describe(new)
         let former = view.machines.names([old.leader])
-        try context.write(new, client, as: "\(leader); \(former) handed over in \(span)")
+        try context.write(new, client, as: "\(leader); \(former) handed over in \(duration)")
         context.warnOfPreemption(of: new.leader, after: old.leader, client)
         return .done
     }
 }
 
 extension CommandContext {
-    /// Says so if a preferred peer is going to take over from the new leader.
+    /// Prints a warning if a peer with a higher priority will soon take over from the new leader.
     fileprivate func warnOfPreemption(
         of leader: NodeID, after former: NodeID, _ client: ClusterClient
     ) {
@@ -68,10 +68,13 @@ extension CommandContext {
         console.note(warning)
     }
 
-    /// Asks the leader to hand off, once, and waits for a leader in a later term.
+    /// Asks the leader to hand over, and waits for a leader in a later term.
     ///
-    /// If the first reply is lost, the retry can find the old leader already following its
-    /// successor. That is not a rejection, and the request must not go on to the new leader.
+    /// A refusal counts only if the peer still leads in the same term. Suppose that peer 1 leads in
+    /// term 5 and accepts the request, but its reply is lost. By the time the request is
+    /// retransmitted, peer 2 leads in term 6, and peer 1 refuses because it is now a follower. The
+    /// transfer has succeeded, and passing the request on to peer 2 would move the leadership a
+    /// second time.
     fileprivate func transfer(_ old: Leadership, to target: NodeID?, _ client: ClusterClient) throws
         -> Leadership
     {
@@ -90,15 +93,19 @@ extension CommandContext {
 }
 
 extension ClusterView {
-    /// Which peer will take over from this leader in a cluster with `preempt`; `nil` if none will.
+    /// Returns a warning that names the higher-priority peer that will take over from `leader`, in
+    /// a cluster that has `preempt` turned on.
+    ///
+    /// Returns `nil` if no peer will take over.
     func preemptionWarning(for leader: NodeID, after former: NodeID) -> String? {
         guard let current = peers.first(where: { $0.id == leader }) else { return nil }
         let candidates = peers.filter { candidate in
             guard let report = candidate.report, !report.isDrained else { return false }
-            // A failed run only delays the preemption; other failures prevent it.
+            // If the service has failed while running on a peer, that only delays the takeover. Any
+            // other failure prevents it.
             let failing = report.command?.failing
-            return candidate.peer.priority > current.peer.priority
-                && (failing == nil || failing == .run)
+            let canTakeOver = failing == nil || failing == .run
+            return candidate.peer.priority > current.peer.priority && canTakeOver
         }
         guard current.report?.isPaused != true,
             let preferred = candidates.max(by: { $0.peer.priority < $1.peer.priority })
@@ -114,7 +121,11 @@ extension ClusterView {
 }
 
 extension Leadership {
-    /// The error message if the old leader won again or a peer other than the target won.
+    /// Returns an error message if this leader is not the intended result of a transfer, or `nil`
+    /// if the transfer has succeeded.
+    ///
+    /// A transfer has failed if the old leader was elected again, or if a peer other than `target`
+    /// was elected.
     func complaint(after old: Leadership, wanted target: NodeID?) -> String? {
         if leader == old.leader { return "\(self) again: the transfer failed; see raftctl state" }
         guard let target, leader != target else { return nil }

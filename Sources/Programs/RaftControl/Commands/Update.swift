@@ -8,15 +8,37 @@ internal import RaftResources
 internal import RaftWire
 
 extension Flag {
+    /// The flag with which `raftctl update` removes a setting, as in `--without check-command`.
     static let without = Flag(
         "--without", .required("FLAG"),
         "remove a flag, such as check-command or prefer, or the command; may be repeated")
 
-    /// It has no effect, and lets a script give `update` the same words as `init`.
+    /// A hidden `--force` that has no effect, so that a script can pass `update` the same arguments
+    /// as `init`.
     fileprivate static let forceOfInit = Flag("--force", .none, "", isHidden: true)
 }
 
 extension Command {
+    /// The `raftctl update` command, which changes the machines, the timing or the service in this
+    /// machine's files.
+    ///
+    /// The command changes only the machine that it runs on, and prints the commands that carry the
+    /// change to the other machines. For example, `raftctl update web --floating-ip 10.0.1.98/24`
+    /// goes through these steps:
+    ///
+    /// 1. `Raftctl.runCommand(_:on:)` parses the command line, and calls the closure below.
+    /// 2. `Installation` locks out other setup commands, and reads the current cluster file, key
+    ///    file and service into `SharedFiles`.
+    /// 3. The closure queries the peers for their state. It continues even if none replies, because
+    ///    an update needs no majority.
+    /// 4. `CommandContext.applyUpdate(to:on:_:)` applies the options to the files in memory,
+    ///    validates the result, and reads the state of the machine into `MachineFacts`.
+    /// 5. `SetupPlan.updating(to:on:)` turns these into a list of steps, and `SetupExecutor`
+    ///    carries them out.
+    /// 6. `Rollout` works out which commands the operator must run next.
+    ///
+    /// If no option asks for a change, `CommandContext.renewOutdatedGates(on:_:_:)` runs instead of
+    /// steps 4 to 6.
     static let update = Command(
         syntax: CommandSyntax(
             "update", "change the machines, the timing or the service of a cluster",
@@ -41,32 +63,40 @@ extension Command {
                 "raftctl update web db1 db2 db3 db4 db5",
                 "raftctl update web --floating-ip 10.0.1.98/24 --without check-command",
             ])
-    ) { given in
-        let arguments = given.arguments
+    ) { baseContext in
+        let arguments = baseContext.arguments
         try arguments.checkRemovals()
         let machine = try Installation(
-            arguments.instanceName(), for: "update", isDryRun: given.isDryRun)
-        let old = try machine.sharedFiles()
-        var context = given
+            arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)
+        let oldFiles = try machine.sharedFiles()
+
+        var context = baseContext
         context.configurationPath = machine.paths.configuration
         let client = try context.connect()
         try client.followSignposts()
         let view = try client.view(until: context.waitingByDefault(.seconds(1)).restarted.deadline)
-        let flags = Layout.flags + [.without] + ServiceOptions.flags
-        if arguments.operands.count > 1 || arguments.rest != nil
-            || flags.contains(where: arguments.has)
-        {
-            return try context.update(old, on: machine, view)
+
+        let changingFlags = Layout.flags + [.without] + ServiceOptions.flags
+        let listsMachines = arguments.operands.count > 1
+        let givesCommand = arguments.rest != nil
+        if listsMachines || givesCommand || changingFlags.contains(where: arguments.has) {
+            return try context.update(oldFiles, on: machine, view)
         }
-        let words = ["raftctl update", machine.paths.name] + old.phrases
-        return try context.renewOutdatedGates(on: machine, view, words.joined(separator: " "))
+        let currentSettings = ["raftctl update", machine.paths.name] + oldFiles.phrases
+        return try context.renewOutdatedGates(
+            on: machine, view, currentSettings.joined(separator: " "))
     }
 }
 
 extension CommandContext {
-    /// An `update` without options, which also prints the present `command`.
+    /// Runs an `update` without options, which rewrites outdated gates and prints the current
+    /// settings.
+    ///
+    /// A gate is the systemd drop-in that keeps a unit from starting unless this machine holds the
+    /// lease. `settingsLine` shows the current settings in the form of a `raftctl update` command
+    /// line.
     fileprivate func renewOutdatedGates(
-        on machine: Installation, _ view: ClusterView, _ command: String
+        on machine: Installation, _ view: ClusterView, _ settingsLine: String
     ) throws -> ExitStatus {
         let file = try configuration()
         let facts = try machine.facts(cluster: file.cluster)
@@ -86,23 +116,28 @@ extension CommandContext {
         var outcome = JoinOutcome(of: id, in: file, on: facts, view)
         outcome.isChanged = !outdated.isEmpty
         let preview = isDryRun ? plan.preview(facts.paths) + [Self.endOfDryRun] : []
-        return try report(outcome, [command] + preview)
+        return try report(outcome, [settingsLine] + preview)
     }
 
-    /// Tries a new health check if that is possible here, and returns what to say about it.
+    /// Runs a new health check once if this machine can test it, and returns the lines to print
+    /// about the result.
+    ///
+    /// - Throws: `CommandError` if the health check runs and fails.
     private func tryCheck(
-        of setup: CheckedSetup, after old: Service, on machine: Installation, _ view: ClusterView
+        of setup: CheckedSetup, after oldService: Service, on machine: Installation,
+        _ view: ClusterView
     ) throws -> [String] {
         let service = setup.files.service
         let report = view.report(of: setup.id)
         var trial = try machine.trial(of: service, report, arguments)
-        trial.knownChecks = [old.options.check].compactMap(\.self)
+        trial.knownChecks = [oldService.options.check].compactMap(\.self)
         let hasPeer =
             try report?.command != nil && machine.peerProcess(running: service.options) != nil
         trial.hasPeerEnvironment = hasPeer
-        // With `--check-on all`, a follower can try the check too.
-        trial.isServiceRunning =
-            hasPeer && (trial.isServiceRunning || service.options.checkScope == .all)
+        // With `--check-on all`, every machine runs the health check, so a follower can test it
+        // too.
+        let canTestHere = trial.isServiceRunning || service.options.checkScope == .all
+        trial.isServiceRunning = hasPeer && canTestHere
         var lines: [String]
         switch trial.decision {
         case .notNew: return []
@@ -111,7 +146,7 @@ extension CommandContext {
             if !trial.isWaived, !trial.isServiceRunning {
                 lines.append(
                     CheckTrial.adviceForRefusal(
-                        cluster: machine.paths.name, oldCheck: old.options.check))
+                        cluster: machine.paths.name, oldCheck: oldService.options.check))
             }
         case .run:
             if let failure = try machine.failureOfCheck(
@@ -124,24 +159,34 @@ extension CommandContext {
         return lines + [service.checkInWords].compactMap(\.self)
     }
 
+    /// Applies the options of `raftctl update` to this machine's files, and prints what the
+    /// operator must do next.
+    ///
+    /// All checks come before the first change, so an error in the options leaves the machine as it
+    /// was. `view` is the state of the cluster before the update.
     fileprivate func update(_ old: SharedFiles, on machine: Installation, _ view: ClusterView)
         throws -> ExitStatus
     {
         let traces = machine.traces
-        let before = try configuration()
+        let oldFile = try configuration()
+
+        // Apply the options to a copy of the files in memory.
         var files = old
         var layout = Layout(old.configuration)
         layout.areOneMachine = { !$0.places.isDisjoint(with: $1.places) }
         files.configuration = try layout.text(after: arguments, traces.record) ?? old.configuration
         files.service = try old.service.changed(by: arguments)
+
+        // Check that this machine and the cluster can use the new files.
         let setup = try machine.check(files)
         let file = setup.configuration
         let service = setup.files.service
         let facts = try machine.facts(for: setup)
-        let formerID = try machine.ownID(in: before, owner: traces.owner)
-        let pending = JoinOutcome(of: formerID, in: before, on: facts, view)
-        if file.peers != before.peers, let mistake = file.file.mistake(after: traces.record) {
-            throw CommandError(mistake)
+        let formerID = try machine.ownID(in: oldFile, owner: traces.owner)
+        // An earlier update may still be waiting for a restart of the peer.
+        let pending = JoinOutcome(of: formerID, in: oldFile, on: facts, view)
+        if file.peers != oldFile.peers, let problem = file.file.mistake(after: traces.record) {
+            throw CommandError(problem)
         }
         if let path = facts.overridingDropIn,
             try Service(setup.line).withRealNames != setup.service
@@ -149,34 +194,44 @@ extension CommandContext {
             throw CommandError(
                 "\(path) overrides the service; rename it to 10-local.conf, and type this again")
         }
-        // The check takes a busy port for that of the running peer.
+        // The validation above assumes that a busy port belongs to the running peer, so a new port
+        // needs its own check.
         if let port = file.peer(pending.id)?.address.port,
-            let used = before.peer(pending.id)?.address.port,
-            port != used, !pending.restartKeys.contains("peers")
+            let oldPort = oldFile.peer(pending.id)?.address.port,
+            port != oldPort, !pending.restartKeys.contains("peers")
         {
             try machine.expectUsable(port)
         }
         try setup.expectSuitableUnits(besides: old.service.withRealNames.options.units)
         try setup.expectFreeAddresses(besides: old.service, view)
-        let trial = try tryCheck(of: setup, after: old.service, on: machine, view)
+        let healthCheckLines = try tryCheck(of: setup, after: old.service, on: machine, view)
+
+        // Install the files and reload the peer. In a dry run, the executor changes nothing.
         let outcome = JoinOutcome(installing: setup, over: old, on: facts, view)
         let plan = SetupPlan.updating(to: setup, on: facts)
         try SetupExecutor(machine: machine, context: self).run(plan)
+
+        // Work out the commands that carry the change to the other machines.
         let isServiceNew = service != old.service.withRealNames || pending.isServiceOutdated
-        let outdated = file.peers.filter { peer in
-            let report = view.report(of: peer.id)
-            let runs = peer.priority != 0
+        let peersToRestart = file.peers.filter { peer in
             guard peer.id != outcome.id else { return outcome.needsRestart }
-            return runs && isServiceNew || runs != (report?.priority != 0)
-                || report?.restartKeys != nil
-                || before.peer(peer.id)?.address != peer.address
+            let report = view.report(of: peer.id)
+            let willRunService = peer.priority != 0
+            let runsServiceNow = report?.priority != 0
+            let getsNewService = willRunService && isServiceNew
+            let changesWitnessRole = willRunService != runsServiceNow
+            let awaitsRestart = report?.restartKeys != nil
+            let changesAddress = oldFile.peer(peer.id)?.address != peer.address
+            return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
         }
         let rollout = Rollout(
             name: machine.paths.name, own: outcome.id, view: view, file: file,
-            outdated: outdated.map(\.id), isCheckWaived: arguments.has(.untriedCheck))
-        var lines =
-            ((outcome.isChanged ? outcome.differences : ["Nothing differs."]) + trial
-            + (isDryRun ? outcome.warningsOfChecks : outcome.warnings)).map(\.printable)
+            outdated: peersToRestart.map(\.id), isCheckWaived: arguments.has(.untriedCheck))
+
+        // Print what has changed, and what is left to do.
+        let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
+        let warnings = isDryRun ? outcome.warningsOfChecks : outcome.warnings
+        var lines = (differences + healthCheckLines + warnings).map(\.printable)
         if isDryRun { lines += plan.preview(machine.paths) }
         if !outcome.hasReloaded {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
@@ -199,16 +254,22 @@ extension CommandContext {
 }
 
 extension CheckedSetup {
-    /// Until their restart, the peers can hold an address that the files no longer have.
+    /// Throws if a new floating address is already in use, on this machine or on another one.
+    ///
+    /// The cluster's own addresses are exempt. They include those that the peers report, because a
+    /// peer can hold an address that the files no longer list until it is restarted.
     fileprivate func expectFreeAddresses(besides old: Service, _ view: ClusterView) throws {
-        let own =
+        let clusterAddresses =
             old.options.addresses.map(\.host)
             + view.reports.compactMap(\.command?.addresses).flatMap {
                 $0.split(separator: " ").map(String.init)
             }
-        // A witness can be in another network.
+        let runsService = service == files.service
+        // A witness votes but never runs the service. It may be on another network, where it cannot
+        // test the address.
         for address in files.service.options.addresses
-        where !own.contains(address.host) && (service == files.service || address.problem == nil) {
+        where !clusterAddresses.contains(address.host) {
+            guard runsService || address.problem == nil else { continue }
             guard
                 let holder = address.isHere
                     ? "this machine" : try address.otherHolder().map({ "another machine (\($0))" })
@@ -219,7 +280,8 @@ extension CheckedSetup {
 }
 
 extension Installation {
-    /// Refuses a port that is busy, or that root can bind but the peer cannot.
+    /// Throws if the UDP port is in use, or if it is a privileged port that root can bind but the
+    /// peer cannot.
     fileprivate func expectUsable(_ port: UInt16) throws {
         do throws(SystemError) {
             _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
@@ -228,15 +290,23 @@ extension Installation {
             throw CommandError("\(error); choose another port with --port")
         }
         let setting = try text(of: "/proc/sys/net/ipv4/ip_unprivileged_port_start")
-        let first = UInt16(setting.dropLast()) ?? 1_024
-        let rights = try property("CapabilityBoundingSet").split(separator: " ")
-        guard port < first, !rights.contains("cap_net_bind_service") else { return }
-        throw CommandError("the peer may not use a port below \(first)", status: .badConfiguration)
+        let firstUnprivilegedPort = UInt16(setting.dropLast()) ?? 1_024
+        let capabilities = try property("CapabilityBoundingSet").split(separator: " ")
+        guard port < firstUnprivilegedPort, !capabilities.contains("cap_net_bind_service") else {
+            return
+        }
+        throw CommandError(
+            "the peer may not use a port below \(firstUnprivilegedPort)", status: .badConfiguration)
     }
 }
 
 extension PeerAddress {
-    /// The addresses of the host; all of this machine count as one, because its name can be 127.0.1.1.
+    /// The IP addresses that the host resolves to, for testing whether two hosts are the same
+    /// machine.
+    ///
+    /// Every address of this machine appears as the empty string. These addresses must compare as
+    /// equal, because the machine's own host name may resolve to 127.0.1.1 rather than to its
+    /// network address.
     fileprivate var places: Set<String> {
         let own = (try? SocketAddress.ownAddresses()) ?? []
         return Set(
@@ -247,12 +317,17 @@ extension PeerAddress {
 }
 
 extension ParsedArguments {
-    /// The words of `--without`, each without its dashes.
+    /// The names that were given to `--without`, with any leading dashes removed.
     var removals: [String] { values(.without).map { String($0.drop { $0 == "-" }) } }
 
+    /// Returns whether `--without` names the given flag.
     func removes(_ flag: Flag) -> Bool { removals.contains { "--\($0)" == flag.name } }
 
-    /// Only `--witness` can be removed and given, because it adds to the present witnesses.
+    /// Throws if `--without` names an unknown setting, or a setting that the same command line also
+    /// gives.
+    ///
+    /// The exception is `--witness`, which may be both removed and given, because giving it only
+    /// adds to the current witnesses.
     func checkRemovals() throws(UsageError) {
         for name in removals where name != "witness" {
             let flag = (Layout.flags + ServiceOptions.flags).first { $0.name == "--\(name)" }
@@ -260,7 +335,8 @@ extension ParsedArguments {
                 throw refusal(
                     .without, "a flag of init, such as check-command, or the word command", name)
             }
-            if flag.map(has) ?? (rest != nil) { throw mistake("\(name) is both given and removed") }
+            let isAlsoGiven = flag.map(has) ?? (rest != nil)
+            if isAlsoGiven { throw mistake("\(name) is both given and removed") }
         }
     }
 }

@@ -14,7 +14,8 @@ extension Flag {
 }
 
 extension Command {
-    /// Passes on the operator's word that a peer has forgotten no vote.
+    /// The `raftctl vouch` command, which lets a peer vote on the operator's assurance that it has
+    /// not forgotten an earlier vote.
     static let vouch = Command(
         syntax: CommandSyntax(
             "vouch", "confirm that a peer has forgotten no vote, so that it may vote",

@@ -17,6 +17,8 @@ extension Flag {
 }
 
 extension Command {
+    /// The `raftctl wait` command, which waits until there is a leader, or with `--ready` until the
+    /// cluster can lose any one peer.
     static let wait = Command(
         syntax: CommandSyntax(
             "wait", "wait until a majority agrees on a leader",
@@ -40,36 +42,36 @@ extension Command {
                 "raftctl wait --here --timeout 86400000 && ./only-on-the-leader",
                 "systemctl restart raftd@web && raftctl wait --ready",
             ])
-    ) { given in
-        guard !given.arguments.has(.ready) else {
-            return try given.waitingByDefault(.seconds(60)).waitUntilReady()
+    ) { baseContext in
+        guard !baseContext.arguments.has(.ready) else {
+            return try baseContext.waitingByDefault(.seconds(60)).waitUntilReady()
         }
-        let client = try given.connect()
-        // One timeout to notice a silent death, and one for a split vote.
-        let context = given.allowing(electionTimeouts: 2, of: client.configuration.timing)
-        let term = try context.arguments.number(.termAfter, in: 0...Term.last.number)
-        let other = try context.id(.not, client)
-        let own = try context.id(.here, client)
+        let client = try baseContext.connect()
+        // Allow one election timeout to notice that the leader has died silently, and another for a
+        // split vote.
+        let context = baseContext.allowing(electionTimeouts: 2, of: client.configuration.timing)
+        let termToExceed = try context.arguments.number(.termAfter, in: 0...Term.last.number)
+        let excludedID = try context.id(.not, client)
+        let namedID = try context.id(.here, client)
         let isHere = context.arguments.has(.here)
-        let local = try isHere ? context.peersHere(client, named: own, by: "--here ID") : nil
-        var patience = Patience(context, while: [.stopping])
+        let localIDs = try isHere ? context.peersHere(client, named: namedID, by: "--here ID") : nil
+        var wait = Patience(context, while: [.stopping])
         while true {
-            let (leadership, view) = try patience.leader(of: client) { found, view in
-                guard found.leader != other, term.map({ found.term > Term($0) }) ?? true else {
-                    return false
-                }
-                guard let local else { return true }
-                return local.contains(found.leader)
+            let (leadership, view) = try wait.leader(of: client) { found, view in
+                guard found.leader != excludedID else { return false }
+                if let termToExceed, found.term <= Term(termToExceed) { return false }
+                guard let localIDs else { return true }
+                return localIDs.contains(found.leader)
                     && view.report(of: found.leader)?.holdsLease == true
                     && client.isHere(found.leader)
             }
             guard let leadership else {
-                let wanted =
+                let problem =
                     isHere ? "this machine's peer does not lead after" : "no new leader within"
-                let waited = patience.extendedTimeout.inWords
-                throw CommandError("\(wanted) \(waited): \(view.verdict)")
+                let waited = wait.extendedTimeout.inWords
+                throw CommandError("\(problem) \(waited): \(view.verdict)")
             }
-            guard try !isHere || client.hasLease(leadership.leader, until: patience.deadline) else {
+            if isHere, try !client.hasLease(leadership.leader, until: wait.deadline) {
                 continue
             }
             try context.write(leadership, client)
@@ -79,33 +81,37 @@ extension Command {
 }
 
 extension CommandContext {
+    /// Runs `wait --ready`, which returns once the service runs and the cluster can lose any one
+    /// peer.
     fileprivate func waitUntilReady() throws -> ExitStatus {
         if let other = [Flag.termAfter, .not, .here].first(where: arguments.has) {
             throw arguments.mistake(
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
         let client = try connect()
-        var patience = Patience(self)
-        var deadline: Instant { patience.deadline }
+        var wait = Patience(self)
+        var deadline: Instant { wait.deadline }
         func examine(until limit: Instant) throws -> ClusterView {
             try client.examine(until: limit, patience: timeout) {
-                patience.note($0)
+                wait.note($0)
                 return $0.verdict.isReady
             }.view
         }
         var view: ClusterView
-        // A good view can age in the moment between the end of an examination and its result.
+        // A view that looked ready during an examination can be out of date by the time the
+        // examination returns, so try again until the deadline.
         repeat {
             view = try examine(until: deadline)
             guard view.verdict.isReady else { continue }
-            // The leader knows how far away a new follower is only when its first reply arrives.
+            // Examine the cluster a second time, because the leader learns the round-trip time to a
+            // new follower only from the follower's first reply.
             view = try examine(until: max(deadline, .now + .milliseconds(500)))
         } while !view.verdict.isReady && Instant.now < deadline
         guard view.verdict.isReady, let leadership = view.agreement.leadership else {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
             let missing = view.verdict.obstaclesToRollout.map(view.verdict.text)
             for line in missing.dropFirst() { console.note(line) }
-            throw CommandError("not ready after \(patience.extendedTimeout.inWords): \(missing[0])")
+            throw CommandError("not ready after \(wait.extendedTimeout.inWords): \(missing[0])")
         }
         try write(leadership, client)
         if !isJSON { console.note("\(view.cluster) is ready: \(view.verdict.summaryWithCause)") }

@@ -5,6 +5,7 @@ internal import RaftClient
 internal import RaftWire
 
 extension Command {
+    /// The `raftctl watch` command, which prints every leader change until it is interrupted.
     static let watch = Command(
         syntax: CommandSyntax(
             "watch", "print every change of leader as it happens",
@@ -29,7 +30,10 @@ extension Command {
     }
 }
 
-/// Watches a cluster, and prints the changes of leader.
+/// The state of a running `raftctl watch`, which polls the peers and prints each leader change.
+///
+/// `LeaderChangeDetector` decides what counts as a change. This type does the polling and the
+/// printing.
 struct ClusterWatch {
     private let context: CommandContext
     private let client: ClusterClient
@@ -37,7 +41,7 @@ struct ClusterWatch {
     private var screen = Screen()
     private var query: PeerQuery
 
-    /// The time of the last line.
+    /// The timestamp of the most recently printed change.
     private var lastTime = Instant.zero
 
     init(_ context: CommandContext) throws {
@@ -47,7 +51,10 @@ struct ClusterWatch {
         watcher = Watcher(from: .now, patience: context.timeout)
     }
 
-    /// Waits until a peer answers, a signal arrives or the reader is gone, and prints the changes.
+    /// Waits for the next reply from a peer, and prints any leader change that it reveals.
+    ///
+    /// The wait also ends when a timer is due, when the `signals` descriptor becomes readable, or
+    /// when the reader of standard output closes its pipe.
     mutating func advance(or signals: CInt) throws {
         let limit = watcher.deadline ?? .now + RetryPolicy.calm.longest
         try client.advance(
@@ -62,25 +69,31 @@ struct ClusterWatch {
         }
     }
 
-    /// The time of a change: that of the election, which the leader remembers.
+    /// Returns the timestamp to print for a leader change, which is normally the election time that
+    /// the new leader remembers.
     ///
-    /// If the leader was elected before the last line, it was only unreachable for a while. Then
-    /// the present time counts.
+    /// If that election happened before the previously printed change, the leader was merely
+    /// unreachable for a while, and the current time is used instead.
     private mutating func time(of change: LeaderChangeNotice) throws -> String {
-        var elected: Instant?
+        var electionTime: Instant?
         if let leader = change.leader, let index = client.index(of: leader) {
             let targets = try client.replies(
                 to: .leaderChanges(after: 0), ofPeersAt: [index], until: .now + context.timeout)
-            elected =
+            electionTime =
                 client.configuration.timeline(of: targets)?.tenures
                 .last { $0.leadership.leader == leader && $0.leadership.term == change.term }?.since
         }
         let now = Instant.now
-        lastTime = elected.flatMap { $0 > lastTime ? $0 : nil } ?? now
+        if let electionTime, electionTime > lastTime {
+            lastTime = electionTime
+        } else {
+            lastTime = now
+        }
         return WallClock.timestamp(of: lastTime, at: now)
     }
 
-    /// Prints a change, and the table on a terminal.
+    /// Prints a leader change if there is one, and redraws the table of peers if the output is a
+    /// terminal.
     private mutating func show(_ change: LeaderChangeNotice?, _ view: ClusterView) throws {
         guard !context.isJSON, context.console.isScreen else {
             guard let change else { return }

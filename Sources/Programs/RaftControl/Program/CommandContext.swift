@@ -7,17 +7,30 @@ internal import RaftClient
 internal import RaftConfiguration
 internal import RaftVerdict
 
-/// The arguments of a command, and the console for its results.
+/// The parsed arguments, the console and the deadline that a `raftctl` command runs with.
+///
+/// `Raftctl` creates one context for each run, and passes it to the `Command` that the user has
+/// named. Most commands begin with `makeClient()`, which loads the cluster file and the keys. The
+/// helpers that commands share, and the longer steps of individual commands, are extensions of this
+/// type.
+///
+/// The timeout is the value of `--timeout`, or 500 ms by default. A context is a value, so a
+/// command that needs more time derives another context:
+///
+/// - `withDefaultTimeout(_:)` and `extendingDefaultTimeout(forElectionTimeouts:of:)` change the
+///   default. They never override an explicit `--timeout`.
+/// - `withFreshDeadline` gives the next step of a command the full timeout again.
 struct CommandContext {
     let arguments: ParsedArguments
     var console: Console
 
+    /// The path of the cluster file that the command operates on.
     var configurationPath: String
 
-    /// How long to wait for the peers.
+    /// How long the command waits for the peers.
     private(set) var timeout: Duration
 
-    /// When to stop waiting for the peers.
+    /// The time at which the command stops waiting for the peers.
     private(set) var deadline: Instant
 
     init(_ arguments: ParsedArguments, _ console: Console) throws(UsageError) {
@@ -31,25 +44,29 @@ struct CommandContext {
         deadline = .now + timeout
     }
 
-    /// The same context with another default for `--timeout`.
-    func waitingByDefault(_ span: Duration) -> CommandContext {
+    /// Returns a copy of this context with the given timeout counted from now, unless the user has
+    /// given `--timeout`.
+    func waitingByDefault(_ defaultTimeout: Duration) -> CommandContext {
         var context = self
         if !arguments.has(.timeout) {
-            context.timeout = span
-            context.deadline = .now + span
+            context.timeout = defaultTimeout
+            context.deadline = .now + defaultTimeout
         }
         return context
     }
 
-    /// The same context for a command that may have to wait for this many election timeouts.
+    /// Returns a copy of this context for a command that may have to wait for `count` election
+    /// timeouts.
     ///
-    /// The default for `--timeout` suits the default timing, and grows with a longer one.
+    /// A command's default timeout is chosen for the default timing. If the cluster's election
+    /// timeout is longer, the default grows by `count` times the difference. An explicit
+    /// `--timeout` is not changed.
     func allowing(electionTimeouts count: Int, of timing: Timing) -> CommandContext {
         let excess = timing.electionTimeout.upperBound - Timing().electionTimeout.upperBound
         return waitingByDefault(timeout + max(.zero, excess) * count)
     }
 
-    /// The same context with the whole timeout ahead of it.
+    /// A copy of this context whose deadline is one full timeout from now.
     var restarted: CommandContext {
         var context = self
         context.deadline = .now + timeout
@@ -59,9 +76,12 @@ struct CommandContext {
     /// Whether to print JSON for programs instead of text for people.
     var isJSON: Bool { arguments.has(.json) }
 
+    /// The time that has passed since the current timeout began.
     var elapsed: Duration { Instant.now - (deadline - timeout) }
 
-    /// Reads the file; if none was named and the machine has several, the error lists them.
+    /// Loads the cluster file.
+    ///
+    /// If the user has not named a file and this machine has several, the error lists them.
     func configuration() throws -> ClusterConfiguration {
         let isGuess =
             configurationPath == ClusterConfiguration.localPath
@@ -70,64 +90,75 @@ struct CommandContext {
             isGuess ? ClusterConfiguration.fallbackPath(takesOnlyCluster: true) : configurationPath)
     }
 
+    /// Loads the cluster file and the keys, and returns a client for querying the peers.
     func connect() throws -> ClusterClient {
         let configuration = try configuration()
         return try ClusterClient(configuration, keys: keys(of: configuration))
     }
 
-    /// The keys from the file that the flag names, otherwise from the configuration's key file.
+    /// Loads the keys from the file that `--key-file` names, or else from the key file that the
+    /// cluster file names.
     ///
-    /// If the configuration's key file cannot be read, `raftctl` continues without keys. That is
-    /// enough to read the state.
+    /// Returns `nil` if the cluster file names no key file, or one that cannot be read. `raftctl`
+    /// then continues without keys, which is enough to read the peers' state.
     func keys(of configuration: ClusterConfiguration) throws -> KeyRing? {
         if let path = arguments.value(.keyFile) { return try KeyFile.load(path) }
         return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
     }
 
-    /// The peer that a flag names; an unknown one is an error.
+    /// Returns the id of the peer that a flag's value names, or `nil` if the flag is absent or has
+    /// no value.
+    ///
+    /// It is a usage error to name an unknown peer.
     func id(_ flag: Flag, _ client: ClusterClient) throws -> NodeID? {
         guard let word = arguments.value(flag), !word.isEmpty else { return nil }
         return try id(word, client)
     }
 
-    /// The peer with this id, or the only one on this host; an unknown one is an error.
-    func id(_ word: String, _ client: ClusterClient) throws -> NodeID {
-        var named: [NodeID] {
+    /// Returns the id of the peer that a command-line argument names, either by its id or by its
+    /// host.
+    ///
+    /// It is a usage error to name an unknown peer, or a host that has several peers.
+    func id(_ argument: String, _ client: ClusterClient) throws -> NodeID {
+        var matches: [NodeID] {
             client.configuration.peers.filter { peer in
-                UInt64(word).map { $0 == peer.id.number }
-                    ?? (peer.address.host.lowercased() == word.lowercased())
+                if let number = UInt64(argument) { return number == peer.id.number }
+                return peer.address.host.lowercased() == argument.lowercased()
             }.map(\.id)
         }
-        if named.isEmpty { try client.followSignposts() }
-        // Asking the peers adds the members that the file omits.
-        if named.isEmpty { _ = try? client.view(until: min(deadline, .now + .milliseconds(500))) }
-        guard named.count < 2 else {
-            throw arguments.mistake("\(named.asPeers) are on \(word.printable): name one by its id")
+        if matches.isEmpty { try client.followSignposts() }
+        // Querying the peers makes the client learn of members that the cluster file omits.
+        if matches.isEmpty { _ = try? client.view(until: min(deadline, .now + .milliseconds(500))) }
+        guard matches.count < 2 else {
+            throw arguments.mistake(
+                "\(matches.asPeers) are on \(argument.printable): name one by its id")
         }
-        guard let id = named.first else {
+        guard let id = matches.first else {
             let ids = client.configuration.peers.map(\.id)
             let known =
-                UInt64(word) == nil ? Machines(client.configuration).list(ids, "and") : ids.asPeers
+                UInt64(argument) == nil
+                ? Machines(client.configuration).list(ids, "and") : ids.asPeers
             throw arguments.mistake(
-                "there is no peer \(word.printable) in \(configurationPath.printable), only \(known)"
+                "there is no peer \(argument.printable) in \(configurationPath.printable), only \(known)"
             )
         }
         return id
     }
 
-    /// This machine's peers: the one that is named, or all those that have an address of this
-    /// machine.
+    /// Returns the ids of the peers that run on this machine.
     ///
-    /// If there is none, the error suggests naming one with `spelling`.
+    /// If the user has named a peer, the result is just that `id`. Otherwise it is every peer that
+    /// has one of this machine's addresses. If there is no such peer, the error tells the user to
+    /// name one with `syntax`, such as `--here ID`.
     func peersHere(
-        _ client: ClusterClient, named id: NodeID?, by spelling: String
+        _ client: ClusterClient, named id: NodeID?, by syntax: String
     ) throws -> [NodeID] {
         if let id {
             client.expectHere(id)
             return [id]
         }
-        // If the name server is silent, keep half of the time to ask a peer that needs no name
-        // server.
+        // In case the name server does not respond, keep half of the time for querying a peer whose
+        // address needs no lookup.
         try client.resolveNames(until: deadline - timeout / 2)
         try searchHere(client)
         if try client.peersHere().isEmpty { try client.resolveNames(until: deadline) }
@@ -135,23 +166,30 @@ struct CommandContext {
         guard !ids.isEmpty else {
             throw CommandError(
                 "no peer in \(configurationPath.printable) has an address of this machine; name the "
-                    + "peer with \(spelling)")
+                    + "peer with \(syntax)")
         }
         return ids
     }
 
-    /// Looks for this machine's members that the file omits or moves, if no peer of the file is here.
+    /// Searches this machine for members that the cluster file omits or lists at another address.
     ///
-    /// A drain always looks, because its caller is about to stop all peers of this machine.
+    /// Most commands search only if the cluster file lists no peer on this machine. `drain` and
+    /// `undrain` always search, because a user who drains is about to stop every peer on this
+    /// machine.
     func searchHere(_ client: ClusterClient) throws {
         let isDrain = arguments.command == "drain" || arguments.command == "undrain"
         if try isDrain || client.peersHere().isEmpty { try client.searchHere(until: deadline) }
     }
 
-    /// The verdict on a view, which says how long the peers had to answer.
+    /// Returns a one-line summary of the cluster's health, for use in an error message.
+    ///
+    /// If some peers have not replied, the summary can say how long the command waited for them.
     func verdict(on view: ClusterView) -> String { annotated(view).verdict.description }
 
-    /// The view with the timeout and the script, which its sentences mention.
+    /// Returns a copy of the view with the details that its messages need.
+    ///
+    /// These are the command's timeout, and the path of `run-cluster.sh` if that script started the
+    /// cluster.
     func annotated(_ view: ClusterView) -> ClusterView {
         var view = view
         view.patience = timeout
@@ -159,12 +197,14 @@ struct CommandContext {
         return view
     }
 
-    /// Prints a result in the form that the command line asks for.
+    /// Prints a command's result as JSON if `--json` was given, and as lines of text otherwise.
     func write(json: @autoclosure () -> String, lines: @autoclosure () -> [String]) throws {
         try isJSON ? console.write(json()) : console.write(lines: lines())
     }
 
-    /// Prints a leader: a sentence or its id and address, or everything about it as JSON.
+    /// Prints the leader's id and address, or `sentence` instead if it is given.
+    ///
+    /// With `--json`, the output is an object with the leader's id, address and term.
     func write(_ leadership: Leadership, _ client: ClusterClient, as sentence: String? = nil) throws
     {
         let address = client.configuration.peer(leadership.leader).map { "\($0.address)" } ?? "-"

@@ -1,34 +1,45 @@
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// Where results are printed.
+/// The standard output and standard error of a command, together with what the terminal is capable
+/// of.
+///
+/// Tests and `--all` replace the output closures to capture what a command prints.
 struct Console {
-    /// Whether a person may read the results.
+    /// Whether standard output is a terminal, which a person is probably reading.
     let isTerminal: Bool
 
-    /// Whether this is a terminal that can move its cursor.
+    /// Whether standard output is a terminal that supports cursor movement.
     let isScreen: Bool
 
-    /// The number of columns of the terminal; `nil` in a pipe, where no line is wrapped.
+    /// The width of the terminal in columns.
+    ///
+    /// It is `nil` if the output is not a terminal, in which case lines are not wrapped.
     let width: Int?
 
-    /// Colours, if the terminal can show them and the user wants them.
+    /// Colours text if the terminal supports colours and the user has not turned them off.
     let paint: Paint
 
+    /// Writes bytes to standard output.
     private let print: Print
 
-    /// Writes a text to standard error.
+    /// Writes text to standard error exactly as given.
     let warn: @Sendable (String) -> Void
 
+    /// A function that writes bytes to standard output, or to a replacement for it.
     typealias Print = @Sendable ([UInt8]) throws(SystemError) -> Void
 
+    /// The console that writes to the real standard output and standard error of this process.
     static var standard: Console {
         Console(
             isTerminal: StandardStream.output.isTerminal, width: StandardStream.output.columns,
             environment: Environment.inherited)
     }
 
-    /// Makes a console; `NO_COLOR` with any value turns the colours off (<https://no-color.org>).
+    /// Creates a console.
+    ///
+    /// Setting `NO_COLOR` in the environment to any non-empty value turns colours off
+    /// (<https://no-color.org>).
     init(
         isTerminal: Bool, width: Int? = nil, environment: Environment,
         print: @escaping Print = { bytes throws(SystemError) in
@@ -41,10 +52,13 @@ struct Console {
         self.warn = warn
         self.width = width
         isScreen = isTerminal && environment["TERM"] != "dumb"
-        paint = Paint(isOn: isScreen && (environment["NO_COLOR"] ?? "").isEmpty)
+        let wantsColour = (environment["NO_COLOR"] ?? "").isEmpty
+        paint = Paint(isOn: isScreen && wantsColour)
     }
 
-    /// Prints bytes as they are; does nothing if the reader has closed its pipe.
+    /// Writes bytes to standard output unchanged.
+    ///
+    /// It is not an error if the reader has closed its end of the pipe.
     func write(_ bytes: [UInt8]) throws {
         do {
             try print(bytes)
@@ -57,7 +71,8 @@ struct Console {
 
     func write(_ text: String) throws { try write(Array(text.utf8)) }
 
-    /// Prints a sentence on standard error, where no script takes it for a result.
+    /// Prints a message on standard error, where a script cannot confuse it with the command's
+    /// result.
     func note(_ sentence: String) { warn("raftctl: \(sentence.printable)\n") }
 
     func write(lines: [String]) throws { try write(lines.map { $0 + "\n" }.joined()) }

@@ -3,10 +3,11 @@ internal import RaftPOSIX
 internal import RaftConfiguration
 
 extension ParsedArguments {
-    /// The path of the configuration that a command is about.
+    /// Returns the path of the cluster file that the command operates on.
     ///
-    /// Unlike `raftd`, which must never start the wrong cluster, `raftctl` takes the cluster that
-    /// `run-cluster.sh` runs in this checkout, or a machine's only one.
+    /// If the user names no cluster, `raftctl` picks the cluster that `run-cluster.sh` is running
+    /// in this checkout, or the only cluster on this machine. `raftd` makes no such guess, because
+    /// it must never start the wrong cluster.
     func configurationPath(
         in directory: String = ClusterConfiguration.systemDirectory,
         usual: (_ given: String?) -> String? = ParsedArguments.usualPath
@@ -17,14 +18,18 @@ extension ParsedArguments {
             ?? ClusterConfiguration.localPath
     }
 
-    /// The given path or that in `RAFT_CONFIG`, otherwise the file of the script's running cluster,
-    /// otherwise the file that `raftd` would take.
+    /// Returns the path of the cluster file by the usual order of preference, or `nil` if none
+    /// applies.
+    ///
+    /// The given path comes first, followed by `RAFT_CONFIG`, the file of a cluster that
+    /// `run-cluster.sh` is running, and finally the file that `raftd` would use.
     static func usualPath(given path: String?) -> String? {
         let isNamed = path != nil || Environment.inherited["RAFT_CONFIG"]?.isEmpty == false
         if !isNamed, let running = ScriptCluster.find()?.configurationPath { return running }
         return ClusterConfiguration.usualPath(given: path)
     }
 
+    /// Returns the validated value of `--cluster`, or `nil` if the flag is absent.
     private func clusterName() throws(UsageError) -> String? {
         guard let name = value(.cluster) else { return nil }
         for other in [Flag.configuration, .all] where has(other) {

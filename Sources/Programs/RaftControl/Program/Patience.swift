@@ -5,44 +5,68 @@ internal import RaftClient
 internal import RaftVerdict
 internal import RaftWire
 
-/// Postpones a default timeout while the service stops or starts, because a unit has its own time.
+/// A command's deadline that is extended while the leader's service is stopping or starting.
+///
+/// A service takes its own time to stop and to start, which no default timeout can anticipate. A
+/// command that waits for a hand-over or for the service therefore passes each new view of the
+/// cluster to `extendIfNeeded(for:at:)`, and keeps waiting until `deadline`. An explicit
+/// `--timeout` is never extended.
+///
+/// Suppose that `raftctl transfer` has a timeout of 500 ms, and that the service on peer 1 needs 10
+/// s to stop. With a fixed deadline, the command would report a failure although the transfer is
+/// going well. Instead, the deadline stays about 2 s ahead for as long as peer 1 reports that its
+/// service is stopping.
+///
+/// Only the longest stop and the longest start count, because a failing service starts over and
+/// over. With a timeout of 60 s and a service that fails after 4 s of every start, the wait ends
+/// after about 66 s at the latest, instead of lasting forever.
 struct Patience {
+    /// The time at which the command gives up, including all extensions so far.
     private(set) var deadline: Instant
     private let context: CommandContext
+    /// The states of the service during which the deadline is extended.
     private let states: [CommandReport.State]
 
-    /// The longest stop and the longest start so far, on any machine.
+    /// The longest stop and the longest start of the service that have been seen so far, on any
+    /// machine.
     ///
-    /// The deadline moves by at most their sum and ``margin``, because a unit that fails starts again
-    /// and again. With a timeout of 60 s and starts of 4 s, the wait ends after about 66 s.
+    /// The deadline is extended by at most their sum plus `margin`.
     private var longest: [CommandReport.State: Duration] = [:]
 
-    /// The notes that were printed already.
+    /// The progress messages that have been printed, so that none is printed twice.
     private var printed: Set<String> = []
 
-    /// The time to see that a stop or start is still going on, however short the timeout is.
+    /// The extra time for noticing that a stop or start is still in progress, however short the
+    /// timeout is.
     private static let margin = Duration.seconds(2)
 
+    /// Starts with the context's deadline, which is extended while the service is in one of the
+    /// given states.
     init(_ context: CommandContext, while states: [CommandReport.State] = [.stopping, .starting]) {
         self.context = context
         self.states = states
         deadline = context.deadline
     }
 
-    /// The length of the whole wait: the timeout, and the time by which it was postponed.
+    /// The total length of the wait, which is the original timeout plus all extensions.
     var extendedTimeout: Duration { context.timeout + (deadline - context.deadline) }
 
-    /// Notes the state of the leader's service, and says what takes longer than 2 s.
+    /// Extends the deadline if the view shows that the leader's service is still stopping or
+    /// starting.
+    ///
+    /// Once a stop or start has lasted 2 s, this also tells the user what the command is waiting
+    /// for. A service that is reported as stuck gets no extension.
     mutating func note(_ view: ClusterView, at now: Instant = .now) {
         guard let leader = view.leaderReport, let command = leader.command,
             states.contains(command.state), command.failing != .stuck
         else { return }
-        let words =
+        let message =
             "the service is \(command.state.rawValue) on \(view.machines.names([leader.id]))"
-        if command.since >= .seconds(2), printed.insert(words).inserted {
-            context.console.note("waiting: \(words)")
+        if command.since >= .seconds(2), printed.insert(message).inserted {
+            context.console.note("waiting: \(message)")
         }
-        // The part of a stop or start before this wait began has used none of the timeout.
+        // If the stop or start began before this wait, that earlier part has used none of the
+        // timeout and does not count.
         let waited = context.timeout + (now - context.deadline)
         let duration = min(command.since, waited)
         guard !context.arguments.has(.timeout), duration > longest[command.state, default: .zero]
@@ -52,7 +76,11 @@ struct Patience {
         deadline = max(deadline, min(latest, now + max(context.timeout, Self.margin)))
     }
 
-    /// Waits for a leader that is wanted.
+    /// Waits until the peers agree on a leader that satisfies `isWanted`, extending the deadline as
+    /// needed.
+    ///
+    /// - Returns: The leader, or `nil` if the deadline passed first, and the last view of the
+    ///   cluster.
     mutating func leader(
         of client: ClusterClient, where isWanted: (Leadership, ClusterView) -> Bool
     )

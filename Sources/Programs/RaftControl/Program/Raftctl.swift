@@ -4,21 +4,42 @@ internal import RaftConfiguration
 internal import RaftResources
 internal import RaftStore
 
-/// The program `raftctl`, except for the call to `exit`.
+/// The entry point of `raftctl`, the command-line tool that sets up, inspects and controls a
+/// cluster.
+///
+/// `main.swift` passes the arguments to ``run(_:)``, and exits with the result. A run has three
+/// steps:
+///
+/// 1. `syntax` parses the command line. For a request such as `--help`, the run only prints a text.
+/// 2. A `CommandContext` collects the arguments, the console, the path of the cluster file and the
+///    timeout.
+/// 3. The `Command` that the user has named runs with that context. With `--all`,
+///    `ClusterDirectory` runs it for every cluster on the machine instead.
+///
+/// Each command is a static property of `Command` in the folder `Commands`, with its help text and
+/// its action side by side. For example, `raftctl update` is `Command.update` in `Update.swift`.
+/// Most commands query the peers through a `ClusterClient`. The store commands use a `StoreAccess`.
+/// The commands `init`, `join`, `update` and `leave` change this machine through the code in the
+/// folder `Setup`.
+///
+/// A command reports a failure by throwing. ``run(_:)`` prints the error, and maps it to an exit
+/// status.
 package enum Raftctl {
-    /// The commands, in the order of the help.
+    /// All commands, in the order in which the help lists them.
     ///
-    /// To add one, add a file in `Commands` and its name here.
+    /// To add a command, declare it in a new file in `Commands`, and list it here.
     static let commands: [Command] =
         [.initialize, .invite, .join, .update, .leave]
         + [.state, .leader, .wait, .transfer, .drain, .undrain, .members, .recover, .vouch]
         + [.pause, .resume, .watch, .history, .metrics] + storeCommands
         + [.lead, .check, .serve, .keygen, .completions]
 
-    /// The commands whose errors are JSON objects under `--json`.
+    /// The commands that access the store, which also print their errors as JSON if `--json` is
+    /// given.
     private static let storeCommands: [Command] = [.get, .put, .delete, .keys, .export, .import]
 
-    /// Runs the command that the arguments name, prints the outcome, and returns the exit status.
+    /// Runs the command that the arguments name, prints its result or its error, and returns the
+    /// exit status.
     package static func run(_ arguments: [String]) -> Int32 {
         SignalPipe.ignoreBrokenPipes()
         do {
@@ -29,7 +50,10 @@ package enum Raftctl {
         }
     }
 
-    /// The text for standard error; the arguments may be ones that cannot be parsed.
+    /// Returns the text to print on standard error when a command fails.
+    ///
+    /// The arguments are inspected as plain strings, because the error may be that they cannot be
+    /// parsed.
     static func message(for error: any Error, _ arguments: [String]) -> String {
         let words = arguments.prefix { $0 != "--" }
         let name = words.first { word in commands.contains { $0.syntax.name == word } }
@@ -41,7 +65,8 @@ package enum Raftctl {
             ?? "\(syntax.name): \("\(error)".printable)\n"
     }
 
-    /// Runs the command that the arguments name, and prints its results on this console.
+    /// Parses the arguments, runs the command that they name on the given console, and returns its
+    /// exit status.
     static func status(
         of arguments: [String], on console: Console = .standard
     ) throws -> ExitStatus {
@@ -59,10 +84,13 @@ package enum Raftctl {
         }
     }
 
-    /// Refuses a flag with two values if there is `--all`, and otherwise warns: scripts may rely on
-    /// the last value.
+    /// Checks for flags that take one value but were given two different ones.
+    ///
+    /// With `--all`, this is a usage error. Otherwise it is only a warning, because scripts may
+    /// rely on the last value winning.
     private static func checkRepeatedFlags(_ arguments: ParsedArguments) throws(UsageError) {
-        // With --json, programs read the standard error of these commands.
+        // With `--json`, programs parse the standard error of the store commands, so it must not
+        // contain warnings.
         let isQuiet =
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
         let repeatable = [Flag.host, .witness, .without] + ServiceOptions.repeatable
@@ -72,6 +100,8 @@ package enum Raftctl {
         }
     }
 
+    /// The command-line syntax of `raftctl`, which is also the source of its help, manual page and
+    /// shell completions.
     static let syntax = ProgramSyntax(
         "raftctl", "set up a Raft cluster, ask who leads, and steer it",
         explanation:
@@ -127,14 +157,16 @@ extension Flag {
     static let json = Flag("--json", "print JSON, for programs")
 }
 
-/// A command of `raftctl`: its syntax and its action.
+/// A subcommand of `raftctl`, such as `state` or `update`, with its syntax and the code that runs
+/// it.
 struct Command: Sendable {
     let syntax: CommandSyntax
+    /// Carries out the command, and returns its exit status.
     let run: @Sendable (CommandContext) throws -> ExitStatus
 }
 
 extension ExitStatus {
-    /// The status of a command that ended with this error.
+    /// Creates the exit status for a command that has thrown the given error.
     init(_ error: any Error) {
         switch error {
         case let error as CommandError: self = error.status
@@ -146,7 +178,9 @@ extension ExitStatus {
     }
 }
 
-/// Why a command ends without its result; usually a negative answer, with the exit status 1.
+/// An error that ends a command with a message for the user and an exit status.
+///
+/// The default status is 1, which stands for a negative result, such as a cluster without a leader.
 struct CommandError: Error, CustomStringConvertible {
     let description: String
     let status: ExitStatus

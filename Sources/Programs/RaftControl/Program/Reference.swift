@@ -2,7 +2,8 @@ internal import RaftCommandLine
 internal import RaftVerdict
 
 extension Raftctl {
-    /// The fields of everything that other programs read, for the manual page.
+    /// The sections of the manual page that document the JSON fields, finding codes and events that
+    /// other programs read.
     static let reference: [ProgramSyntax.Section] = [
         .init(
             "JSON of state",

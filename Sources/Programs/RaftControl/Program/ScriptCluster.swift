@@ -4,27 +4,31 @@ internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftWire
 
-/// The cluster that `run-cluster.sh` has started in a checkout.
+/// A development cluster that `run-cluster.sh` has started in a checkout of this repository.
 ///
-/// The checkout's `cluster.json` may not describe that cluster: `./run-cluster.sh 5` adds two
-/// peers to a file of three, and the file may have been edited since. So the script keeps these
-/// files in `.run`:
+/// The checkout's `cluster.json` may not describe that cluster. For example, `./run-cluster.sh 5`
+/// adds two peers to a file of three, and the file may have been edited since the start. So the
+/// script keeps these files in `.run`:
 ///
-/// - `ID.pid` has the process id of a peer.
-/// - `running.json` is a link to the configuration as the script last applied it.
+/// - `ID.pid` contains the process id of a peer.
+/// - `running.json` is a link to the configuration that the script last applied.
 /// - `cluster.json` is the link that the peers read. It points at the checkout's `cluster.json` if
 ///   the script did not have to change anything, and otherwise at a derived file.
 struct ScriptCluster {
-    /// How long to wait for a peer on this machine to say which configuration it has loaded.
+    /// How long to wait for the local peers to report which cluster file they have loaded.
     private static let queryTimeout = Duration.milliseconds(500)
 
-    /// The checkout as the beginning of a path, such as `../`; empty for the working directory.
+    /// The relative path of the checkout as a prefix, such as `../`.
+    ///
+    /// It is empty if the checkout is the working directory.
     private let checkout: String
 
-    /// Finds the running cluster of the checkout that contains the working directory.
+    /// Finds the running cluster of the checkout that contains the working directory, or returns
+    /// `nil` if there is none.
     ///
-    /// The search ends at the nearest `cluster.json`. In a parent directory only this user's
-    /// cluster counts, because anybody can create `/tmp/.run`.
+    /// The search goes up through the parent directories, and ends at the nearest `cluster.json`.
+    /// In a parent directory, `.run` must belong to the current user, because anybody can create
+    /// `/tmp/.run`.
     static func find() -> ScriptCluster? {
         let depth = WholeFile.resolved(".").split(separator: "/").count
         for level in 0...depth {
@@ -36,7 +40,9 @@ struct ScriptCluster {
         return nil
     }
 
-    /// The file that describes the running peers; `nil` if the script's files are gone.
+    /// The path of the cluster file that describes the running peers.
+    ///
+    /// It is `nil` if the script's files have been removed.
     var configurationPath: String? {
         let link = "\(runDirectory)/running.json"
         guard WholeFile.exists(link), let name = WholeFile.resolved(link).split(separator: "/").last
@@ -45,21 +51,26 @@ struct ScriptCluster {
         return peersUseEditableFile(appliedPath: appliedPath) ? editablePath : appliedPath
     }
 
-    /// The path of the script; `nil` if this configuration file belongs to another cluster.
+    /// Returns the path of `run-cluster.sh` if the given cluster file belongs to this cluster, and
+    /// `nil` otherwise.
     func script(ifItRuns file: String) -> String? {
         let isOwn = [editablePath, "\(runDirectory)/running.json"].contains {
             WholeFile.resolved($0) == WholeFile.resolved(file)
         }
-        return isOwn ? (checkout.isEmpty ? "./" : checkout) + "run-cluster.sh" : nil
+        guard isOwn else { return nil }
+        return (checkout.isEmpty ? "./" : checkout) + "run-cluster.sh"
     }
 
+    /// The directory in which the script keeps its pid files and links.
     private var runDirectory: String { checkout + ".run" }
 
+    /// The path of the checkout's own `cluster.json`, which the developer may edit.
     private var editablePath: String { checkout + ClusterConfiguration.localPath }
 
-    /// Whether a pid file names a peer of this checkout.
+    /// Whether any pid file names a running peer of this checkout.
     ///
-    /// After a reboot, the process id may belong to any other process.
+    /// The process's command line is checked too, because after a reboot the process id may belong
+    /// to an unrelated process.
     private var hasLivePeer: Bool {
         let pidFiles = ((try? WholeFile.names(in: runDirectory)) ?? []).filter {
             $0.hasSuffix(".pid")
@@ -71,7 +82,8 @@ struct ScriptCluster {
         }
     }
 
-    /// The command line of the process that a file names; empty if there is no such process.
+    /// Returns the command line of the process that a pid file names, or an empty array if there is
+    /// no such process.
     private func commandLine(ofPidFile path: String) -> [String] {
         guard let bytes = try? WholeFile.read(path, atMost: 32),
             let process = UInt32(String(systemBytes: bytes.prefix { $0 != UInt8(ascii: "\n") })),
@@ -80,9 +92,10 @@ struct ScriptCluster {
         return arguments.split(separator: 0).map { String(systemBytes: $0) }
     }
 
-    /// Whether the checkout's `cluster.json`, as it is now, is what the peers have loaded.
+    /// Returns whether the peers have loaded the current contents of the checkout's `cluster.json`.
     ///
-    /// After an edit, only the peers know whether somebody has sent them SIGHUP.
+    /// If the file has been edited, this queries the peers, because only they know whether somebody
+    /// has sent them SIGHUP since.
     private func peersUseEditableFile(appliedPath: String) -> Bool {
         guard
             WholeFile.resolved("\(runDirectory)/cluster.json") == WholeFile.resolved(editablePath),

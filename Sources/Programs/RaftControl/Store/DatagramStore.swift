@@ -7,12 +7,18 @@ internal import RaftStore
 internal import RaftVerdict
 internal import RaftWire
 
-/// Access to the store by datagrams to the peers.
+/// Accesses the store by sending UDP datagrams to the peers.
+///
+/// Unlike `SocketStore`, this also works outside the service that `raftd` runs.
 final class DatagramStore: StoreAccess {
     private var store: StoreClient
+    /// The only term in which changes may take effect, or `nil` to allow any term.
     private let term: Term?
 
-    /// Whether the caller began as a standby and names no term, so that nothing would fence it.
+    /// Whether changes are refused because the caller was started as a standby and has not named a
+    /// term.
+    ///
+    /// Without a term, nothing would stop a standby from writing while another peer leads.
     var isReadOnly = false
 
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
@@ -21,8 +27,8 @@ final class DatagramStore: StoreAccess {
         self.term = term
     }
 
-    func ask(_ question: StoreQuestion) throws -> StoreAnswer {
-        try reach(.answer(question), changing: nil)
+    func ask(_ request: StoreQuestion) throws -> StoreAnswer {
+        try reach(.answer(request), changing: nil)
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
@@ -41,9 +47,15 @@ final class DatagramStore: StoreAccess {
         throw outcome.problem ?? .notUnderstood
     }
 
-    private func reach(_ goal: StoreExchange.Goal, changing key: StoreKey?) throws -> StoreAnswer {
+    /// Performs one read or change, and turns a failure into an error that tells the user what to
+    /// do.
+    ///
+    /// For a change, `key` is the first key that it affects. For a read, it is `nil`.
+    private func reach(_ operation: StoreExchange.Goal, changing key: StoreKey?) throws
+        -> StoreAnswer
+    {
         do {
-            return try store.reach(goal)
+            return try store.reach(operation)
         } catch StoreExchange.Failure.refused(.forbidden) {
             throw StoreProblem(
                 .forbidden,
@@ -67,7 +79,10 @@ final class DatagramStore: StoreAccess {
         }
     }
 
-    /// Why no peer has answered, as far as the peers say.
+    /// Queries the peers' state to find out why a store request has timed out, and returns an error
+    /// that explains it.
+    ///
+    /// The error's message begins with `prefix`.
     private func silence(_ prefix: String) throws -> StoreProblem {
         var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
         view.patience = store.patience
@@ -82,7 +97,7 @@ final class DatagramStore: StoreAccess {
         if let cause = view.verdict.stalledStore {
             return StoreProblem(.busy, "\(prefix) within \(store.patience.inWords): \(cause)")
         }
-        // Versions without a store do not report a version either.
+        // Releases of `raftd` that have no store do not report their version either.
         let isOld = view.report(of: leadership.leader)?.version == nil
         return StoreProblem(
             .busy,
@@ -94,7 +109,10 @@ final class DatagramStore: StoreAccess {
 }
 
 extension ClusterClient {
-    /// Asks the peers whether their disks keep the store from answering.
+    /// Queries the peers, and returns a description of the disk problem that keeps the store from
+    /// responding.
+    ///
+    /// Returns `nil` if no such problem is known.
     func stalledStore() -> String? {
         (try? view(until: .now + .milliseconds(500)) { $0.isComplete })?.verdict.stalledStore
     }

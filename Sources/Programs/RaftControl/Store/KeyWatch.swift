@@ -3,27 +3,34 @@ internal import Raft
 internal import RaftJSON
 internal import RaftStore
 
-/// Decides what `get --watch` reports about the answers to its questions, and about their absence.
+/// Decides what `raftctl get --watch` prints after each attempt to read the watched key.
+///
+/// It reports new values, the deletion of the key, and when the store stops and resumes responding.
+/// It does no I/O itself.
 struct KeyWatch {
-    /// Something to tell the reader.
+    /// Something that `get --watch` reports to the user.
     enum News: Hashable {
-        /// The key has this value; `nil` if it is not there.
+        /// The key has a new value, or does not exist if the entry is `nil`.
         case value(Store.Entry?)
-        /// A sentence for standard error, which a script must not take for a value.
+        /// A message that goes to standard error, so that a script does not confuse it with a
+        /// value.
         case note(String)
-        /// The store has not answered for too long.
+        /// The store has not responded for too long, so the last value may be out of date.
         case blind(StoreProblem)
     }
 
     let key: StoreKey
 
-    /// How long the store may be silent before the reader is told.
+    /// How long the store may fail to respond before the user is warned.
     let patience: Duration
 
-    /// The key's revision; zero if it is not there, `nil` before the first answer.
+    /// The last known revision of the key, which is zero if the key does not exist.
+    ///
+    /// It is `nil` until the first response arrives.
     private(set) var known: LogIndex?
 
     private var answeredAt = Instant.zero
+    /// Whether the user has been warned that the store is not responding.
     private var isBlind = false
 
     init(_ key: StoreKey, patience: Duration) {
@@ -31,19 +38,21 @@ struct KeyWatch {
         self.patience = patience
     }
 
-    mutating func take(_ answer: StoreAnswer, at now: Instant) -> [News] {
-        var news: [News] = isBlind ? [.note("the store answers again")] : []
+    /// Records a response from the store, and returns the events to print.
+    mutating func take(_ response: StoreAnswer, at now: Instant) -> [News] {
+        var events: [News] = isBlind ? [.note("the store answers again")] : []
         answeredAt = now
         isBlind = false
-        guard case .value(let entry) = answer else { return news }
+        guard case .value(let entry) = response else { return events }
         if entry == nil, known != nil {
-            news.append(.note("the key \("\(key)".quoted) was deleted"))
+            events.append(.note("the key \("\(key)".quoted) was deleted"))
         }
         known = entry?.revision ?? .zero
-        return news + [.value(entry)]
+        return events + [.value(entry)]
     }
 
-    /// Notes that a question got no answer.
+    /// Records that a read got no response, and returns a single warning once the silence has
+    /// lasted for `silenceTimeout`.
     mutating func miss(at now: Instant) -> [News] {
         guard !isBlind, now - answeredAt >= patience else { return [] }
         isBlind = true

@@ -3,12 +3,14 @@ internal import RaftJSON
 internal import Raft
 internal import RaftStore
 
-// The content of the requests and responses on the store's socket.
+// These extensions encode the requests and decode the responses that `SocketStore` exchanges with
+// `raftd`.
 
 extension ReceivedResponse {
-    /// The revision in `ETag`; zero if there is none.
+    /// The revision in the response's `ETag` header, or zero if there is none.
     var revision: LogIndex { LogIndex(tag.flatMap { UInt64($0) } ?? 0) }
 
+    /// The error that the body of a failed response describes.
     var problem: StoreProblem {
         guard status != 0 else {
             return StoreProblem(.unknown, "the answer on RAFT_SOCKET is too long, or is not HTTP")
@@ -26,7 +28,10 @@ extension ReceivedResponse {
 }
 
 extension JSONValue {
-    /// The value of a key, in `value` or `value64`.
+    /// The bytes in this JSON object's `value` field, or those decoded from Base64 in its `value64`
+    /// field.
+    ///
+    /// It is `nil` if neither field holds a valid value.
     var storedValue: [UInt8]? {
         self["value"]?.text.map { Array($0.utf8) }
             ?? self["value64"]?.text.flatMap { Base64.bytes(of: $0) }
@@ -34,7 +39,7 @@ extension JSONValue {
 }
 
 extension StoreListing {
-    /// Parses a listing; `nil` if the JSON is not a valid listing.
+    /// Parses the JSON body of a response that lists keys, or returns `nil` if it is not valid.
     init?(json: [UInt8]) {
         guard let object = try? JSONParser.value(of: json),
             let revision = object["revision"]?.number,
@@ -53,7 +58,7 @@ extension StoreListing {
 }
 
 extension StoreTransaction {
-    /// The request as the content of `POST /store`.
+    /// The transaction encoded as the JSON body of a `POST /store` request.
     var json: [UInt8] {
         var writer = JSONWriter()
         writer.writeList(of: conditions, "if") { condition, writer in
@@ -74,7 +79,7 @@ extension StoreTransaction {
 }
 
 extension [UInt8] {
-    /// The bytes, percent-encoded for a path or a query.
+    /// The bytes, percent-encoded for use in the path or the query of a URL.
     var percentEncoded: String {
         map { byte in
             let scalar = Unicode.Scalar(byte)

@@ -5,22 +5,27 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftStore
 
-/// Access to the store for the guarded command: HTTP on the socket of its leadership.
+/// Accesses the store from inside the service, over HTTP on the Unix socket that `raftd` provides.
+///
+/// The socket belongs to one term of leadership, so a service that has lost its leadership can no
+/// longer change the store through it.
 struct SocketStore: StoreAccess {
-    /// The value of `RAFT_SOCKET`.
+    /// The path of the socket, which `raftd` passes to the service in `RAFT_SOCKET`.
     let path: String
 
-    /// How long to wait for an answer.
+    /// How long to wait for a response, including retries.
     let patience: Duration
 
-    /// How long to wait before a busy leader is asked again.
+    /// How long to wait before retrying a request when the leader is busy.
     var pause = Duration.milliseconds(50)
 
-    /// Finds out why `raftd` does not answer; `nil` if the cause is not known.
+    /// A closure that finds out why `raftd` is not responding, for the error message.
+    ///
+    /// It returns `nil` if the cause is not known.
     var causeOfSilence: () -> String? = { nil }
 
-    func ask(_ question: StoreQuestion) throws -> StoreAnswer {
-        switch question {
+    func ask(_ request: StoreQuestion) throws -> StoreAnswer {
+        switch request {
         case .value(let key, let revision):
             let known = revision.map { "?after=\($0)&wait=0" } ?? ""
             let response = try answer(to: .get, "/store/\(key.bytes.percentEncoded)\(known)")
@@ -46,13 +51,14 @@ struct SocketStore: StoreAccess {
         let request = StoreTransaction(term: nil, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
         let response = try answer(to: .post, "/store", request.json)
-        guard response.status == 200, let revision = try? JSONParser.value(of: response.body),
-            let number = revision["revision"]?.number
+        guard response.status == 200, let object = try? JSONParser.value(of: response.body),
+            let number = object["revision"]?.number
         else { throw response.problem }
         return LogIndex(number)
     }
 
-    /// Asks to lead, once, and waits for the term without a limit.
+    /// Tells `raftd` that the service is ready to lead, waits without a time limit until this peer
+    /// holds the lease, and returns the term.
     func lead() throws -> Term {
         let closed = StoreProblem(.fenced, "raftd has closed its socket, so this run cannot lead")
         guard let response = try? exchange(.post, "/lead", [], until: nil) else { throw closed }
@@ -62,9 +68,10 @@ struct SocketStore: StoreAccess {
         return Term(term)
     }
 
-    /// Sends a request, and repeats it while the leader is busy.
+    /// Sends a request, and retries it for as long as the leader responds that it is busy.
     ///
-    /// It stops before the deadline, because a change that is sent too late has an unknown outcome.
+    /// The retries stop shortly before the deadline. A change that is sent too late would time out,
+    /// and its outcome would be unknown.
     private func answer(
         to method: Request.Method, _ target: String, _ body: [UInt8] = []
     ) throws -> ReceivedResponse {
@@ -76,6 +83,9 @@ struct SocketStore: StoreAccess {
         }
     }
 
+    /// Sends one HTTP request on a new connection, and waits for the response.
+    ///
+    /// If `deadline` is `nil`, the wait has no time limit.
     private func exchange(
         _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant?
     ) throws -> ReceivedResponse {
@@ -88,16 +98,17 @@ struct SocketStore: StoreAccess {
         }
         while true {
             if let response = ReceivedResponse(received) { return response }
-            let isReady = try Poll.wait(
-                for: [connection.rawValue], until: deadline)[0]
-            guard !isReady.isEmpty, deadline.map({ .now < $0 }) ?? true,
+            let readiness = try Poll.wait(for: [connection.rawValue], until: deadline)[0]
+            let isBeforeDeadline = deadline.map { .now < $0 } ?? true
+            guard !readiness.isEmpty, isBeforeDeadline,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
             else { throw (method == .get ? Self.silent : Self.undecided).adding(causeOfSilence()) }
             received += bytes
         }
     }
 
-    /// Waits for the socket's directory, because `raftd` makes it again if it was removed.
+    /// Waits up to a second for the socket's directory to exist, because `raftd` recreates the
+    /// directory if it has been removed.
     private func awaitDirectory() throws {
         guard let slash = path.lastIndex(of: "/") else { return }
         let directory = String(path[...slash])
@@ -114,6 +125,7 @@ struct SocketStore: StoreAccess {
         }
     }
 
+    /// Connects to the socket, and treats a missing or closed socket as the end of this leadership.
     private func connect() throws -> FileDescriptor {
         try awaitDirectory()
         do throws(SystemError) {
@@ -130,8 +142,10 @@ struct SocketStore: StoreAccess {
         }
     }
 
+    /// The error for a read that `raftd` has not answered in time.
     private static let silent = StoreProblem(.busy, "raftd did not answer in time; try again")
 
+    /// The error for a change that `raftd` has not confirmed, and that may still take effect.
     private static let undecided = StoreProblem(
         .unknown,
         "the outcome is unknown: raftd did not confirm the change, and it may still take effect; raftctl "

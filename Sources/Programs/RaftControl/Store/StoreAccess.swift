@@ -6,46 +6,59 @@ internal import Raft
 internal import RaftConfiguration
 internal import RaftStore
 
-/// Access to the store: by datagrams from anywhere, or by the socket of the guarded command.
+/// A way for `raftctl` to read and change the cluster's key-value store.
+///
+/// `SocketStore` is used inside the service, which has a Unix socket to its `raftd`.
+/// `DatagramStore` is used everywhere else. `CommandContext.openStore(in:waitingAtMost:)` chooses
+/// between them.
 protocol StoreAccess {
-    /// Asks a question that changes nothing.
-    func ask(_ question: StoreQuestion) throws -> StoreAnswer
+    /// Sends a read-only request to the store, and returns the response.
+    func ask(_ request: StoreQuestion) throws -> StoreAnswer
 
-    /// Makes all changes if the conditions are met, and returns the store's revision.
+    /// Applies all changes atomically if all conditions are met, and returns the store's revision.
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex
 }
 
 extension Flag {
+    /// The flag that fences a change to the store, so that it takes effect only in the given term.
     static let term = Flag(
         "--term", .required("T"),
         "change something only in this term (default: RAFT_TERM, if RAFT_CLUSTER is this cluster)")
+    /// The flag that lets a change to the store take effect in any term.
     static let unfenced = Flag("--unfenced", "change something in any term")
 }
 
 extension CommandContext {
-    /// How long to wait for the store: long enough for another leader to take over.
+    /// How long to wait for the store.
+    ///
+    /// The default of 5 s is long enough for a new leader to take over.
     var storePatience: Duration { arguments.has(.timeout) ? timeout : .seconds(5) }
 
-    /// The access that the arguments and the environment ask for.
+    /// Returns a `SocketStore` or a `DatagramStore`, depending on the arguments and the
+    /// environment.
+    ///
+    /// Inside the service, requests go to the socket in `RAFT_SOCKET`, unless the user has named a
+    /// cluster or chosen the fencing with `--term` or `--unfenced`. Otherwise they go to the peers
+    /// as datagrams. `longest` caps the timeout of each request.
     func store(
         in environment: Environment = .inherited, waitingAtMost longest: Duration? = nil
     ) throws -> any StoreAccess {
-        let patience = min(storePatience, longest ?? storePatience)
+        let requestTimeout = min(storePatience, longest ?? storePatience)
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
             throw arguments.mistake("--term and --unfenced exclude each other")
         }
-        let isElsewhere =
+        let bypassesSocket =
             [Flag.configuration, .cluster, .term, .unfenced].contains { arguments.has($0) }
             || environment.namesOtherConfiguration
-        if let path = environment["RAFT_SOCKET"], !path.isEmpty, !isElsewhere {
-            var store = SocketStore(path: path, patience: patience)
+        if let path = environment["RAFT_SOCKET"], !path.isEmpty, !bypassesSocket {
+            var store = SocketStore(path: path, patience: requestTimeout)
             store.causeOfSilence = { (try? connect())?.stalledStore() }
             return store
         }
         let configuration = try configuration()
         try checkKeyFile(of: configuration)
         let store = DatagramStore(
-            try connect(), in: try term(of: configuration, environment), patience: patience)
+            try connect(), in: try term(of: configuration, environment), patience: requestTimeout)
         store.isReadOnly =
             environment["RAFT_STANDBY"]?.isEmpty == false
             && environment["RAFT_CLUSTER"] == configuration.cluster
@@ -53,7 +66,10 @@ extension CommandContext {
         return store
     }
 
-    /// The only term in which changes take effect; `nil` for any.
+    /// Returns the only term in which changes may take effect, or `nil` if they may take effect in
+    /// any term.
+    ///
+    /// The term comes from `--term`, or from `RAFT_TERM` if the caller was started by this cluster.
     private func term(
         of configuration: ClusterConfiguration, _ environment: Environment
     ) throws -> Term? {
@@ -68,7 +84,9 @@ extension CommandContext {
         return Term(number)
     }
 
-    /// If the cluster has keys, the peers answer questions about the store only if they are signed.
+    /// Throws if the cluster requires signed requests and the key file cannot be read.
+    ///
+    /// In such a cluster, the peers respond to store requests only if they are signed.
     private func checkKeyFile(of configuration: ClusterConfiguration) throws {
         guard configuration.unsigned != .accepted,
             let path = arguments.value(.keyFile) ?? configuration.keyFile
@@ -83,22 +101,25 @@ extension CommandContext {
         }
     }
 
-    /// Reads standard input; if it is longer than the limit, the result is too long as well.
-    func standardInput(atMost greatest: Int) throws -> [UInt8] {
+    /// Reads standard input to its end, but stops once more than `limit` bytes have arrived.
+    ///
+    /// The result is then longer than `limit`, so the caller can tell that the input is too long.
+    func standardInput(atMost limit: Int) throws -> [UInt8] {
         let input = FileDescriptor(owning: 0)
         var bytes: [UInt8] = []
-        while bytes.count <= greatest, let more = try input.nextBytes() { bytes += more }
+        while bytes.count <= limit, let more = try input.nextBytes() { bytes += more }
         return bytes
     }
 
-    /// The key in the first operand.
+    /// Returns the command's first operand as a store key, and throws if it is not a valid key.
     func storeKey() throws -> StoreKey {
         try StoreKey(checking: arguments.operands[0].systemBytes)
     }
 }
 
 extension Environment {
-    /// Whether `RAFT_CONFIG` differs from what `raftd` has passed on together with its socket.
+    /// Whether the service has changed `RAFT_CONFIG`, so that it no longer names the cluster that
+    /// `RAFT_SOCKET` belongs to.
     fileprivate var namesOtherConfiguration: Bool {
         guard let named = self["RAFT_CONFIG"], let passed = self["RAFT_SOCKET_CONFIG"] else {
             return false
@@ -108,7 +129,8 @@ extension Environment {
 }
 
 extension FileDescriptor {
-    /// Waits for the next bytes of the stream; `nil` at its end.
+    /// Blocks until more bytes can be read and returns them, or returns `nil` at the end of the
+    /// stream.
     borrowing func nextBytes() throws -> [UInt8]? {
         while true {
             switch try read(maximumBytes: 1 << 16) {
@@ -121,6 +143,7 @@ extension FileDescriptor {
 }
 
 extension ExitStatus {
+    /// Creates the exit status for a command that has failed with the given store error.
     init(_ problem: StoreProblem) {
         self =
             switch problem.kind {
@@ -136,23 +159,25 @@ extension ExitStatus {
 extension StoreProblem: CustomStringConvertible {
     package var description: String { message }
 
-    /// The error for an answer that only another version would send.
+    /// The error for a response that only a different version of `raftd` would send.
     static let notUnderstood = StoreProblem(
         .busy,
         "the leader does not understand the question, or its answer makes no sense; install the same version everywhere"
     )
 
-    /// The error with its cause, if that is known.
+    /// Returns this error with the cause appended to its message, or unchanged if the cause is
+    /// `nil`.
     func adding(_ cause: String?) -> StoreProblem {
         var problem = self
         problem.message += cause.map { "; \($0)" } ?? ""
         return problem
     }
 
-    /// Any error of a command about the store, for `--json`.
+    /// Converts any error of a store command into a store error, so that `--json` can print it as
+    /// an object.
     init(reporting error: any Error) {
-        let isMistake = error is UsageError || error is ConfigurationError
+        let isUserError = error is UsageError || error is ConfigurationError
         self =
-            error as? StoreProblem ?? StoreProblem(isMistake ? .badRequest : .unknown, "\(error)")
+            error as? StoreProblem ?? StoreProblem(isUserError ? .badRequest : .unknown, "\(error)")
     }
 }

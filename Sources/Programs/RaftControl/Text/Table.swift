@@ -1,7 +1,9 @@
-/// Text in columns that are as wide as their widest cell, two spaces apart.
+/// A text table whose columns are as wide as their widest cell, and two spaces apart.
 ///
-/// A row with fewer cells than columns ends in a note, which may run across the remaining columns.
+/// If a row has fewer cells than the table has columns, its last cell is a note that may run across
+/// the remaining columns.
 struct Table {
+    /// The text and the colour of one cell in a table.
     struct Cell: ExpressibleByStringInterpolation {
         let text: String
         let colour: Colour
@@ -14,7 +16,7 @@ struct Table {
         init(stringLiteral text: String) { self.init(text) }
     }
 
-    /// The title of each column, and whether its cells are aligned to the right.
+    /// The title of each column, and whether it holds numbers, which are aligned to the right.
     var columns: [(title: String, isNumber: Bool)]
     var rows: [[Cell]]
 
@@ -23,10 +25,11 @@ struct Table {
         for row in rows.indices { rows[row].remove(at: index) }
     }
 
-    /// The lines of the table, titles first; no line ends in spaces.
+    /// Renders the table as lines without trailing spaces, beginning with the column titles.
     ///
-    /// If the table is wider than `width`, the cells of the column at the edge wrap. The columns that
-    /// still do not fit continue in another table below, which repeats the first column.
+    /// If the table is wider than `width`, the cells of the column that crosses the edge are
+    /// wrapped. Columns that still do not fit continue in a second table below, which repeats the
+    /// first column.
     func lines(_ paint: Paint, width: Int? = nil) -> [String] {
         let all = [columns.map { Cell($0.title, .faint) }] + rows
         var widths = columns.indices.map { column in
@@ -53,8 +56,12 @@ struct Table {
         return lines + [""] + rest.lines(paint, width: width)
     }
 
+    /// The minimum width for wrapping the column at the terminal's edge.
+    ///
+    /// With less room, the whole column moves to the second table.
     private static let narrowestWrappedColumn = 20
 
+    /// Renders one row, padding each cell to the width of its column.
     private func line(_ row: [Cell], _ widths: [Int], _ paint: Paint) -> String {
         let lastFilled = row.lastIndex { !$0.text.isEmpty } ?? 0
         return row[...lastFilled].indices.map { column in
@@ -70,7 +77,10 @@ struct Table {
 }
 
 extension ArraySlice<Table.Cell> {
-    /// The row, and below it a row for each further line of its last cell.
+    /// Wraps the last cell of this row to the given width, and returns one row for each resulting
+    /// line.
+    ///
+    /// The other cells appear only in the first of these rows.
     fileprivate func wrappingLastCell(to width: Int) -> [[Table.Cell]] {
         guard let last else { return [] }
         let blanks = [Table.Cell](repeating: "", count: count - 1)
@@ -81,14 +91,17 @@ extension ArraySlice<Table.Cell> {
 }
 
 extension [Table.Cell] {
-    /// The width of a cell; `nil` for a note, and for a cell that does not exist.
-    fileprivate func width(ofCell column: Int, of columns: Int) -> Int? {
-        let cells = count < columns ? count - 1 : count
+    /// Returns the width that this row needs in the given column.
+    ///
+    /// It is `nil` if the row has no such cell, or if the cell is a note that may run across
+    /// several columns.
+    fileprivate func width(ofCell column: Int, of columnCount: Int) -> Int? {
+        let cells = count < columnCount ? count - 1 : count
         return column < cells ? self[column].text.count : nil
     }
 }
 
-/// A colour, and its parameter in the terminal's escape sequence (SGR).
+/// A text colour, whose raw value is its parameter in the terminal's SGR escape sequence.
 enum Colour: String {
     case plain = "0"
     case faint = "2"
@@ -97,7 +110,7 @@ enum Colour: String {
     case bad = "31"
 }
 
-/// Adds colours on a terminal that can show them, and nothing elsewhere.
+/// Wraps text in ANSI colour codes, or leaves it unchanged if colours are turned off.
 struct Paint {
     let isOn: Bool
 
@@ -107,17 +120,21 @@ struct Paint {
     }
 }
 
-/// Lines at the bottom of a terminal that are updated in place, while others scroll by above them.
+/// An area at the bottom of a terminal that is redrawn in place, while other lines scroll past
+/// above it.
 struct Screen {
+    /// The lines that the area currently shows.
     private var shown: [String] = []
 
+    /// Whether the area currently shows any lines.
     var isInUse: Bool { !shown.isEmpty }
 
-    /// The output that redraws `lines` at the bottom and prints `others` permanently above them;
-    /// empty if nothing changes.
+    /// Returns the terminal output that prints `others` permanently, and redraws the area with
+    /// `lines` below them.
     ///
-    /// A line that is wider than the terminal is cut off. If it were wrapped, the cursor would go
-    /// back too few lines the next time.
+    /// The result is empty if nothing would change. A line of the area that is wider than the
+    /// terminal is cut off. If it wrapped, the next update would move the cursor up by too few
+    /// lines.
     mutating func update(_ lines: [String], above others: [String] = []) -> String {
         guard lines != shown || !others.isEmpty else { return "" }
         let back = shown.isEmpty ? "" : "\u{1B}[\(shown.count)A"

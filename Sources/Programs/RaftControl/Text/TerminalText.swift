@@ -2,10 +2,13 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftStore
 
-// Anybody who writes to the store could otherwise control the reader's terminal, or make two keys
-// look alike.
+// Keys and values are escaped on a terminal. Otherwise anybody who can write to the store could
+// control the reader's terminal, or make two different keys look alike.
 extension Console {
-    /// A value: exact in a pipe; on a terminal with escapes, except for these characters.
+    /// Returns the bytes to print for a value from the store.
+    ///
+    /// A pipe gets the exact bytes. On a terminal, invisible characters are escaped, except for
+    /// those in `kept`.
     func shown(_ value: [UInt8], keeping kept: String) -> [UInt8] {
         guard isTerminal else { return value }
         return String(systemBytes: value).unicodeScalars.flatMap { scalar in
@@ -14,7 +17,10 @@ extension Console {
         }
     }
 
-    /// A key: exact in a pipe; on a terminal with escapes, also for a backslash and a last space.
+    /// Returns the text to print for a store key.
+    ///
+    /// A pipe gets the exact key. On a terminal, invisible characters, backslashes and a trailing
+    /// space are escaped.
     func shown(_ key: StoreKey) -> String {
         guard isTerminal else { return "\(key)" }
         let scalars = Array("\(key)".unicodeScalars)

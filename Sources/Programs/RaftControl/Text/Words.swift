@@ -7,7 +7,10 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension LeaderTimeline {
-    /// A line for each tenure and restart, oldest first, and one for a present without a leader.
+    /// Renders the table that `raftctl history` prints, oldest row first.
+    ///
+    /// There is a row for each leader's tenure and for each restart of the service, and a final row
+    /// if there is no leader now. `clock` formats an instant as a timestamp.
     func lines(
         _ paint: Paint, _ machines: Machines, at now: Instant, width: Int? = nil,
         clock: (Instant) -> String
@@ -31,7 +34,8 @@ extension LeaderTimeline {
         return table.lines(paint, width: width)
     }
 
-    /// A JSON array with an object for each tenure.
+    /// Returns the output of `raftctl history --json`, which is an array with an object for each
+    /// leader's tenure.
     func json(
         of configuration: ClusterConfiguration, at now: Instant, clock: (Instant) -> String
     ) -> String {
@@ -62,12 +66,17 @@ extension LeaderTimeline {
 }
 
 extension LeaderTimeline.Tenure {
+    /// Returns how long this leader has led, counting up to `now` if it still leads.
     fileprivate func length(at now: Instant) -> Duration { (until ?? now) - since }
 
+    /// Returns a message that the service failed on the previous leader, or `nil` if that was not
+    /// the reason for the hand-over.
     fileprivate func failure(_ machines: Machines) -> String? {
         failedLeader.map { "the service failed on \(machines.name(of: $0))" }
     }
 
+    /// Returns the table row for this tenure, followed by a row for each restart of the service
+    /// during it.
     fileprivate func rows(_ machines: Machines, at now: Instant, clock: (Instant) -> String)
         -> [[Table.Cell]]
     {
@@ -89,6 +98,7 @@ extension LeaderTimeline.Tenure {
 }
 
 extension ServiceGap.Cause {
+    /// A human-readable description of why the service was down.
     var inWords: String {
         switch self {
         case .failed: "the service failed"
@@ -99,7 +109,10 @@ extension ServiceGap.Cause {
 }
 
 extension Table.Cell {
-    /// A span that may be only a bound; a hyphen if it is unknown.
+    /// Creates a cell for a duration, with "at most" or "at least" in front if the duration is only
+    /// a bound.
+    ///
+    /// An unknown duration appears as a hyphen.
     fileprivate init(_ span: Duration?, _ bound: LeaderTimeline.Bound?) {
         let words = bound.map { $0 == .atMost ? "at most " : "at least " } ?? ""
         self.init(span.map { words + $0.inWords } ?? "-")
@@ -107,7 +120,10 @@ extension Table.Cell {
 }
 
 extension String {
-    /// The sentence for the word that a peer gives as a reason; an unknown word stays as it is.
+    /// The human-readable form of this string, which is a peer's one-word code for why an election
+    /// or a step-down happened.
+    ///
+    /// An unknown code is returned unchanged.
     var causeInWords: String {
         ElectionCause(rawValue: self)?.description ?? StepDownReason.Kind(rawValue: self)?
             .description ?? printable

@@ -1,5 +1,5 @@
 extension String {
-    /// The number of columns that the text takes on a terminal, where colours take none.
+    /// The number of terminal columns that the text occupies, not counting colour escape sequences.
     var visibleWidth: Int {
         var width = 0
         var isInEscape = false
@@ -11,9 +11,10 @@ extension String {
         return width
     }
 
-    /// The text broken between words, with `indent` before each line after the first.
+    /// Wraps the text at spaces to the given width, and puts `indent` before each line after the
+    /// first.
     ///
-    /// A word that is longer than a line stays whole, so that a path can still be copied.
+    /// A word that is longer than a line is not split, so that a path can still be copied.
     func wrapped(to width: Int, indent: String = "") -> [String] {
         guard visibleWidth > width else { return [self] }
         var lines: [String] = []
@@ -29,7 +30,9 @@ extension String {
 }
 
 extension [String] {
-    /// The sentences wrapped for a terminal; without a width, as in a pipe, each keeps its line.
+    /// Wraps each string to the width of the terminal, and indents the continuation lines.
+    ///
+    /// If `width` is `nil`, as it is for a pipe, the strings are returned unchanged.
     func wrapped(to width: Int?) -> [String] {
         guard let width else { return self }
         return flatMap { $0.wrapped(to: width, indent: "  ") }

@@ -5,25 +5,35 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-/// Finds the changes of leader in successive views of the cluster.
+/// Detects leader changes in successive views of the cluster, for `raftctl watch`.
+///
+/// Suppose that leadership moves from peer 1 to peer 2. For a few milliseconds, some of the replies
+/// in a view still name peer 1, so there may be no majority for either. Reporting that at once
+/// would print a false outage. So the loss of the leader is reported only if it lasts for
+/// `leaderLossDelay`.
 struct Watcher {
-    /// How long there has to be no agreed leader before that is reported.
+    /// How long the cluster must be without an agreed leader before the loss is reported.
     ///
-    /// While a leadership moves, the peers' answers are from different moments, and disagree for a
+    /// During a hand-over, the peers' replies date from different moments, so they disagree for a
     /// short time.
     private static let patience = Duration.milliseconds(50)
 
-    /// The shortest leaderless gap to report; a shorter one can be an artefact of polling.
+    /// The shortest time without a leader that is mentioned in the report of a new leader.
+    ///
+    /// A shorter gap may be an artefact of polling.
     private static let blink = Duration.milliseconds(10)
 
-    /// How long the peers may take to answer for the first time.
+    /// How long to wait for the first agreed leader before reporting that there is none.
     private let firstPatience: Duration
 
+    /// The most recent leader that a majority agreed on, or `nil` if none has been seen yet.
     private var last: Leadership?
-    /// When the agreed leader was lost, and whether that was reported; `nil` while there is one.
+    /// The time since which there has been no agreed leader, and whether that has been reported.
+    ///
+    /// It is `nil` while there is a leader.
     private var lost: (at: Instant, isReported: Bool)?
 
-    /// Starts to watch; the peers have this long to answer for the first time.
+    /// Creates a detector that gives the peers `initialTimeout` to name their first leader.
     init(from now: Instant, patience: Duration) {
         firstPatience = patience
         lost = (now, false)
@@ -31,7 +41,7 @@ struct Watcher {
 
     var hasLostLeader: Bool { lost != nil }
 
-    /// The change that this view shows, if it shows one.
+    /// Records a new view of the cluster, and returns the leader change that it shows, if any.
     mutating func look(at view: ClusterView, _ now: Instant) -> LeaderChangeNotice? {
         guard let leadership = view.agreement.leadership else { return miss(view, now) }
         defer {
@@ -39,13 +49,15 @@ struct Watcher {
             lost = nil
         }
         guard leadership != last || lost?.isReported == true else { return nil }
-        let gap =
-            last == nil ? nil : lost.map { now - $0.at }.flatMap { $0 < Self.blink ? nil : $0 }
+        var gap: Duration?
+        if last != nil, let lost, now - lost.at >= Self.blink { gap = now - lost.at }
         return LeaderChangeNotice(
             leadership: leadership, address: view.address(of: leadership.leader),
             cause: view.report(of: leadership.leader)?.cause, gap: gap)
     }
 
+    /// Records a view without an agreed leader, and returns a notice once that state has lasted
+    /// long enough.
     private mutating func miss(_ view: ClusterView, _ now: Instant) -> LeaderChangeNotice? {
         let since = lost ?? (now, false)
         lost = since
@@ -54,25 +66,33 @@ struct Watcher {
         return LeaderChangeNotice(lost: last, verdict: view.verdict.description)
     }
 
-    /// When to look again even if nothing comes in; `nil` if there is nothing to wait for.
+    /// The time at which to call `detectChange(in:at:)` again even if no reply arrives.
+    ///
+    /// It is `nil` unless the loss of the leader is waiting to be reported.
     var deadline: Instant? {
         guard let lost, !lost.isReported else { return nil }
         return lost.at + (last == nil ? firstPatience : Self.patience)
     }
 }
 
-/// A change of leader as it is reported.
+/// A leader change as `raftctl watch` prints it, which is either a new leader or the loss of the
+/// leader.
 struct LeaderChangeNotice: Equatable {
-    /// The new leader; `nil` if there is none.
+    /// The new leader, or `nil` if the cluster has lost its leader.
     let leader: NodeID?
     let address: PeerAddress?
-    /// The term of the change; `nil` if there was no leader yet.
+    /// The term of the new leader, or of the leader that was lost.
+    ///
+    /// It is `nil` if no leader has been seen yet.
     let term: Term?
-    /// The reason, in one word.
+    /// The one-word code for why the new leader was elected, or `nil` if it is not known.
     let cause: String?
-    /// The change in words.
+    /// The description of the change for people.
     let text: String
 
+    /// Creates the notice for a new leader.
+    ///
+    /// `gap` is how long no leader was seen beforehand, or `nil` if that is not worth mentioning.
     init(leadership: Leadership, address: PeerAddress?, cause: String?, gap: Duration?) {
         leader = leadership.leader
         term = leadership.term
@@ -83,6 +103,8 @@ struct LeaderChangeNotice: Equatable {
         text = "\(leadership)\(reason)\(wait)"
     }
 
+    /// Creates the notice for the loss of the leader, with the cluster's health verdict as its
+    /// text.
     init(lost leadership: Leadership?, verdict: String) {
         leader = nil
         address = nil
@@ -91,10 +113,10 @@ struct LeaderChangeNotice: Equatable {
         text = verdict
     }
 
-    /// One line for people.
+    /// Returns the change as a line of text that begins with the given timestamp.
     func line(at time: String) -> String { "\(time) \(text)" }
 
-    /// One line for programs, with its line feed.
+    /// Returns the change as a JSON object on one line, including the trailing line feed.
     func json(at time: String) -> String {
         JSONWriter.line { json in
             json.write(time, "time")
