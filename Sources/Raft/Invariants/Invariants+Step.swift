@@ -1,5 +1,7 @@
 extension Invariants {
-    /// Checks a step of a peer between two states, by an event at this instant of its clock.
+    /// Checks the transition of a peer from the state `old` to the state `new`.
+    ///
+    /// `event` is the event that caused the transition, and `now` is the time on the peer's clock.
     public mutating func check(
         from old: RaftNode, to new: RaftNode, by event: Event, at now: Instant
     ) {
@@ -10,7 +12,8 @@ extension Invariants {
             !isSameTerm || old.durable.vote == nil || new.durable.vote == old.durable.vote
                 || new.durable.isBarredFromTerm,
             "a vote is never changed within a term (§5.2)")
-        // A saved vote may be for a peer that has left the configuration since.
+        // A vote from an earlier step may be for a peer that has since left the cluster, so only a
+        // new vote is checked.
         expect(
             new.durable.vote == old.durable.vote
                 || new.durable.vote.map(new.membership.contains) ?? true,
@@ -26,12 +29,12 @@ extension Invariants {
     }
 
     private mutating func checkTerm(from old: RaftNode, to new: RaftNode, by event: Event) {
-        var reasons = [old.durable.term.next]
+        var allowedTerms = [old.durable.term.next]
         if case .received(let message, _, _) = event {
-            reasons.append(contentsOf: [message.term, message.term.next])
+            allowedTerms.append(contentsOf: [message.term, message.term.next])
         }
         expect(
-            reasons.contains(new.durable.term),
+            allowedTerms.contains(new.durable.term),
             "a peer enters the next term, or the term of a message (§5.1)")
         guard case .received(.requestVote(let request), _, _) = event else { return }
         expect(!request.isPreVote, "a request for a pre-vote changes no term (dissertation §9.6)")
@@ -60,6 +63,8 @@ extension Invariants {
         }
     }
 
+    /// Checks that a follower resets its election timer only for one of the permitted reasons.
+    ///
     /// "If election timeout elapses without receiving AppendEntries RPC from current leader or
     /// granting vote to candidate: convert to candidate" (Figure 2, Followers).
     private mutating func checkTimer(
@@ -68,16 +73,16 @@ extension Invariants {
         guard case .follower(let before) = old.role, case .follower(let after) = new.role,
             after.timer.deadline > before.timer.deadline
         else { return }
-        // The follower stood for election and lost, all within this step.
-        var hasStood = !isSameTerm && new.durable.vote == new.id
-        // A peer answers one that is less fit by asking for pre-votes itself.
+        // The follower may have become a candidate and lost the election, all within this step.
+        var hasCampaigned = !isSameTerm && new.durable.vote == new.id
+        // A peer that is asked for a pre-vote by a less fit peer starts its own pre-vote instead.
         if case .received(.requestVote(let request), _, _) = event, request.isPreVote,
             new.claim.rank < request.fitness.rank
         {
-            hasStood = hasStood || after.preVote != nil
+            hasCampaigned = hasCampaigned || after.preVote != nil
         }
         expect(
-            hasStood || event.mayResetTimer(of: new),
+            hasCampaigned || event.mayResetTimer(of: new),
             """
             the election timer starts anew only for the leader of the term, for a vote that was \
             granted and for an own election (Figure 2)
@@ -94,7 +99,8 @@ extension Invariants {
             expect(
                 follower.timer.standsAt <= longest,
                 "no follower yields for longer than the longest election timeout")
-            expect(follower.lastContact ?? now <= now, "nobody has heard a leader in the future")
+            let lastContact = follower.lastContact ?? now
+            expect(lastContact <= now, "nobody has heard a leader in the future")
         case .candidate(let candidate):
             expect(
                 candidate.electionDeadline <= now + Timing.longestTimeout,
@@ -105,26 +111,28 @@ extension Invariants {
                     <= now + node.timing.heartbeatPeriod + HeartbeatSchedule.longestDrift,
                 "a leader's next heartbeat is never more than a period away")
             expect(
-                leader.followers.allSatisfy { $0.answered ?? now <= now },
+                leader.followers.compactMap(\.answered).allSatisfy { $0 <= now },
                 "no follower has answered a request of the future")
         }
     }
 }
 
 extension DurableState {
-    /// Whether the peer can no longer vote in its term.
+    /// Whether the peer's voting rights do not allow it to vote in its current term.
     fileprivate var isBarredFromTerm: Bool { votingRights.map { term <= $0.floor } ?? true }
 }
 
 extension VotingRights {
-    /// Whether these rights allow everything that `other` allows; `nil` allows nothing.
+    /// Returns whether these rights allow every vote that `other` allows.
+    ///
+    /// A value of `nil` for `other` allows no votes at all.
     fileprivate func include(_ other: VotingRights?) -> Bool {
         other.map { $0.floor >= floor && $0.log >= log } ?? true
     }
 }
 
 extension Event {
-    /// Whether a leader may step down at this event without having seen a later term.
+    /// Whether this event may cause a leader to step down without having seen a later term.
     fileprivate var mayEndLeadership: Bool {
         switch self {
         case .clockAdvanced, .received(.timeoutNowReply, _, _): true
@@ -135,7 +143,7 @@ extension Event {
         }
     }
 
-    /// Whether this event may reset the election timer of a follower.
+    /// Returns whether this event is allowed to reset a follower's election timer.
     fileprivate func mayResetTimer(of node: RaftNode) -> Bool {
         switch self {
         case .clockAdvanced: true

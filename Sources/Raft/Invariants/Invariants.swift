@@ -1,12 +1,23 @@
-/// Rules that hold for every peer at every moment, and for every step: one sentence each.
+/// Checks the rules that must hold for every state of a peer, every step that it takes, and every
+/// message that it sends.
 ///
-/// Tests, the simulator and the explorer check each step of a node. A broken rule is a bug of the
-/// node, whatever the network, the disks and the clocks did.
+/// The tests, the simulator and the state-space explorer run these checks on each step of a
+/// ``RaftNode``. There are three kinds of check:
+///
+/// - A check of one state, for example that the commit index is not beyond the end of the log.
+/// - A check of a transition, for example that the term never decreases.
+/// - A check of an outgoing message, for example that a vote is granted only to the candidate that
+///   the peer has voted for.
+///
+/// Each rule is stated as one sentence, which is added to ``broken`` when the rule is violated. The
+/// rules concern a single peer, so a violation is always a bug in the node, no matter what the
+/// network, the disks and the clocks did.
 public struct Invariants: Sendable {
-    /// The sentences that were not true, in the order of their discovery.
+    /// The descriptions of the rules that were violated, in the order in which the violations were
+    /// found.
     public private(set) var broken: [String] = []
 
-    /// A list without broken rules.
+    /// Creates a checker that has found no violations yet.
     public init() {}
 
     mutating func expect(_ isTrue: Bool, _ sentence: StaticString) {
@@ -54,9 +65,10 @@ extension Invariants {
         expect(
             campaign.granted.isDisjoint(with: campaign.refused),
             "no voter both grants and refuses a vote")
+        let result = campaign.result(in: node.membership)
+        let awaitsOwnVote = result == .won && !candidate.hasSavedVote
         expect(
-            campaign.result(in: node.membership) == .pending
-                || campaign.result(in: node.membership) == .won && !candidate.hasSavedVote,
+            result == .pending || awaitsOwnVote,
             "an election that is decided is over, unless its candidate's own vote is not saved")
     }
 
@@ -79,7 +91,8 @@ extension Invariants {
 }
 
 extension Invariants {
-    /// Checks an outgoing message against the state of its sender, saved or not.
+    /// Checks an outgoing message against the sender's current state, whether or not that state has
+    /// been saved yet.
     public mutating func check(_ envelope: Envelope, from node: RaftNode) {
         let state = node.durable
         switch envelope.message.kind {
@@ -130,7 +143,8 @@ extension Invariants {
 }
 
 extension Follower {
-    /// Whether the leader still has time to contradict a refusal.
+    /// Whether the leader's machine has refused a connection, and this follower is waiting briefly
+    /// in case the leader is still alive.
     fileprivate var awaitsContradiction: Bool {
         if case .refused = failureDetector { true } else { false }
     }

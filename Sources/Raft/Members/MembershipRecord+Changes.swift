@@ -1,12 +1,16 @@
-// Joint consensus (§6): "the cluster first switches to a transitional configuration we call joint
-// consensus; once the joint consensus has been committed, the system then transitions to the new
-// configuration."
+// The members change by joint consensus (§6): "the cluster first switches to a transitional
+// configuration we call joint consensus; once the joint consensus has been committed, the system
+// then transitions to the new configuration."
 //
 //     settled ── replaceDisk, replaceMembers ──▶ joint ── settled(keepingNew:) ──▶ settled
 //
-// These functions only compute records. `RaftNode+Record.swift` says when one may take effect.
+// The functions in this file only compute records. `RaftNode+Record.swift` decides when a record
+// may take effect.
 extension MembershipRecord {
-    /// Begins to give a member's vote to a new disk; among the old members, its place is silent.
+    /// Starts a joint consensus that transfers a member's vote to a new disk.
+    ///
+    /// The new disk votes only among the new members. Among the old members, this member counts as
+    /// not responding.
     package mutating func replaceDisk(of id: NodeID, by disk: UInt64) {
         guard let index = members.firstIndex(where: { $0.id == id && $0.votes }) else { return }
         members[index].disk = disk
@@ -14,12 +18,21 @@ extension MembershipRecord {
         phase = .joint
     }
 
-    /// Begins to make these peers the members; a peer that stays keeps its disk.
+    /// Starts a joint consensus whose new members are the `staying` peers and the `newcomers`.
     ///
-    /// The record forgets the members that the previous change has removed.
+    /// A peer that stays keeps its disk id. Members that an earlier change removed are dropped from
+    /// the record.
+    ///
+    /// The joint phase is needed because the peers cannot all switch at the same instant. Suppose
+    /// that a cluster of peers 1, 2 and 3 switched directly to peers 1 to 5. While peers 1 and 2
+    /// still use the old record, they can elect peer 1 with two of three votes. In the same term,
+    /// peers 3, 4 and 5 can elect peer 5 with three of five votes. Under the joint record, peer 5
+    /// also needs two of the old members, so it needs the vote of peer 1 or peer 2, and only one
+    /// candidate can win.
     package mutating func replaceMembers(keeping staying: [NodeID], adding newcomers: [Member]) {
         members.removeAll { former in
-            former.part == .removed || !former.votes && newcomers.contains { $0.id == former.id }
+            if former.part == .removed { return true }
+            return !former.votes && newcomers.contains { $0.id == former.id }
         }
         for index in members.indices where members[index].votes {
             if !staying.contains(members[index].id) { members[index].part = .leaving }
@@ -32,9 +45,11 @@ extension MembershipRecord {
         if hasTwoHalves { phase = .joint }
     }
 
-    /// The record that ends a joint consensus or a recovery.
+    /// Returns the record that completes a joint consensus or a recovery from a lost majority.
     ///
-    /// "A leader ends a committed joint record with either half, because both have everything."
+    /// If `keepingNew` is false, the change is abandoned and the old members remain. Either choice
+    /// is safe once the joint record is committed, because a majority of the old members and a
+    /// majority of the new members then both have every committed entry.
     package func settled(keepingNew: Bool) -> MembershipRecord {
         let dropped: Member.Part = keepingNew ? .leaving : .joining
         var next = self
@@ -45,10 +60,11 @@ extension MembershipRecord {
         return next
     }
 
-    /// Whether a leader may replace this record by another one.
+    /// Returns whether a leader may replace this record directly with `next`.
     ///
-    /// "Any majority of a record shares a peer with any majority of the next one, because one of the
-    /// two is joint." No quorum has addresses or priorities, so they need no joint record.
+    /// Every majority of a record must overlap every majority of the next record. So when the
+    /// voters change, one of the two records must be joint. Addresses and priorities do not affect
+    /// majorities, and can change without a joint record.
     package func isNeighbour(of next: MembershipRecord) -> Bool {
         guard next.history == history, next.ancestors == ancestors, next.isWellFormed else {
             return false
@@ -60,11 +76,15 @@ extension MembershipRecord {
             && ids.allSatisfy { next[$0]?.disk == self[$0]?.disk || next[$0]?.part == .replacing }
     }
 
-    /// Whether no id occurs twice, no half is empty, and only a joint record has two halves.
+    /// Whether the record is internally consistent.
+    ///
+    /// The ids must be sorted and unique, there must be at least one old and one new member, and
+    /// the old and new members must differ exactly when the record is joint.
     package var isWellFormed: Bool {
         zip(members, members.dropFirst()).allSatisfy { $0.id < $1.id } && !ids.isEmpty
             && !nextIDs.isEmpty && hasTwoHalves == (phase == .joint)
     }
 
+    /// Whether any member is joining, leaving or having its disk replaced.
     private var hasTwoHalves: Bool { members.contains { $0.votes && $0.part != .voter } }
 }

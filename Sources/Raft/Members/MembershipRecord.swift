@@ -1,14 +1,32 @@
-/// Who belongs to a cluster, as its peers have agreed: the paper's configuration (§6).
+/// The agreed list of a cluster's members, which the Raft paper calls the configuration (§6).
 ///
-/// Each peer saves the newest record that it knows, and passes it on. It is kept beside the log, so
-/// a cluster that only elects still has no entries (see <doc:Safety>).
+/// The paper stores the configuration in the log. Here it is a separate record, as in MongoDB, so a
+/// cluster that is used only for leader election never needs any log entries. Each peer saves the
+/// newest record that it knows, and passes it on to peers that have an older one.
+///
+/// The record identifies each member by its id and by the random id of its disk. A machine that
+/// comes back with an empty disk is therefore a newcomer, and cannot be mistaken for the member
+/// that cast the earlier votes.
+///
+/// A new cluster starts without a record, and takes its members from the cluster file. Such a
+/// cluster is called *fixed*. Once all peers have replied with a disk id, the leader writes the
+/// first record, which also gives the cluster its random ``clusterID``. From then on, the record
+/// changes in two ways:
+///
+/// - The leader adds members, removes members or replaces disks through a joint consensus.
+/// - After a majority has been lost for good, the remaining peers start a *recovery*, which
+///   continues the cluster under a new cluster id.
+///
+/// ``RaftNode`` enforces the rules that make these changes safe (see <doc:Safety>). The
+/// `RaftMembers` module decides when to make them.
 package struct MembershipRecord: Hashable, Sendable {
-    /// Orders the records of one history: a later term comes first, as for logs (§5.4.1).
+    /// Orders the records of one cluster, first by term and then by number, in the same way that
+    /// logs are compared (§5.4.1).
     package struct Version: Hashable, Comparable, Sendable {
-        /// The term of the leader that wrote or confirmed the record.
+        /// The term of the leader that wrote the record, or that last wrote it again unchanged.
         package var term: Term
 
-        /// How many records there have been, including this one.
+        /// The position of this record in the cluster's sequence of records, starting at 1.
         package var number: UInt64
 
         package init(_ term: Term, _ number: UInt64) {
@@ -21,33 +39,52 @@ package struct MembershipRecord: Hashable, Sendable {
         }
     }
 
+    /// Whether the members are stable, or which kind of change is in progress.
     package enum Phase: String, Hashable, Sendable {
+        /// No change is in progress, and decisions need a simple majority of the members.
         case settled
-        /// Decisions need a majority of the old members, and a majority of the new ones.
+        /// The members are changing, and decisions need both a majority of the old members and a
+        /// majority of the new members.
         case joint
-        /// A recovery that has every entry that the members committed; decisions need every member.
+        /// The cluster is recovering from a lost majority without losing any committed entry, and
+        /// decisions need every member.
         case regrouping
-        /// A recovery that may have lost entries; decisions need every member.
+        /// The cluster is recovering from a lost majority and may have lost committed entries, and
+        /// decisions need every member.
         case recovering
     }
 
+    /// A current or former member of the cluster.
     package struct Member: Hashable, Sendable {
+        /// Whether a member is a regular voter, is affected by a change in progress, or has left
+        /// the cluster.
         package enum Part: String, Hashable, Sendable {
+            /// A regular member, which no change in progress affects.
             case voter
-            /// In a joint consensus: only a new member, only an old one, or one with a new disk.
-            case joining, leaving, replacing
-            /// No longer a member, since the last change or since a recovery.
-            case removed, lost
+            /// A peer that belongs only to the new members of a joint consensus.
+            case joining
+            /// A peer that belongs only to the old members of a joint consensus.
+            case leaving
+            /// A member whose vote a joint consensus is transferring to a new disk.
+            case replacing
+            /// A former member that the most recent change removed.
+            case removed
+            /// A former member that was given up when the cluster recovered from a lost majority.
+            case lost
         }
 
         package let id: NodeID
 
-        /// The only disk whose answers count under this id.
+        /// The id of the member's disk.
+        ///
+        /// Replies that are sent under the member's id count only if they come from this disk.
         package var disk: UInt64
 
         package var address: String
 
-        /// The address before the last move; a file that still has it is probably outdated.
+        /// The member's address before it last moved, or `nil` if it has never moved.
+        ///
+        /// A cluster file that still lists this address is probably outdated.
         package var formerAddress: String?
 
         package var priority: Int
@@ -60,25 +97,34 @@ package struct MembershipRecord: Hashable, Sendable {
             self.priority = priority
         }
 
+        /// Whether this is a current member, as opposed to a removed or lost one.
         package var votes: Bool { part != .removed && part != .lost }
     }
 
-    /// The values of a disk id and of a history: short enough for the fullest AppendEntries.
+    /// The range from which disk ids and cluster ids are drawn.
+    ///
+    /// The numbers are short enough to fit into the datagram of the largest AppendEntries request.
     package static let numbers: ClosedRange<UInt64> = 1...(1 << 46)
 
-    /// The least jump of the term in a recovery that leaves a silent member or an entry behind.
+    /// The minimum amount by which the term is raised when a cluster recovers from a lost majority.
+    ///
+    /// The jump applies if the recovery leaves an unresponsive member behind, or may lose entries.
     package static let leastTermJump: UInt64 = 1_000_000
 
-    /// A random number, drawn for the first record and at each recovery.
+    /// A random number that identifies the cluster.
+    ///
+    /// It is chosen when the first record is written, and again at each recovery from a lost
+    /// majority. Peers with different cluster ids never exchange entries.
     package var history: UInt64
 
-    /// The histories that this one continues, the latest last.
+    /// The ids that this cluster had before its recoveries from a lost majority, from oldest to
+    /// newest.
     package var ancestors: [UInt64] = []
 
     package var version: Version
     package var phase = Phase.settled
 
-    /// The members and the last former ones, in the order of their ids.
+    /// The current members and the most recent former members, sorted by id.
     package var members: [Member]
 
     package init(history: UInt64, version: Version, members: [Member]) {
@@ -89,18 +135,20 @@ package struct MembershipRecord: Hashable, Sendable {
 
     package subscript(id: NodeID) -> Member? { members.first { $0.id == id } }
 
-    /// The ids of the members; in a joint consensus, those of the old ones.
+    /// The ids of the current members, which during a joint consensus are the old members.
     package var ids: [NodeID] { members.filter { $0.votes && $0.part != .joining }.map(\.id) }
 
-    /// The ids of the members after a joint consensus.
+    /// The ids of the peers that will be the members once any joint consensus has completed.
     package var nextIDs: [NodeID] { members.filter { $0.votes && $0.part != .leaving }.map(\.id) }
 
-    /// Whether a joint consensus or a recovery is under way.
+    /// Whether a joint consensus or a recovery from a lost majority is in progress.
     package var isChanging: Bool { phase != .settled }
 
+    /// Whether the cluster is recovering from a lost majority, so that every decision needs all
+    /// remaining members.
     package var isUnanimous: Bool { phase == .regrouping || phase == .recovering }
 
-    /// Whether the answers of this disk count under this id.
+    /// Returns whether `id` is a voting member and `disk` is the disk that is recorded for it.
     package func counts(_ id: NodeID, disk: UInt64?) -> Bool {
         guard let index = members.indices.first(where: { members[$0].id == id }) else {
             return false
@@ -108,10 +156,14 @@ package struct MembershipRecord: Hashable, Sendable {
         return members[index].votes && members[index].disk == disk
     }
 
-    /// The quorums of this record, while other disks answer for the `vacancies`.
+    /// Returns the voters and quorum sizes that this record defines.
     ///
-    /// A replaced disk keeps its place among the old members, and counts as silent there.
-    /// A recovery needs "the vote of **every** remaining peer, so the best log wins".
+    /// `vacancies` are the members for which a disk other than the recorded one is replying. They
+    /// count as not responding. A member whose disk is being replaced also counts as not responding
+    /// among the old members, and does not reduce their quorum.
+    ///
+    /// During a recovery the quorum is *every* remaining peer, so that the peer with the most
+    /// up-to-date log wins the election.
     package func membership(
         vacancies: [NodeID] = [], priorities: [NodeID: Int] = [:]
     ) -> Membership {

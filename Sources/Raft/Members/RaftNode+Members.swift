@@ -1,44 +1,55 @@
-/// An order of a node's owner about the members (§6).
+/// A request from the server to its node that concerns the cluster's members or this peer's ability
+/// to take part (§6).
 ///
-/// The owner decides what is wanted, and the node what is safe: an order that a rule forbids changes
-/// nothing.
+/// The server decides what is desirable, and the node decides what is safe. A request that would
+/// break a safety rule has no effect.
 package enum Reconfiguration: Hashable, Sendable {
-    /// Use this record as the leader; the node sets its version.
+    /// Asks the leader to write this record, to which the node assigns the version.
     case write(MembershipRecord)
 
-    /// Use this record of another peer, or of a recovery.
+    /// Asks the node to adopt a record that came from another peer, or that starts a recovery from
+    /// a lost majority.
     case take(MembershipRecord)
 
-    /// This record is on the disk.
+    /// Reports that this record has been saved to disk.
     case saved(MembershipRecord)
 
-    /// This disk answers under this id; `nil` for an earlier version.
+    /// Reports which disk is replying under a peer's id.
+    ///
+    /// The disk is `nil` if the peer runs an earlier release, which has no disk id.
     case met(NodeID, disk: UInt64?)
 
-    /// The file has these peers and priorities.
+    /// Reports the peers and priorities that the cluster file now lists.
     case file(Membership)
 
+    /// Reports whether this peer's disk is writable, unwritable or damaged.
     case storage(RaftNode.Storage)
+    /// Sets whether a follower probes a leader whose heartbeat is late.
     case probing(Bool)
 
-    /// Whether this peer may take part in the founding of a cluster, as long as it is empty.
+    /// Sets whether this peer may help to bootstrap a new cluster while its disk is empty.
     case bootstrap(Bool)
 
-    /// Whether this peer must neither vote nor lead, because its cluster may not be the only one.
+    /// Sets whether this peer is quarantined, which keeps it from voting and leading because a
+    /// second cluster may exist.
     case barred(Bool)
 
-    /// Whether this peer may lead a joint consensus that removes it.
+    /// Sets whether this peer may be the leader during a joint consensus that removes it.
     case leadsWhileLeaving(Bool)
 
-    /// Commit the whole log as the leader of a recovery, because every remaining peer voted for it.
+    /// Asks the first leader after a lost majority to commit its whole log, which is safe because
+    /// every remaining peer voted for it.
     case commitWholeLog
 
-    /// Continue as the leader of a recovery after this snapshot, which lies ahead of every log.
+    /// Asks the first leader after a lost majority to replace its log with this snapshot, whose
+    /// index is far beyond the end of every peer's log.
     case skipAhead(Snapshot)
 
-    /// Whether the order may let the node save what its record asks for.
+    /// Whether this request may make the node save a term or voting rights that its membership
+    /// record requires.
     ///
-    /// The other orders save nothing before the first message, so an owner can give them at once.
+    /// The other requests cause no writes before the first message arrives, so the server can make
+    /// them immediately at startup.
     fileprivate var concernsDisk: Bool {
         switch self {
         case .write, .take, .saved, .storage: true
@@ -50,9 +61,14 @@ package enum Reconfiguration: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// Starts a peer whose disk has an id, with the record that it saved before, if any.
+    /// Starts a peer that supports membership changes, with the id of its disk and the membership
+    /// record that it last saved.
     ///
-    /// - Precondition: with a record, the disk has an id; without one, the file contains the peer.
+    /// If `record` is `nil`, the members are those of the cluster file. If `disk` is `nil` too, the
+    /// members stay fixed.
+    ///
+    /// - Precondition: If there is a record, the disk has an id. If there is none, `file` contains
+    ///   the peer.
     package init(
         _ id: NodeID, disk: UInt64?, file: Membership, record: MembershipRecord?, timing: Timing,
         limits: ReplicationLimits, restoring durable: DurableState, log: Log,
@@ -65,22 +81,25 @@ extension RaftNode {
             restoring: durable, log: log, snapshot: snapshot, at: now, using: &generator)
         roster = disk.map { Roster(of: id, disk: $0, file: file, saved: record) }
         guard record != nil else { return }
-        // Rule 5: the disk does not tell under which record its vote was cast.
+        // The disk does not say under which record the saved vote was cast, so the vote must not be
+        // repeated (rule 5 in <doc:Safety>).
         isVoteRepeatable = false
-        // A newcomer was stopped right after it had saved its first record.
+        // A record without any other state means that a newcomer stopped right after saving its
+        // first record.
         roster?.awaitsRecordSave = durable.isEmpty
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: 0))
         recount(&step)
     }
 
-    /// Takes one step, like ``handle(_:at:using:)``.
+    /// Applies a reconfiguration request as one step of the node, and returns the resulting output
+    /// like ``handle(_:at:using:)``.
     package mutating func reconfigure(
-        _ order: Reconfiguration, at now: Instant,
+        _ request: Reconfiguration, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) -> Output {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         let before = durable
-        switch order {
+        switch request {
         case .write(let record): write(record, &step)
         case .take(let record): take(record, &step)
         case .saved(let record):
@@ -93,14 +112,15 @@ extension RaftNode {
             if storage != .writable { role.follower?.preVote = nil }
         case .probing(let isProbing): setProbing(isProbing, &step)
         case .bootstrap(let isAllowed): allowBootstrap(isAllowed, &step)
-        case .barred(let isBarred):
-            // An only member has no leader to wait for, and its timer may just have begun anew.
-            if self.isBarred, !isBarred, others.isEmpty {
-                let turn = turn(after: nil, &step)
-                role.follower?.timer.turn = turn
+        case .barred(let mustQuarantine):
+            // A sole member has no leader to wait for, but its election timer may have just been
+            // reset. Schedule the election now.
+            if isBarred, !mustQuarantine, others.isEmpty {
+                let slot = turn(after: nil, &step)
+                role.follower?.timer.turn = slot
             }
-            self.isBarred = isBarred
-            if isBarred { withdraw(&step) }
+            isBarred = mustQuarantine
+            if mustQuarantine { withdraw(&step) }
         case .leadsWhileLeaving(let leads):
             roster?.leadsWhileLeaving = leads
             recount(&step)
@@ -111,18 +131,19 @@ extension RaftNode {
             install(snapshot, &step)
             restartProgress { _ in true }
         }
-        if order.concernsDisk { followRecord(&step) }
+        if request.concernsDisk { followRecord(&step) }
         return finish(&step, since: before)
     }
 
     private var leadsRecovery: Bool { isLeader && record?.phase == .recovering }
 
-    /// Whether a file with these peers can take effect without a restart.
+    /// Returns whether a cluster file with these peers can take effect without a restart.
     ///
-    /// The majorities of two files may share no peer, so a fixed peer that has been in a term keeps
-    /// its ids.
+    /// Majorities of two different files need not overlap. So a peer without a membership record
+    /// keeps its list of ids once it has entered a term.
     package func accepts(_ file: Membership) -> Bool {
-        record != nil || file.members == membership.members || durable.isEmpty && file.contains(id)
+        if record != nil || file.members == membership.members { return true }
+        return durable.isEmpty && file.contains(id)
     }
 
     private mutating func use(_ file: Membership, _ step: inout Step) {
@@ -131,22 +152,25 @@ extension RaftNode {
         if roster == nil { adopt(file, [], &step) } else { recount(&step) }
     }
 
-    /// Counts with the quorums that follow from the record, the file and the disks that answer.
+    /// Recomputes the voters and the learners from the membership record, the cluster file and the
+    /// disks that are replying.
     mutating func recount(_ step: inout Step) {
         guard let (next, learners) = roster?.quorums(of: id) else { return }
         if next != membership || learners != self.learners { adopt(next, learners, &step) }
     }
 
+    /// Switches to a new set of voters and learners, and updates any election or leadership in
+    /// progress to match.
     private mutating func adopt(_ next: Membership, _ learners: [NodeID], _ step: inout Step) {
         let hasSameQuorums = membership.hasSameQuorums(as: next)
-        let before = others + self.learners
+        let previousPeers = others + self.learners
         let wantedToLead = wantsToLead
         membership = next
         self.learners = learners
         others = next.members.filter { $0 != id }
         let all = others + learners
         heartbeats.adapt(followers: all.count, timing)
-        if !all.starts(with: before) { heartbeats.align() }
+        if !all.starts(with: previousPeers) { heartbeats.align() }
         if !hasSameQuorums {
             restartCampaign(&step)
             role.follower?.inquiry?.missing = others
@@ -162,25 +186,28 @@ extension RaftNode {
         leader.followers = all.map { leader[$0] ?? newProgress(of: $0) }
         if !hasSameQuorums { leader.failureDetector = trust(from: step.now) }
         role = .leader(leader)
-        guard next.contains(id), leader.transfer.map({ others.contains($0.target) }) ?? true else {
+        let hasLostTransferTarget = leader.transfer.map { !others.contains($0.target) } ?? false
+        guard next.contains(id), !hasLostTransferTarget else {
             return stepDown(.lostQuorum, &step)
         }
         advanceCommit(&step)
     }
 
-    mutating func restartProgress(of isMeant: (NodeID) -> Bool) {
+    /// Makes the leader forget what it knows about the logs of the selected followers.
+    mutating func restartProgress(of isSelected: (NodeID) -> Bool) {
         guard let followers = role.leader?.followers else { return }
-        let restarted = followers.map { isMeant($0.peer) ? newProgress(of: $0.peer) : $0 }
+        let restarted = followers.map { isSelected($0.peer) ? newProgress(of: $0.peer) : $0 }
         role.leader?.followers = restarted
     }
 
-    /// Forgets the votes so far, and asks again in a moment.
+    /// Discards the votes or pre-votes that have been collected so far, and schedules a new
+    /// attempt.
     mutating func restartCampaign(_ step: inout Step) {
         loseElection(&step)
         guard role.follower?.preVote != nil else { return }
-        let turn = turn(after: nil, &step)
+        let slot = turn(after: nil, &step)
         role.follower?.preVote = nil
-        role.follower?.timer.turn = turn
+        role.follower?.timer.turn = slot
     }
 
     private mutating func setProbing(_ isProbing: Bool, _ step: inout Step) {
@@ -190,24 +217,26 @@ extension RaftNode {
         noteReception(&step)
     }
 
-    /// Stops leading and standing.
+    /// Steps down if this peer is the leader, and abandons any election that it has started.
     mutating func withdraw(_ step: inout Step) {
         if isLeader { stepDown(.lostQuorum, &step) }
         abandonCampaign(&step)
     }
 }
 
-// What a leader knows about a peer that is to get a vote.
+// What a leader checks before it gives a peer a vote.
 extension RaftNode {
-    /// Whether a follower has answered this leader within the minimum election timeout.
+    /// Returns whether this peer is the leader and `peer` has replied to it within the minimum
+    /// election timeout.
     package func hears(_ peer: NodeID, at now: Instant) -> Bool {
         role.leader?[peer]?.isLive(at: now, timing) ?? false
     }
 
-    /// Whether a follower answers, and has the committed log or lacks only entries in flight.
+    /// Returns whether a follower is responsive, and either has every committed entry or lacks only
+    /// entries that are in flight.
     package func hasCaughtUp(_ peer: NodeID, at now: Instant) -> Bool {
         guard let follower = role.leader?[peer], hears(peer, at: now) else { return false }
-        return follower.match >= commitIndex
-            || follower.backlog?.isMeasured == true && follower.keepsUp(at: now, timing)
+        if follower.match >= commitIndex { return true }
+        return follower.backlog?.isMeasured == true && follower.keepsUp(at: now, timing)
     }
 }

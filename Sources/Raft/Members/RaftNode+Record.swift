@@ -1,48 +1,63 @@
-/// What a peer does about the record of another peer.
+/// The result of comparing this peer's membership record with the record of another peer.
 package enum Precedence: Hashable, Sendable {
-    /// It takes the other record.
+    /// This peer should adopt the other peer's record.
     case theirs
-    /// The other peer should take this one's.
+    /// The other peer should adopt this peer's record.
     case own
-    /// It leads, and writes its own record again, so that its record has the later term.
+    /// This peer is the leader, and should write its own record again so that the record has the
+    /// later term.
     case ownAgain
-    /// Both are the same, or the other one is of no consequence.
+    /// Nothing needs to be done, because the records are equal or the other record does not matter.
     case neither
-    /// They belong to two histories, neither of which continues the other.
+    /// The records belong to two different clusters, and neither cluster was recovered from the
+    /// other.
     case apart
 }
 
-// When a record may take effect. The numbered rules are those of <doc:Safety>.
+// When a membership record may take effect. The rule numbers refer to "A change of the members" in
+// <doc:Safety>.
 extension RaftNode {
     // MARK: A leader's own record
 
-    /// Whether this leader has written its record itself.
+    /// Whether this peer is the leader and has written the current membership record in its own
+    /// term.
     ///
-    /// Rule 2: "A leader replaces only a record of its own term, so it first writes its predecessor's
-    /// record again."
+    /// A leader may replace only a record from its own term, so a new leader first writes its
+    /// predecessor's record again (rule 2 in <doc:Safety>).
     package var hasOwnRecord: Bool {
         guard isLeader, let version = roster?.written?.version else { return false }
         return version == record?.version && version.term == durable.term
     }
 
-    /// Whether this leader may replace its record by another one.
+    /// Returns whether the current membership record is committed, so that this leader may replace
+    /// it with the next one.
+    ///
+    /// A majority under the current record must have saved the record, must have caught up with the
+    /// log, and must have answered a heartbeat since the quorums changed. This carries the
+    /// committed entries and the lease over to the next set of members.
+    ///
+    /// Suppose that peers 1, 2 and 3 are being replaced by peers 3, 4 and 5, and that entry 10 was
+    /// committed on peers 1 and 2 only. If the leader left the joint record as soon as the record
+    /// itself was saved, peers 4 and 5 could elect a leader that lacks entry 10. So the leader
+    /// waits until two of peers 3, 4 and 5 have that entry.
     package func mayReplaceRecord(at now: Instant) -> Bool {
         guard hasOwnRecord, let roster, let written = roster.written, let leader = role.leader
         else { return false }
-        // Rule 2: "A majority must have saved that record in that term."
+        // Rule 2: a majority must have saved the record in the term in which it was written.
         let isSaved = membership.isQuorum { peer in
             peer == id ? roster.isSaved : roster.sender(peer)?.confirmed == written.version
         }
-        // Rule 3: "That majority must have the log as it was when the record was written."
+        // Rule 3: a majority must have every entry that the log had when the record was written.
         let hasLog = replicatedByMajority(leader) >= written.index
-        // Rule 4: "It must have answered a later round of heartbeats, and the leases of earlier
-        // leaders must be over."
+        // Rule 4: a majority must have answered a later round of heartbeats, and the leases of
+        // earlier leaders must have expired.
         let hasAnswered = answeredByMajority(leader, at: now).map { $0 >= written.since } ?? false
         return isSaved && hasLog && hasAnswered && now >= leader.leaseFreeFrom
             && leader.transfer == nil
     }
 
-    /// Uses a record in this leader's term, unless a rule forbids that; the node sets its version.
+    /// Makes `next` the membership record and gives it a version in this leader's term, unless a
+    /// safety rule forbids the change.
     mutating func write(_ next: MembershipRecord, _ step: inout Step) {
         guard isLeader, storage == .writable, mayWrite(next, at: step.now) else { return }
         var next = next
@@ -56,25 +71,27 @@ extension RaftNode {
 
     private func mayWrite(_ next: MembershipRecord, at now: Instant) -> Bool {
         guard let record else {
-            // The first record only names the disks of the fixed members.
+            // The first record must not change the members. It only adds their disk ids.
             return next.phase == .settled && next.isWellFormed && next.ids == membership.members
                 && next.counts(id, disk: disk)
         }
-        return next == record || record.isNeighbour(of: next) && mayReplaceRecord(at: now)
+        if next == record { return true }
+        return record.isNeighbour(of: next) && mayReplaceRecord(at: now)
     }
 
-    // MARK: Any other record
+    // MARK: Records from other peers
 
-    /// What this peer does about the record that another one has.
+    /// Compares the membership record of `peer` with this peer's own record, and returns which one
+    /// should prevail.
     package func precedence(of theirs: MembershipRecord, at peer: NodeID) -> Precedence {
         guard let own = record else {
-            // "A peer with entries never joins a history in which it had no part."
+            // A peer with log entries never joins a cluster whose record does not list its disk.
             return theirs[id]?.disk == disk || !hasEntries ? .theirs : .apart
         }
         if own.history == theirs.history, isLeader, theirs.version.term < durable.term {
             guard theirs.version > own.version else { return .neither }
-            // A leader's own record wins, as its own log does. But a peer that has missed a committed
-            // record leads only if its disk went back.
+            // A leader's own record prevails, just as its log does. The exception is a leader that
+            // has missed a committed record, which is possible only if its disk was rolled back.
             return theirs.version.number > own.version.number + 1 ? .theirs : .ownAgain
         }
         if theirs.supersedes(own, at: id, disk: disk) { return .theirs }
@@ -82,19 +99,22 @@ extension RaftNode {
         return own.history == theirs.history ? .neither : .apart
     }
 
-    /// Whether this peer's log has entries, or had them before it was damaged.
+    /// Whether this peer's log has entries, or may have had some before it was damaged.
     package var hasEntries: Bool { log.last != .zero || storage == .damaged }
 
-    /// Uses a record that this peer has not written as the leader, if it has precedence.
+    /// Adopts a membership record that this peer did not write as the leader, if that record takes
+    /// precedence over its own.
     ///
-    /// This saves nothing before it counts anew, so it also holds while the disk fails.
+    /// The new quorums apply without waiting for any write, so this works even while the disk is
+    /// failing.
     mutating func take(_ next: MembershipRecord, _ step: inout Step) {
         guard roster != nil, precedence(of: next, at: id) == .theirs else { return }
-        // Rule 5: "A peer repeats a vote only if it cast it under its present record."
+        // Rule 5: a peer repeats a vote only if it cast that vote under its current record.
         isVoteRepeatable = false
-        // Rule 6: "Another record ends a campaign."
+        // Rule 6: an election takes place under a single record, so a new record ends it.
         restartCampaign(&step)
-        // Rule 7: "Only a follower takes a record from another peer. A leader steps down first."
+        // Rule 7: only a follower adopts another peer's record. A leader steps down first, or it
+        // would count its old match indexes towards the new quorum.
         if isLeader {
             stepDown(.lostQuorum, &step)
             stand(after: id, &step)
@@ -102,6 +122,8 @@ extension RaftNode {
         use(next, &step)
     }
 
+    /// Switches to a membership record immediately, before the record is saved or committed.
+    ///
     /// "Once a given server adds the new configuration entry to its log, it uses that configuration
     /// for all future decisions" (§6).
     private mutating func use(_ next: MembershipRecord, _ step: inout Step) {
@@ -113,6 +135,8 @@ extension RaftNode {
         if isDoubtingMembers { trustOwnDisk() }
     }
 
+    /// Handles a record that changes this peer's cluster id, which happens with its first record
+    /// and after a recovery from a lost majority.
     private mutating func enterHistory(
         of next: MembershipRecord, after old: MembershipRecord?, _ step: inout Step
     ) {
@@ -120,29 +144,35 @@ extension RaftNode {
         if old != nil, !next.ancestors.isEmpty, storage == .writable {
             beginHistory(in: next.version.term, &step)
         }
-        // After a restart, such a disk would otherwise take this history's entries for its old one's.
+        // A disk that is new to this cluster stays silent until the record is saved. Otherwise,
+        // after a restart, the peer would mistake this cluster's entries for entries of its
+        // previous cluster.
         guard !next.counts(id, disk: disk), old == nil || log.last != .zero else { return }
         roster?.awaitsRecordSave = true
         withdraw(&step)
     }
 
-    // MARK: What a record asks of the disk
+    // MARK: State that a record requires
 
-    /// Saves what follows from the record, as soon as this peer can save.
+    /// Brings the term and the voting rights in line with the membership record, provided that the
+    /// disk is writable.
     mutating func followRecord(_ step: inout Step) {
         guard let record, storage == .writable else { return }
         if awaitsRecordSave {
             guard roster?.savedHistory == record.history else { return }
             roster?.awaitsRecordSave = false
             trustOwnDisk()
-            // A leader of this peer's own founding is not the leader of the history.
+            // Stop following any leader from a cluster that this peer bootstrapped before it joined
+            // this one.
             beginHistory(in: record.version.term, &step)
         }
-        // Rule 1: "A peer that gets a record enters its term."
+        // Rule 1: a peer that receives a record enters the record's term.
         if record.version.term > durable.term { enter(record.version.term, &step) }
         guard record.phase == .recovering else { return }
-        // The log that this peer waits for may be lost, and the record's term lies above its promises.
-        // But if it lost its rights in a later term, its vote in that term went with them.
+        // In a recovery, lift the restrictions on voting. The log that this peer has been waiting
+        // for may be lost for good, and the record's term is above any term in which the peer made
+        // a promise. But if the peer lost its voting rights in a term after the record's, it has
+        // also forgotten its vote in that term, so that floor stays.
         let floor = durable.votingRights?.floor ?? durable.term
         let rights = floor > recordTerm ? VotingRights(floor: floor, log: .zero) : .unlimited
         guard durable.votingRights != rights else { return }
@@ -150,7 +180,10 @@ extension RaftNode {
         durable.narrowVotingRights(to: rights)
     }
 
-    /// Takes full voting rights: "An empty disk has a new id, so it has forgotten nothing".
+    /// Grants full voting rights to a peer that has none, because the membership record identifies
+    /// voters by their disks.
+    ///
+    /// An empty disk has a new id, so no earlier vote can be attributed to it.
     private mutating func trustOwnDisk() {
         recovery = nil
         isBootstrapping = false
@@ -163,25 +196,31 @@ extension RaftNode {
         becomeFollower(&step)
     }
 
-    /// Enters the first term of a history: "The winner waits for the longest lease".
+    /// Enters the first term under a new cluster id, and schedules an election.
+    ///
+    /// The peer acts as if it had just acknowledged a heartbeat, so the winner of the election
+    /// waits until any lease from the previous cluster has expired.
     private mutating func beginHistory(in term: Term, _ step: inout Step) {
         enter(term, &step)
         lastAcknowledged = step.now
         failedElections = 0
-        let turn = turn(after: nil, &step)
-        role.follower?.timer.turn = turn
+        let slot = turn(after: nil, &step)
+        role.follower?.timer.turn = slot
     }
 }
 
 extension MembershipRecord {
-    /// Whether the peer with this id and disk should replace its `other` record by this one.
+    /// Returns whether the peer with the given id and disk should replace its record `other` with
+    /// this record.
     fileprivate func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
         if history == other.history { return version > other.version }
         if ancestors.contains(other.history) { return true }
         guard ancestors == other.ancestors, counts(id, disk: disk) else { return false }
-        // Two leaders of one fixed cluster have each written a first record.
+        // Two leaders of the same fixed cluster have each written a first record. The later one
+        // wins.
         if ancestors.isEmpty { return other.version.number == 1 && version > other.version }
-        // Two peers have begun the same recovery, and neither could win without the other.
+        // Two peers have started the same recovery, and neither can win an election without the
+        // other. The higher cluster id breaks the tie.
         return isUnanimous && other.isUnanimous && history > other.history
     }
 }

@@ -1,67 +1,80 @@
-// Whose messages count. The numbered rules are those of <doc:Safety>.
+// Which senders' messages a node accepts. The rule numbers refer to "A change of the members" in
+// <doc:Safety>.
 extension RaftNode {
-    /// Takes the step for a message, like ``handle(_:at:using:)``, and knows which disk has sent it.
+    /// Handles a message like ``handle(_:at:using:)``, but first checks the sender's disk id,
+    /// cluster id and record version.
     package mutating func receive(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
+        _ message: Message, from peer: NodeID, _ header: Standing?, sequence: UInt64,
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Output {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         step.sequence = sequence
         let before = durable
-        receive(message, from: peer, standing, &step)
+        receive(message, from: peer, header, &step)
         return finish(&step, since: before)
     }
 
-    /// Handles a message, unless this peer ignores it: then there is no reply and no change of term.
+    /// Checks the sender's membership header, and handles the message if it is acceptable.
+    ///
+    /// Any other message gets no reply and does not change this peer's term.
     mutating func receive(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, _ step: inout Step
+        _ message: Message, from peer: NodeID, _ header: Standing?, _ step: inout Step
     ) {
-        meet(peer, disk: standing?.disk, &step)
-        guard admits(message, from: peer, standing), canAnswer(message) else { return }
-        if let standing { noteSaved(standing, of: peer, in: message.term) }
+        meet(peer, disk: header?.disk, &step)
+        guard admits(message, from: peer, header), canAnswer(message) else { return }
+        if let header { noteSaved(header, of: peer, in: message.term) }
         receive(message, from: peer, &step)
     }
 
-    /// Whether a message belongs to this peer's history, and a request for a vote to its record.
-    package func admits(_ message: Message, from peer: NodeID, _ standing: Standing?) -> Bool {
+    /// Returns whether a message comes from this peer's own cluster.
+    ///
+    /// A request for a vote must also come from a candidate with the same version of the membership
+    /// record.
+    package func admits(_ message: Message, from peer: NodeID, _ header: Standing?) -> Bool {
         guard disk != nil else { return true }
         guard let record else {
-            // This peer's own leader may just have written the first record.
-            return standing?.history == nil || leader == peer && message.term == durable.term
+            if header?.history == nil { return true }
+            // This peer's own leader may have just written the first record.
+            return leader == peer && message.term == durable.term
         }
         guard !awaitsRecordSave else { return false }
-        guard let standing else {
-            // An earlier version gets replies to its probes, so that it founds no second cluster.
+        guard let header else {
+            // The sender runs an earlier release. Reply to its probes, so that it does not
+            // bootstrap a second cluster.
             if case .probe = message { return message.term <= durable.term }
             return false
         }
-        // "Peers exchange entries only within one" history.
-        guard sharesHistory(with: peer, standing) else { return false }
-        // Rule 1: "A vote counts only between equal versions."
-        if case .requestVote = message { return standing.version == record.version }
+        // Peers exchange entries only if they have the same cluster id.
+        guard sharesHistory(with: peer, header) else { return false }
+        // Rule 1: a vote counts only between peers with the same version of the record.
+        if case .requestVote = message { return header.version == record.version }
         return true
     }
 
-    /// Whether a peer whose file has other ids may be heard.
+    /// Returns whether to accept messages from a peer whose cluster file lists different ids.
     ///
-    /// If both take their files for the membership, their majorities may share no peer.
-    package func admitsOtherIDs(from standing: Standing?) -> Bool {
-        disk != nil && (hasRecord || standing?.history != nil)
+    /// That is safe only if at least one of the two peers has a membership record. If both took
+    /// their members from their files, their majorities might not overlap.
+    package func admitsOtherIDs(from header: Standing?) -> Bool {
+        guard disk != nil else { return false }
+        return hasRecord || header?.history != nil
     }
 
-    /// Whether a peer is in this one's history, or is a founder that only lacks the first record.
-    package func sharesHistory(with peer: NodeID, _ standing: Standing) -> Bool {
-        guard let record, standing.history == nil else {
-            return standing.history == record?.history
+    /// Returns whether a peer has the same cluster id as this peer, or is an original member that
+    /// has not received the first record yet.
+    package func sharesHistory(with peer: NodeID, _ header: Standing) -> Bool {
+        guard let record, header.history == nil else {
+            return header.history == record?.history
         }
-        return record.ancestors.isEmpty && record.counts(peer, disk: standing.disk)
+        return record.ancestors.isEmpty && record.counts(peer, disk: header.disk)
     }
 
-    /// Whether this peer's disk lets it handle a message.
+    /// Returns whether the state of this peer's disk allows it to handle a message.
     ///
-    /// A peer with a damaged log "answers no peer". A peer that cannot write ignores what may lead
-    /// to a term or a vote, because all later replies would wait for that save. So it goes on in its
-    /// term, and the store of such a leader can still be exported.
+    /// A peer with a damaged log handles no messages. A peer that cannot write ignores any message
+    /// that could change its term or its vote, because all later replies would have to wait for
+    /// that write. Such a peer keeps working in its current term, so if it is the leader, its store
+    /// can still be exported.
     package func canAnswer(_ message: Message) -> Bool {
         guard storage == .unwritable else { return storage == .writable }
         switch message {
@@ -71,14 +84,14 @@ extension RaftNode {
         }
     }
 
-    /// Notes which disk answers under an id.
+    /// Records which disk is replying under a peer's id.
     ///
-    /// Rule 5: "A vote belongs to a disk", and so does a match index. Nothing that the previous disk
-    /// has said counts any longer.
+    /// A vote belongs to a disk (rule 5 in <doc:Safety>), and so does a match index. When the disk
+    /// changes, everything that the previous disk reported stops counting.
     mutating func meet(_ peer: NodeID, disk: UInt64?, _ step: inout Step) {
-        guard self.disk != nil, case let known = roster?.sender(peer),
-            known == nil || known?.disk != disk
-        else { return }
+        guard self.disk != nil else { return }
+        let known = roster?.sender(peer)
+        guard known == nil || known?.disk != disk else { return }
         roster?.senders.removeAll { $0.id == peer }
         roster?.senders.append(.init(id: peer, disk: disk))
         if known != nil, record != nil {
@@ -89,12 +102,13 @@ extension RaftNode {
         recount(&step)
     }
 
-    /// Notes the record on a peer's disk, unless the peer has left that record's term.
+    /// Records on the leader which version of the membership record a peer has saved.
     ///
-    /// In a later term, it may have voted under the previous record before it saved this one.
-    private mutating func noteSaved(_ standing: Standing, of peer: NodeID, in term: Term) {
-        guard isLeader, let version = standing.version, !standing.isUnsaved, term <= version.term,
-            standing.history == roster?.record?.history,
+    /// The report is ignored if the peer is already in a later term than the record, because the
+    /// peer may have voted in that term under the previous record before it saved this one.
+    private mutating func noteSaved(_ header: Standing, of peer: NodeID, in term: Term) {
+        guard isLeader, let version = header.version, !header.isUnsaved, term <= version.term,
+            header.history == roster?.record?.history,
             let index = roster?.senders.firstIndex(where: { $0.id == peer }),
             roster?.senders[index].confirmed.map({ $0 < version }) ?? true
         else { return }

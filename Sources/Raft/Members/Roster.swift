@@ -1,50 +1,67 @@
-/// What a node knows about disks and records; a node without a roster has fixed members.
+/// The state that a node needs for membership changes: its disk id, its membership record, and the
+/// disks of the other peers.
 ///
-/// "`cluster.json` is the wish, and the **record** is the truth." Until there is a record, the file
-/// is the membership.
+/// The cluster file says which members the operator wants, and the membership record says who the
+/// members are. Until the first record exists, the peers in the cluster file are the members. A
+/// node without a roster keeps those members forever.
 struct Roster: Hashable, Sendable {
-    /// The id of this peer's disk.
+    /// The random id of this peer's disk.
     let disk: UInt64
 
-    /// The peers of the file: their priorities count, and those without a vote get the log.
+    /// The peers in the cluster file.
+    ///
+    /// Their priorities override those in the record, and any of them that are not members receive
+    /// the log as learners.
     var file: Membership
 
-    /// The newest record, which counts even before it is saved (§6).
+    /// The newest membership record, which takes effect even before it is saved (§6).
+    ///
+    /// The value is `nil` while the members come from the cluster file.
     var record: MembershipRecord?
 
-    /// The history and the version of the record on the disk.
+    /// The cluster id of the record that is on disk, or `nil` if no record has been saved.
     var savedHistory: UInt64?
+
+    /// The version of the record that is on disk, or `nil` if no record has been saved.
     var savedVersion: MembershipRecord.Version?
 
-    /// Whether this disk is new to the record's history, and silent until that is saved.
+    /// Whether this peer has just joined the record's cluster, and must stay silent until it has
+    /// saved the record.
     var awaitsRecordSave = false
 
-    /// Whether this peer may lead a joint consensus that removes it.
+    /// Whether this peer may be the leader during a joint consensus that removes it.
     var leadsWhileLeaving: Bool
 
-    /// The peers that have been heard.
+    /// The peers from which this peer has received messages.
     var senders: [Sender] = []
 
-    /// The last record that this peer has written as a leader.
+    /// The last membership record that this peer wrote as the leader, or `nil` if it has written
+    /// none.
     var written: Written?
 
     struct Sender: Hashable {
         let id: NodeID
 
-        /// The disk that has answered last under this id; `nil` from an earlier version.
+        /// The id of the disk that most recently replied under this peer id.
+        ///
+        /// The value is `nil` if the peer runs an earlier release, which has no disk id.
         let disk: UInt64?
 
-        /// The newest version that this disk had saved before it left the term of that version.
+        /// The newest version of the membership record that this disk is known to have saved in
+        /// that version's own term or earlier.
+        ///
+        /// The value is `nil` if the disk has confirmed no version.
         var confirmed: MembershipRecord.Version?
     }
 
+    /// The facts that a leader needs in order to tell when a record that it wrote is committed.
     struct Written: Hashable {
         let version: MembershipRecord.Version
 
-        /// The end of the log at that time.
+        /// The index of the leader's last entry when the record was written.
         let index: LogIndex
 
-        /// When the quorums changed; zero if they did not.
+        /// When the record was written, or zero if the record did not change the quorums.
         let since: Instant
     }
 
@@ -57,32 +74,37 @@ struct Roster: Hashable, Sendable {
         leadsWhileLeaving = file.contains(id)
     }
 
+    /// Whether the current membership record is the one on disk.
     var isSaved: Bool { savedHistory == record?.history && savedVersion == record?.version }
 
     func sender(_ id: NodeID) -> Sender? { senders.first { $0.id == id } }
 
-    /// Forgets the peers that have left, because their ids may return with other disks.
+    /// Forgets the peers that are in neither the record nor the cluster file, because their ids may
+    /// be reused with other disks.
     mutating func forgetFormerSenders() {
         senders = senders.filter { record?[$0.id] != nil || file.contains($0.id) }
     }
 
-    /// The members without those for which another disk answers, and the peers that only get the log.
+    /// Returns the voters whose replies count, and the learners, which receive the log but do not
+    /// vote.
     ///
-    /// "The record names each member with the random id of its disk, and only answers from that disk
-    /// count."
+    /// The record lists a disk id for each member, and only replies from that disk count. A member
+    /// for which a different disk is replying is treated as a learner.
     func quorums(of own: NodeID) -> (membership: Membership, learners: [NodeID]) {
         guard let record else { return (file, []) }
         var vacancies: [NodeID] = []
         var priorities: [NodeID: Int] = [:]
         for member in record.members where member.votes {
             let isOwn = member.id == own
-            let answering = isOwn ? Sender(id: own, disk: disk) : sender(member.id)
-            if let answering, answering.disk != member.disk { vacancies.append(member.id) }
+            let replying = isOwn ? Sender(id: own, disk: disk) : sender(member.id)
+            if let replying, replying.disk != member.disk { vacancies.append(member.id) }
             let priority = file.contains(member.id) ? file.priority(of: member.id) : member.priority
-            let isOnItsWay = member.part == .leaving && !(isOwn && leadsWhileLeaving)
-            priorities[member.id] = isOnItsWay ? 0 : priority
+            let keepsLeading = isOwn && leadsWhileLeaving
+            let mustNotLead = member.part == .leaving && !keepsLeading
+            priorities[member.id] = mustNotLead ? 0 : priority
         }
-        // A file that brings new peers may make every member a witness, but one must lead the change.
+        // A cluster file that adds new peers may give every current member priority 0. One of them
+        // still has to lead the change, so ignore the priorities in that case.
         if record.phase == .settled, priorities.values.allSatisfy({ $0 == 0 }) { priorities = [:] }
         let membership = record.membership(vacancies: vacancies, priorities: priorities)
         let learners = Set(file.members + vacancies).filter {
@@ -93,45 +115,60 @@ struct Roster: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// The members that this peer uses, saved or not; `nil` while its cluster is fixed.
+    /// The membership record that this peer is using, which may not have been saved yet.
+    ///
+    /// The value is `nil` while the members come from the cluster file.
     package var record: MembershipRecord? { roster?.record }
 
-    /// Whether there is a ``record``, without a copy of it.
+    /// Whether this peer has a membership record, which is cheaper to check than ``record`` because
+    /// nothing is copied.
     package var hasRecord: Bool { roster?.record?.history != nil }
 
-    /// The id of this peer's disk; `nil` if it has none, and so stays fixed.
+    /// The random id of this peer's disk.
+    ///
+    /// The value is `nil` if the node was started without one, in which case its members are fixed.
     package var disk: UInt64? { roster?.disk }
 
+    /// Whether the current membership record is on disk, which is trivially true if there is none.
     package var isRecordSaved: Bool { roster?.isSaved ?? true }
 
-    /// Whether this peer's disk is new to its history, and silent until the record is saved.
+    /// Whether this peer has just joined a cluster, and must stay silent until it has saved that
+    /// cluster's membership record.
     package var awaitsRecordSave: Bool { roster?.awaitsRecordSave ?? false }
 
+    /// Whether this peer may be the leader during a joint consensus that removes it.
     package var leadsWhileLeaving: Bool { roster?.leadsWhileLeaving ?? false }
 
-    /// Whether this peer's answers count in every majority of its record, or of its file.
+    /// Whether this peer, with its current disk, is an established member of the cluster.
+    ///
+    /// A peer that is leaving still counts as a member, but a peer that is joining or replacing a
+    /// disk does not yet. Without a membership record, the value is always true.
     package var isMember: Bool {
         guard let record else { return true }
         return record.members.contains {
-            $0.id == id && $0.disk == disk && ($0.part == .voter || $0.part == .leaving)
+            let isEstablished = $0.part == .voter || $0.part == .leaving
+            return $0.id == id && $0.disk == disk && isEstablished
         }
     }
 
-    /// Whether a joint consensus removes this peer.
+    /// Whether a joint consensus that is in progress removes this peer.
     package var isLeaving: Bool { record?[id]?.part == .leaving }
 
-    /// Whether this peer is a former member.
+    /// Whether the membership record lists this peer as a former member.
     package var isRemoved: Bool { record?.members.contains { $0.id == id && !$0.votes } ?? false }
 
-    /// The other members for which another disk has answered last.
+    /// The other members whose latest message came from a different disk than the one in the
+    /// membership record.
     package var vacancies: [NodeID] { membership.vacancies.filter { $0 != id } }
 
-    /// What this peer says about itself with each message; `nil` without a disk id.
+    /// The disk id, cluster id and record version that this peer sends with every message.
+    ///
+    /// The value is `nil` if this peer has no disk id.
     package var standing: Standing? {
         guard let disk else { return nil }
-        var standing = Standing(
+        var header = Standing(
             disk: disk, history: roster?.record?.history, version: roster?.record?.version)
-        standing.isUnsaved = !isRecordSaved
-        return standing
+        header.isUnsaved = !isRecordSaved
+        return header
     }
 }

@@ -1,15 +1,19 @@
-/// What a peer says about itself with each message: its disk, and the record that it uses.
+/// The information that accompanies each message to identify the sender's disk and the membership
+/// record that the sender uses.
 package struct Standing: Hashable, Sendable {
-    /// The random id of its data directory.
+    /// The random id of the sender's data directory.
     package var disk: UInt64
 
-    /// The history that it belongs to; `nil` while its file is its membership.
+    /// The id of the sender's cluster, or `nil` if the sender has no membership record yet.
     package var history: UInt64?
 
-    /// The version of its record; `nil` without a history, and in an AppendEntries, which has no room.
+    /// The version of the sender's membership record.
+    ///
+    /// The value is `nil` if the sender has no record. It is also `nil` in an AppendEntries
+    /// request, whose datagram has no room for it.
     package var version: MembershipRecord.Version?
 
-    /// Whether that record is not on its disk yet.
+    /// Whether the sender has not yet saved its membership record to disk.
     package var isUnsaved = false
 
     package init(disk: UInt64, history: UInt64? = nil, version: MembershipRecord.Version? = nil) {

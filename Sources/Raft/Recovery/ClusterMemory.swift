@@ -1,16 +1,22 @@
-/// A peer's memory of the others, which exposes an outdated `cluster.json` or disk.
+/// What a peer remembers about its cluster across restarts, in order to detect an outdated
+/// `cluster.json` or a disk that was restored from an old copy.
 ///
-/// No promise depends on it.
+/// This is an extra defence against an operator's errors. None of Raft's guarantees depends on it.
+/// ``ClusterMemoryTracker`` keeps it up to date.
 package struct ClusterMemory: Hashable, Sendable {
-    /// The ids of the peers among which this peer last led or followed, in order.
+    /// The sorted ids of the members at the time when this peer last was the leader or followed
+    /// one.
     package private(set) var members: [NodeID]
 
-    /// The latest term in which each other peer answered this one.
+    /// The latest term in which each of the other peers has replied to this peer.
     package private(set) var answers: [Answer]
 
-    /// The latest leadership that this peer heard, or held itself.
+    /// The most recent leader that this peer has heard from, which may be this peer itself.
+    ///
+    /// The value is `nil` if this peer has never known a leader.
     package private(set) var leadership: Leadership?
 
+    /// The latest term in which one particular peer has replied.
     package struct Answer: Hashable, Sendable {
         package let peer: NodeID
         package var term: Term
@@ -21,7 +27,7 @@ package struct ClusterMemory: Hashable, Sendable {
         }
     }
 
-    /// A memory of these parts; that of a new peer is empty.
+    /// Creates a memory with the given contents, which are empty for a new peer.
     package init(members: [NodeID] = [], answers: [Answer] = [], leadership: Leadership? = nil) {
         self.members = members
         self.answers = answers
@@ -30,10 +36,16 @@ package struct ClusterMemory: Hashable, Sendable {
 }
 
 extension ClusterMemory {
-    /// Why these peers may be an outdated set; `nil` if at most one id has changed.
+    /// Compares the configured members with the remembered ones, and returns a mismatch if they
+    /// differ by more than one peer.
     ///
-    /// "If its file differs from them by more than one id, two majorities might share no peer, so the
-    /// peer does not vote."
+    /// With such a difference, a majority of one set need not overlap a majority of the other, so
+    /// the peer must not vote. The result is `nil` if voting is safe, or if no members are
+    /// remembered.
+    ///
+    /// Suppose that a cluster grew from peers 1 to 3 to peers 1 to 5, and that peers 1 and 2
+    /// restart with the old cluster file. They are a majority of the three peers in that file,
+    /// while peers 3, 4 and 5 are a majority of the five. Each group could elect its own leader.
     package func doubt(about membership: Membership) -> MembersDoubt? {
         guard !members.isEmpty else { return nil }
         let removed = members.count { !membership.contains($0) }
@@ -42,14 +54,16 @@ extension ClusterMemory {
         return removed > members.count / 2 ? .settledByLeader : .settledByAll
     }
 
-    /// Notes that this peer leads or follows among these peers, and forgets the peers that left.
+    /// Remembers the members among which this peer now leads or follows, and forgets the replies of
+    /// peers that have left.
     package mutating func note(_ membership: Membership) {
         guard members != membership.members else { return }
         members = membership.members
         answers.removeAll { !membership.contains($0.peer) }
     }
 
-    /// Notes an answer of a peer, and returns whether its term is the latest so far.
+    /// Records that a peer has replied in the given term, and returns whether that term is later
+    /// than any recorded for the peer before.
     package mutating func note(_ peer: NodeID, answeringIn term: Term) -> Bool {
         guard let index = answers.firstIndex(where: { $0.peer == peer }) else {
             answers.append(Answer(peer, in: term))
@@ -60,11 +74,14 @@ extension ClusterMemory {
         return true
     }
 
+    /// Returns the latest term in which `peer` has replied, or `nil` if no reply is remembered.
     package func latestTerm(of peer: NodeID) -> Term? { answers.first { $0.peer == peer }?.term }
 
-    /// Notes a leadership, and returns another one of the same term, if there was one.
+    /// Records a leadership, and returns the previously recorded one if the two are different but
+    /// have the same term.
     ///
-    /// Raft elects one leader in a term, so the disk of a voter went back to an earlier state.
+    /// Raft elects at most one leader in a term, so such a conflict proves that the disk of a voter
+    /// was rolled back.
     package mutating func note(_ new: Leadership) -> Leadership? {
         guard let old = leadership, old.term >= new.term else {
             leadership = new
@@ -77,13 +94,18 @@ extension ClusterMemory {
 }
 
 extension ClusterMemory {
-    /// One leadership, distinct even from another one of the same peer in the same term.
+    /// Identifies the leader of a term, down to the process that led it.
+    ///
+    /// Two values can be told apart even if the same peer led the same term twice, which can happen
+    /// after disks were rolled back.
     package struct Leadership: Hashable, Sendable {
         package let term: Term
         package let leader: NodeID
 
-        /// The sequence number of one of its heartbeats: the clock of the leader's process, which
-        /// begins at a random number (``Envelope/sequence``).
+        /// The sequence number of one of the leader's heartbeats.
+        ///
+        /// Sequence numbers come from the leader's clock plus a random offset that each process
+        /// chooses (``Envelope/sequence``), so they identify the process.
         package let sequence: UInt64
 
         package init(of leader: NodeID, in term: Term, sequence: UInt64) {
@@ -92,15 +114,19 @@ extension ClusterMemory {
             self.sequence = sequence
         }
 
-        /// The greatest distance between the numbers of one leadership, in microseconds: ten years.
+        /// The largest difference between two sequence numbers that are attributed to the same
+        /// process, which is ten years in microseconds.
         ///
-        /// In one of 30 cases, another process of the peer begins in this range, unrecognized.
+        /// In about one case in 30, a different process chooses an offset within this range and
+        /// goes undetected.
         private static let longest: UInt64 = 10 * 365 * 86_400 * 1_000_000
 
-        /// How much later than its successors a heartbeat may arrive, in microseconds: an hour.
+        /// How long a heartbeat may be delayed relative to later heartbeats, which is one hour in
+        /// microseconds.
         private static let latest: UInt64 = 3_600 * 1_000_000
 
-        /// Whether this heartbeat and one of `earlier` can come from the same process.
+        /// Returns whether this heartbeat and the one recorded in `earlier` can have come from the
+        /// same process.
         fileprivate func continues(_ earlier: Leadership) -> Bool {
             let distance = (sequence &- earlier.sequence &+ Self.latest) & (1 << 53 - 1)
             return leader == earlier.leader && distance < Self.longest

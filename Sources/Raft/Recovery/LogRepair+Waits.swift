@@ -1,6 +1,7 @@
-// Decides whether the replies show that the damaged log is no longer needed (see <doc:Safety>).
+// Decides whether the other peers' replies prove that the damaged log is no longer needed (see
+// <doc:Safety>).
 extension LogRepair {
-    /// Why the damaged peer waits for another one.
+    /// The reason why a peer with a damaged log is still waiting for another peer.
     package enum Wait: String, Hashable, Sendable, CaseIterable {
         case silent = "no answer; down, or damaged too"
         case empty = "an empty data directory"
@@ -11,33 +12,41 @@ extension LogRepair {
         case changing = "an unfinished change of the members"
     }
 
-    /// The peers to wait for; empty if the damaged log is no longer needed.
+    /// Returns the peers that the damaged peer must still wait for, each with the reason.
+    ///
+    /// The result is empty when the damaged log can safely be discarded.
     package func waits(of node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
-        // "A peer that has never been in a term has no entries, and does not wait."
+        // A peer that has never entered a term has no entries, so it has nothing to lose.
         guard !node.durable.isEmpty else { return [:] }
         return node.record.map { waits(of: node, under: $0) } ?? waits(ofFixed: node, memory)
     }
 
-    // MARK: With a record
+    // MARK: With a membership record
 
     private func waits(of node: RaftNode, under record: MembershipRecord) -> [NodeID: Wait] {
-        let answers = answers(to: node)
-        // "One member has led the damaged peer's term or a later one."
+        let replies = answers(to: node)
+        // It is enough that one member has every entry committed up to the damaged peer's term.
         guard
-            !answers.values.contains(where: { $0.message.hasAllCommitted(upTo: node.durable.term) })
+            !replies.values.contains(where: { $0.message.hasAllCommitted(upTo: node.durable.term) })
         else { return [:] }
-        // Only a recovery, or a half that this peer makes up alone, keeps an entry on one disk.
+        // An entry can exist on this disk alone only during a recovery, or if this peer is the only
+        // old or the only new member.
         let mayHaveLastCopy =
             record.isUnanimous || record.ids == [node.id] || record.nextIDs == [node.id]
-        // "All other members answer under the same record, each with its whole log."
+        // Otherwise every other member must reply with the same record, and must have its whole
+        // log.
         var waits: [NodeID: Wait] = [:]
         for member in record.members where member.votes && member.id != node.id {
             if member.part == .replacing || node.membership.vacancies.contains(member.id) {
                 waits[member.id] = .replaced
-            } else if let answer = answers[member.id] {
-                let isChanging = mayHaveLastCopy || answer.standing?.version != record.version
-                let isWhole = answer.message.hasWholeLog == true
-                waits[member.id] = isChanging ? .changing : isWhole ? nil : .incomplete
+            } else if let reply = replies[member.id] {
+                let isChanging = mayHaveLastCopy || reply.standing?.version != record.version
+                let isWhole = reply.message.hasWholeLog == true
+                if isChanging {
+                    waits[member.id] = .changing
+                } else if !isWhole {
+                    waits[member.id] = .incomplete
+                }
             } else {
                 waits[member.id] = .silent
             }
@@ -47,21 +56,29 @@ extension LogRepair {
 
     // MARK: In a fixed cluster
 
-    /// "All others must answer with their whole logs, even under a leader".
+    /// Returns the peers to wait for in a cluster that has no membership record.
+    ///
+    /// Every other peer must reply that it has its whole log, even if there is a leader.
     private func waits(ofFixed node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
-        let answers = answers(to: node).mapValues(\.message)
-        // A leader of this peer's term or a later one has every entry that this peer helped commit.
-        let isLed = answers.values.contains { $0.isLeader && $0.term >= node.durable.term }
+        let replies = answers(to: node).mapValues(\.message)
+        // A leader of this peer's term or a later term has every entry that this peer helped to
+        // commit.
+        let hasLeader = replies.values.contains { $0.isLeader && $0.term >= node.durable.term }
         var waits: [NodeID: Wait] = [:]
-        for peer in node.others { waits[peer] = wait(for: answers[peer], isLed: isLed) }
+        for peer in node.others { waits[peer] = wait(for: replies[peer], isLed: hasLeader) }
         guard waits.isEmpty else { return waits }
         let hasSamePeers = memory.members.isEmpty || memory.members == node.membership.members
-        // A peer without voting rights acknowledges nothing, so the others may never have heard it.
+        // A peer without voting rights acknowledges nothing, so the other peers may have no reason
+        // to remember it.
         let isRemembered =
             memory.answers.isEmpty || node.durable.votingRights == nil
-            || answers.values.contains { $0.rememberedTerm != nil }
+            || replies.values.contains { $0.rememberedTerm != nil }
         for peer in node.others {
-            waits[peer] = !isRemembered ? .unacquainted : hasSamePeers || isLed ? nil : .leaderless
+            if !isRemembered {
+                waits[peer] = .unacquainted
+            } else if !hasSamePeers, !hasLeader {
+                waits[peer] = .leaderless
+            }
         }
         return waits
     }
@@ -70,16 +87,21 @@ extension LogRepair {
         guard let reply else { return .silent }
         guard !reply.isEmpty else { return .empty }
         if let hasWholeLog = reply.hasWholeLog { return hasWholeLog ? nil : .incomplete }
-        // An earlier version does not say whether it is getting its log back.
+        // An earlier release does not say whether its log is whole, so compare its log with the
+        // leader's.
         guard isLed, let leadersLog else { return .leaderless }
         return reply.lastLog >= leadersLog ? nil : .incomplete
     }
 }
 
 extension Probe.Reply {
-    /// Whether the sender's log has every entry that was or will be committed in a term up to this
-    /// one: it has led that term or a later one, or has an entry of a later leader (§5.4.3).
+    /// Returns whether the sender's log has every entry that was, or ever will be, committed in
+    /// `term` or an earlier term.
+    ///
+    /// That is true if the sender has led that term or a later one, or if its log is whole and
+    /// contains an entry from a later term (§5.4.3).
     fileprivate func hasAllCommitted(upTo term: Term) -> Bool {
-        ledTerm.map { $0 >= term } == true || hasWholeLog == true && lastLog.term > term
+        if let ledTerm, ledTerm >= term { return true }
+        return hasWholeLog == true && lastLog.term > term
     }
 }

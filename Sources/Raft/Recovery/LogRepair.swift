@@ -1,18 +1,34 @@
-/// The wait of a peer whose log is damaged, until the others can give it a new one.
+/// Determines when a peer with a damaged log may discard that log and fetch a new one from the
+/// leader.
 ///
-/// The damaged file may hold the last copy of a confirmed change. So the peer leaves it untouched
-/// until others show that they have its entries. Meanwhile it answers no peer, because it cannot
-/// say how far its log went (see <doc:Safety>).
+/// A peer whose log is damaged still knows its term and its vote, but not which entries it has
+/// acknowledged. The damaged file may even hold the last copy of a committed entry. So the peer
+/// leaves the file untouched, and probes the other peers until their replies prove that they have
+/// everything it may have helped to commit. Meanwhile it replies to no other peer, because it
+/// cannot say how long its log was (see <doc:Safety>).
+///
+/// Suppose that peer 1 leads a cluster of three. It commits entry 10 once peers 1 and 2 have saved
+/// it, while the log of peer 3 ends at entry 9. Then peer 1 goes down, and peer 2 restarts with a
+/// damaged log. If peer 2 simply continued with an empty log, it would vote for peer 3, and entry
+/// 10 would be lost. Instead peer 2 waits until peer 1 is back and has replied. From then on, it
+/// votes only for a log that is at least as up to date as that of peer 1.
+///
+/// The server calls ``beginRound(of:at:)`` periodically, passes in the replies, and tries to
+/// replace the log with `RaftNode.replaceDamagedLog(after:_:)`.
 package struct LogRepair: Hashable, Sendable {
-    /// The rounds of questions whose replies still count.
+    /// The rounds of probes that are recent enough for their replies to count.
     private var rounds: [Round] = []
     private var replies: [NodeID: Reply] = [:]
 
-    /// The end of the leader's log when it first answered; `nil` until then.
+    /// The last entry in the leader's log when the leader first replied, or `nil` if no leader has
+    /// replied.
     private(set) var leadersLog: LogPosition?
 
-    /// The waits that the log has reported, and when it may report the first ones.
+    /// The reasons for waiting that were last reported to the operator.
     private var reported: [NodeID: Wait] = [:]
+
+    /// The time before which no reasons are reported, so that the other peers have a chance to
+    /// reply first.
     private let patientUntil: Instant
 
     fileprivate struct Round: Hashable {
@@ -23,25 +39,32 @@ package struct LogRepair: Hashable, Sendable {
     struct Reply: Hashable {
         let message: Probe.Reply
 
-        /// The disk and the record of the sender when it replied.
+        /// The sender's disk id and membership record version at the time of the reply.
+        ///
+        /// The value is `nil` if the sender has no disk id.
         let standing: Standing?
 
         fileprivate let round: Round
     }
 
-    /// The pause between two rounds: shorter than a new cluster waits for a missing peer.
+    /// The interval between two rounds of probes.
+    ///
+    /// Peers with empty disks wait longer than this for a missing peer before they bootstrap a new
+    /// cluster, so a probe reaches them in time to prevent that.
     package static let pause = Duration.milliseconds(100)
 
-    /// The least time for which a reply counts; a peer that has fallen silent may be damaged too.
+    /// The minimum time for which a reply stays valid.
+    ///
+    /// Replies expire because a peer that has fallen silent may have a damaged log too.
     private static let leastPatience = Duration.seconds(1)
 
     package init(at now: Instant) { patientUntil = now + Self.leastPatience }
 
-    /// Begins a round, and returns its questions.
+    /// Discards expired replies, starts a new round, and returns the probes to send.
     package mutating func beginRound(of node: RaftNode, at now: Instant) -> [Envelope] {
-        let patience = max(Self.leastPatience, node.timing.electionTimeout.upperBound)
-        rounds.removeAll { now - $0.at > patience }
-        replies = replies.filter { now - $0.value.round.at <= patience }
+        let lifetime = max(Self.leastPatience, node.timing.electionTimeout.upperBound)
+        rounds.removeAll { now - $0.at > lifetime }
+        replies = replies.filter { now - $0.value.round.at <= lifetime }
         let round = Round(sequence: node.sequence(at: now), at: now)
         rounds.append(round)
         var probe = Probe(term: node.durable.term)
@@ -51,20 +74,21 @@ package struct LogRepair: Hashable, Sendable {
         }
     }
 
-    /// Notes a reply, if it answers a recent question of this process.
+    /// Records a reply, provided that it answers a recent probe from this process and is not older
+    /// than the peer's previous reply.
     package mutating func note(
-        _ reply: Probe.Reply, from peer: NodeID, _ standing: Standing?, _ sequence: UInt64
+        _ reply: Probe.Reply, from peer: NodeID, _ header: Standing?, _ sequence: UInt64
     ) {
-        guard let round = rounds.first(where: { $0.sequence == sequence }),
-            round.at >= replies[peer]?.round.at ?? round.at
-        else { return }
-        replies[peer] = Reply(message: reply, standing: standing, round: round)
+        guard let round = rounds.first(where: { $0.sequence == sequence }) else { return }
+        if let previous = replies[peer], round.at < previous.round.at { return }
+        replies[peer] = Reply(message: reply, standing: header, round: round)
         if reply.isLeader { leadersLog = min(leadersLog ?? reply.lastLog, reply.lastLog) }
     }
 
-    /// The recent replies of the other peers.
+    /// Returns the recent replies that may be used to decide whether the log can be discarded.
     ///
-    /// With a record, "only replies from the members' disks and from the same history count".
+    /// If there is a membership record, a reply counts only if it has this cluster's id and comes
+    /// from the disk that the record lists for that member.
     func answers(to node: RaftNode) -> [NodeID: Reply] {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
@@ -73,7 +97,10 @@ package struct LogRepair: Hashable, Sendable {
         }
     }
 
-    /// The present waits, if they are news for an operator.
+    /// Returns the current reasons for waiting if they should be logged, because they have changed
+    /// since the last report.
+    ///
+    /// The result is `nil` if there is nothing new to log.
     package mutating func report(of node: RaftNode, _ memory: ClusterMemory, at now: Instant)
         -> [NodeID: Wait]?
     {

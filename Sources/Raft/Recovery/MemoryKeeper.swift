@@ -1,49 +1,79 @@
-/// Keeps this peer's memory of the others, and compares it with what they do and say.
+/// Maintains a peer's ``ClusterMemory``, and uses it to detect disks that were restored from an old
+/// copy.
 ///
-/// Changes are saved a moment later, and never while anybody waits for a vote.
+/// A restored disk is more dangerous than an empty one, because the peer cannot tell from the disk
+/// that it has forgotten anything. So each peer remembers the latest term in which each other peer
+/// has replied to it, and includes that term in its probes and probe replies.
+///
+/// Suppose that the disk of peer 2 is backed up in term 4. Peer 2 later votes for peer 1 in term 7,
+/// and is then restored from the backup. It restarts in term 4, and would be willing to vote for
+/// peer 3 in term 7, which would give that term two leaders. But peer 1 tells it: "You have replied
+/// to me in term 7." The new process has sent no such reply, so peer 2 knows that its disk was
+/// rolled back. It gives up its voting rights and recovers them as if its disk were empty. This
+/// works only if a peer that remembers the later term is reachable.
+///
+/// The server passes every outgoing and incoming message through the tracker. Changes to the memory
+/// are saved after a short delay, so that saving them never holds up a vote.
 package struct MemoryKeeper: Hashable, Sendable {
-    /// A sign that a disk went back to an earlier state.
+    /// Evidence that the disk of some peer was rolled back to an earlier state.
     package enum Rollback: Hashable, Sendable {
-        /// This peer's disk was at one term, and that peer remembers an answer in a later one.
+        /// This peer's own disk was rolled back.
+        ///
+        /// The values are the term that was on disk at startup, the peer that noticed, and the
+        /// later term in which that peer remembers a reply from this peer.
         case own(Term, NodeID, remembers: Term)
+        /// Two different processes have led the same term.
         case termLedTwice(Term, by: NodeID, and: NodeID)
     }
 
     package private(set) var memory: ClusterMemory
 
-    /// The term on the disk at the start; `nil` if that disk may have forgotten promises.
+    /// The term that was on disk at startup.
+    ///
+    /// The value is `nil` if the peer started without voting rights, in which case it already
+    /// assumes that it has forgotten its promises.
     private let restoredTerm: Term?
 
-    /// The latest term in which this process has answered each other peer.
+    /// The latest term in which this process has replied to each of the other peers.
     private var told: [NodeID: Term] = [:]
 
-    /// The latest term that this process has led.
+    /// The latest term in which this process was the leader, or `nil` if it has never led.
     ///
-    /// It is not saved, because a leader may lose entries in a crash that its followers have saved.
+    /// The term is deliberately not saved. In a crash, a leader can lose entries that its followers
+    /// have already saved, so having led before a restart proves nothing about its log.
     private var ledTerm: Term?
 
-    /// When the process started, and when each peer first answered in its latest term.
+    /// When this process started.
     private let start: Instant
+
+    /// When each peer first replied in the latest term that is remembered for it.
     private var heard: [NodeID: Instant] = [:]
 
-    /// The peers that have not told yet what they remember of this one, and until when to ask them.
+    /// The peers that have not yet said what they remember about this peer, each with the time
+    /// until which to keep probing it.
     private var untold: [NodeID: Instant] = [:]
 
-    /// The memory on the disk, and since when there has been something new.
+    /// The memory as it was last handed out for saving.
     private var saved: ClusterMemory
+
+    /// When the memory first differed from `saved`, or `nil` if there is nothing to save.
     private var changed: Instant?
 
-    /// The term whose second leadership was already reported.
+    /// The last term that was reported as having had two leaders, so that it is reported only once.
     private var disputedTerm: Term?
 
-    /// Whether this peer has learned that its disk went back to an earlier state.
+    /// Whether this peer has learned that its own disk was rolled back to an earlier state.
     package private(set) var isDisproved = false
 
-    /// Whether the node does not know that yet.
+    /// Whether a rollback of this peer's disk has been detected, but the node has not given up its
+    /// voting rights yet.
     package private(set) var isUnsettled = false
 
-    /// How long to wait for more changes, because an election changes the terms of all peers; the
-    /// next step after this pause saves them.
+    /// How long to wait for further changes before saving the memory.
+    ///
+    /// An election changes the terms of all peers in quick succession, and the delay combines these
+    /// changes into one write. The same interval separates the probes that ask a peer what it
+    /// remembers.
     package static let pause = Duration.milliseconds(100)
 
     package init(
@@ -57,17 +87,20 @@ package struct MemoryKeeper: Hashable, Sendable {
         for peer in others { untold[peer] = now }
     }
 
-    /// The peers that were just heard, but have not told yet what they remember of this one.
+    /// Returns the peers that were heard from recently, but have not yet said what they remember
+    /// about this peer.
     ///
-    /// The node may have stopped asking, because it heard a leader.
+    /// The server has to probe them itself, because the node stops its own startup probes when it
+    /// hears from a leader.
     package func peersToAsk(at now: Instant) -> [NodeID] {
         untold.isEmpty ? [] : untold.filter { now < $0.value }.keys.sorted()
     }
 
-    /// Notes a message that leaves, and adds what this peer remembers.
+    /// Adds to an outgoing probe or probe reply the latest term in which the receiver has replied
+    /// to this peer.
     ///
-    /// "Each peer remembers the latest term in which each other peer answered it, and says so in each
-    /// probe and its reply."
+    /// Other messages are returned unchanged. The tracker also records the terms in which this
+    /// process replies, so every outgoing message must pass through this method.
     package mutating func complete(_ message: Message, to peer: NodeID, at now: Instant) -> Message
     {
         if message.isPromise, told[peer].map({ $0 < message.term }) ?? true {
@@ -88,17 +121,19 @@ package struct MemoryKeeper: Hashable, Sendable {
         }
     }
 
-    /// Notes a message from this disk of a peer, and returns what is news.
+    /// Records the sender's term, and returns any new evidence that a disk was restored from an old
+    /// copy.
     package mutating func note(
         _ message: Message, from peer: NodeID, disk: UInt64?, _ sequence: UInt64, to node: RaftNode,
         at now: Instant
     ) -> Rollback? {
-        // The answers of another disk say nothing about the member's.
-        let isTwin = node.record?[peer].map { $0.disk != disk } ?? false
-        if message.isPromise, !isTwin, memory.note(peer, answeringIn: message.term) {
+        // A reply from a different disk under the same id says nothing about the member's own disk.
+        let isOtherDisk = node.record?[peer].map { $0.disk != disk } ?? false
+        if message.isPromise, !isOtherDisk, memory.note(peer, answeringIn: message.term) {
             heard[peer] = now
         }
-        // The answers to the questions at the start may still be on their way.
+        // Do not probe again right after startup, because the replies to the first probes may still
+        // be in flight.
         if untold[peer] != nil, now >= start + Self.pause { untold[peer] = now + Self.pause }
         switch message {
         case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
@@ -111,17 +146,21 @@ package struct MemoryKeeper: Hashable, Sendable {
         }
     }
 
-    /// "If a peer once answered in a later term than its disk had at the start, it continues as if
-    /// the disk were empty".
+    /// Checks whether another peer remembers a reply that this peer's disk has forgotten.
+    ///
+    /// The remembered term must be later than the term that was on disk at startup, and the reply
+    /// must have come from an earlier process. That is certain if this process has sent no reply in
+    /// that term, or if the reply's `age` is greater than this process's uptime.
     private mutating func disprove(
-        _ remembered: Term?, for span: Duration, by peer: NodeID, at now: Instant
+        _ remembered: Term?, for age: Duration, by peer: NodeID, at now: Instant
     ) -> Rollback? {
         guard !isDisproved, let restoredTerm, let remembered, remembered > restoredTerm else {
             return nil
         }
-        // The rates of two clocks differ by less than 1 %.
-        let isOlder = span > (now - start) * 102 / 100
-        guard isOlder || remembered > told[peer] ?? .zero else { return nil }
+        // The margin of 2 % allows for the rates of the two clocks, which differ by less than 1 %.
+        let predatesThisProcess = age > (now - start) * 102 / 100
+        let lastTermSent = told[peer] ?? .zero
+        guard predatesThisProcess || remembered > lastTermSent else { return nil }
         isDisproved = true
         isUnsettled = true
         return .own(restoredTerm, peer, remembers: remembered)
@@ -135,16 +174,17 @@ package struct MemoryKeeper: Hashable, Sendable {
         return .termLedTwice(leadership.term, by: other.leader, and: leadership.leader)
     }
 
-    /// Notes that the node now knows about the forgotten promises.
+    /// Records that the node has been informed that its disk was rolled back.
     package mutating func settle() { isUnsettled = false }
 
-    /// Notes which leader this peer follows, or that it leads, and returns the memory if it is time
-    /// to save it.
+    /// Updates the memory from the node's current leadership and members, and returns the memory if
+    /// it should be saved now.
     ///
-    /// That is at once if the set of peers is new, and otherwise a moment after a change.
+    /// A new set of members is saved immediately. Other changes are saved after ``saveDelay``.
     package mutating func keep(_ node: RaftNode, at now: Instant) -> ClusterMemory? {
         if node.isLeader { ledTerm = node.durable.term }
-        if node.isLeader, memory.leadership?.term ?? .zero < node.durable.term {
+        let rememberedTerm = memory.leadership?.term ?? .zero
+        if node.isLeader, rememberedTerm < node.durable.term {
             _ = memory.note(
                 .init(of: node.id, in: node.durable.term, sequence: node.sequence(at: now)))
         }
@@ -160,7 +200,9 @@ package struct MemoryKeeper: Hashable, Sendable {
 }
 
 extension Message {
-    /// Whether its term was on the sender's disk when it left, unlike that of a pre-vote.
+    /// Whether the message's term was on the sender's disk when the message was sent.
+    ///
+    /// That is not guaranteed for a request, or for the reply to a pre-vote.
     fileprivate var isPromise: Bool {
         if case .requestVoteReply(let reply) = self, reply.isPreVote { return false }
         return kind != .request

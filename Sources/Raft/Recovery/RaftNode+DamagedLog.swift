@@ -1,15 +1,22 @@
-// A peer that has lost its log, but remembers its term and its vote (see <doc:Safety>).
+// How a peer continues when it has lost its log, but still knows its term and its vote (see
+// <doc:Safety>).
 extension RaftNode {
-    /// Whether this peer may vote, and is not getting a lost log back.
+    /// Whether this peer has voting rights, and its disk has every entry that it may have
+    /// acknowledged.
+    ///
+    /// The value is false while the peer is still fetching a log that it lost.
     package var hasWholeLog: Bool {
         guard let votingRights else { return false }
         let saved = log.term(at: persisted).map { LogPosition(term: $0, index: persisted) }
-        return saved ?? .zero >= votingRights.log
+        let lastSaved = saved ?? .zero
+        return lastSaved >= votingRights.log
     }
 
-    /// Ends a bootstrap, because a damaged peer has been in a term: the cluster is not new.
+    /// Stops bootstrapping a new cluster if the probe comes from a peer that has a damaged log and
+    /// has entered a term.
     ///
-    /// That peer answers no probe, so only its own probe can say so.
+    /// Such a peer proves that the cluster is not new. It does not reply to probes, so its own
+    /// probe is the only way to find out.
     mutating func noteDamagedPeer(_ probe: Probe, _ step: inout Step) {
         guard probe.isLogDamaged, probe.term > .zero, isBootstrapping, recovery != nil else {
             return
@@ -18,13 +25,15 @@ extension RaftNode {
         abandonCampaign(&step)
     }
 
-    /// Gives up the damaged log, if the others' replies allow that.
+    /// Discards the damaged log if the replies of the other peers show that this is safe.
     ///
-    /// "It saves that it votes only for logs that are as up to date as the newest of theirs, and only
-    /// then drops its own." The peer must have started without entries, and have handled no message.
+    /// The peer first restricts its voting rights, so that it votes only for logs that are at least
+    /// as up to date as the newest log in the replies. The old log is dropped only after that
+    /// restriction is saved. The node must have been started without entries, and must not have
+    /// handled any message.
     ///
-    /// - Returns: The change to save before the peer sends any reply, and the end of the newest log;
-    ///   `nil` if the peer has to wait.
+    /// - Returns: The change that must be saved before the peer sends any reply, and the last
+    ///   position of the newest log. The result is `nil` if the peer has to keep waiting.
     package mutating func replaceDamagedLog(after repair: LogRepair, _ memory: ClusterMemory)
         -> (change: DurableChange, newest: LogPosition)?
     {

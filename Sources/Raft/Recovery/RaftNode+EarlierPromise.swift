@@ -1,77 +1,107 @@
-/// A promise that a peer may have made before its start, under a longer election timeout.
+/// A promise that a peer may have made before it restarted, when its election timeout was longer.
 ///
-/// A leader's lease may rest on it. Leaders of the present timing would not wait long enough for
-/// that lease, so the peer neither votes nor stands until the promise ends (see <doc:Safety>).
+/// By acknowledging a heartbeat, a follower promises the leader that no other leader will get a
+/// lease for one minimum election timeout. If the follower restarts with a shorter timeout, the old
+/// promise still holds, but a leader elected under the new timing would not wait long enough. So
+/// the peer neither votes nor starts an election until the old promise has expired (see
+/// <doc:Safety>).
+///
+/// Suppose that peer 1 leads a cluster of three with a minimum election timeout of 3 s. At time 0
+/// it sends a heartbeat that peer 2 acknowledges, so the lease of peer 1 lasts until 2.97 s. At 0.1
+/// s, peers 2 and 3 restart with a timeout of 300 ms. They could elect peer 3, which would hold a
+/// lease within a second, while peer 1 still runs the service. Instead they read the old timeout
+/// from their disks, and do not vote before 3.1 s.
 struct EarlierPromise: Hashable, Sendable {
-    /// When the promise has certainly run out.
+    /// The time by which the promise has certainly expired.
     let end: Instant
 
-    /// The question to the others if the span is only assumed; `nil` if it was saved.
+    /// Probes the other peers if no election timeout was saved, so that the longest possible one
+    /// had to be assumed.
+    ///
+    /// If they all reply with this peer's timing, the wait ends early. The value is `nil` if the
+    /// timeout was saved.
     var inquiry: RestartInquiry?
 
     var deadline: Instant { end.orEarlier(inquiry?.requests.next) }
 }
 
 extension RaftNode {
-    /// Keeps the promises of earlier incarnations, whose span is on the disk; `nil` if none is.
+    /// Makes the node honour any promise that it made before its restart under a longer election
+    /// timeout.
     ///
-    /// Call this at the start. Afterwards, hand in no message of a peer with another timing.
+    /// `saved` is the minimum election timeout that was stored on disk. If it is `nil`, the node
+    /// assumes the longest timeout that can be configured. A peer without voting rights assumes
+    /// nothing, because it gains those rights only in a new cluster or after all other peers have
+    /// replied.
     ///
-    /// A peer without voting rights assumes nothing: it gets them only in a new cluster, or when all
-    /// others have answered.
+    /// Call this once at startup. Afterwards, never pass the node a message from a peer with a
+    /// different timing.
     package mutating func keepEarlierPromises(of saved: Duration?, at now: Instant) {
-        let span = saved ?? Timing.longestPromise
-        guard span > timing.electionTimeout.lowerBound else { return }
-        guard saved == nil else { return earlierPromise = EarlierPromise(end: now + span) }
+        let duration = saved ?? Timing.longestPromise
+        guard duration > timing.electionTimeout.lowerBound else { return }
+        guard saved == nil else {
+            earlierPromise = EarlierPromise(end: now + duration)
+            return
+        }
         guard durable.votingRights != nil, !others.isEmpty else { return }
-        // Every start begins with a round of probes, and their replies count here too.
+        // The node sends a round of probes at every start. Their replies count here too, so treat
+        // the first round as sent.
         var requests = RequestSchedule(at: now)
         requests.pause = RequestSchedule.startPause
         requests.noteSent(at: now, longestPause: timing.heartbeatInterval)
         earlierPromise = EarlierPromise(
-            end: now + span, inquiry: RestartInquiry(requests: requests, missing: others))
+            end: now + duration, inquiry: RestartInquiry(requests: requests, missing: others))
     }
 
-    /// Whether this peer neither votes nor stands, because it may have had a longer timeout.
+    /// Whether this peer neither votes nor starts elections, because it may have had a longer
+    /// election timeout before its restart.
     package var keepsEarlierPromise: Bool { abstains(because: .earlierPromise) }
 
-    /// Whether this peer knows that it had a longer timeout, and that a lease may rest on that.
+    /// Whether this peer knows from its disk that it had a longer election timeout, on which a
+    /// lease may still depend.
     ///
-    /// It then answers no probe, because a peer without a saved span would take the answer for a
-    /// sign that no such lease is left.
+    /// Such a peer does not reply to probes. A peer without a saved timeout would take the reply as
+    /// a sign that no such lease remains.
     var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.inquiry == nil }
 
-    /// Ends the promise when it has run out, and until then repeats the question to the others.
+    /// Lets this peer vote again if its promise from before the restart has expired, and otherwise
+    /// repeats any probes that are due.
     mutating func watchEarlierPromise(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endEarlierPromise(&step) }
-        guard let inquiry = promise.inquiry, step.now >= inquiry.requests.next else { return }
+        guard let query = promise.inquiry, step.now >= query.requests.next else { return }
         earlierPromise?.inquiry?.requests.noteSent(
             at: step.now, longestPause: timing.heartbeatInterval)
-        for peer in inquiry.missing { probe(peer, &step) }
+        for peer in query.missing { probe(peer, &step) }
     }
 
-    /// Ends an assumed promise when all others have answered a probe of this incarnation.
+    /// Records that `peer` has replied to a probe, which proves that it uses the same timing as
+    /// this peer.
     ///
-    /// They all run with this peer's timing, so no leader with a longer lease is left.
+    /// If this peer is waiting only because no election timeout was saved, the wait ends once all
+    /// other peers have replied. No leader with a longer lease can be left at that point. Replies
+    /// to probes from before the restart do not count.
     mutating func noteSameTiming(of peer: NodeID, _ step: inout Step) {
-        guard let inquiry = earlierPromise?.inquiry, let asked = step.asked,
-            asked >= inquiry.requests.started
+        guard let query = earlierPromise?.inquiry, let sendTime = step.asked,
+            sendTime >= query.requests.started
         else { return }
         earlierPromise?.inquiry?.missing.removeAll { $0 == peer }
-        if inquiry.missing == [peer] { endEarlierPromise(&step) }
+        if query.missing == [peer] { endEarlierPromise(&step) }
     }
 
-    /// Ends an assumed promise, because a leader has this peer's timing.
+    /// Stops waiting for a possible promise from before the restart, because this peer has heard
+    /// from a leader with the same timing.
     ///
-    /// A majority elected that leader, and each of its voters kept its own earlier promises.
+    /// A majority has elected that leader, and each of those voters waited for its own earlier
+    /// promises to expire. A peer whose disk shows that it really had a longer timeout keeps
+    /// waiting.
     mutating func noteLeaderOfSameTiming() { if !knowsEarlierPromise { earlierPromise = nil } }
 
-    /// Votes again, and stands in its turn if there is no leader.
+    /// Lets this peer vote again, and schedules an election if there is no leader.
     private mutating func endEarlierPromise(_ step: inout Step) {
         earlierPromise = nil
         guard !isLeaderAlive(at: step.now), role.follower?.timer.turn == nil else { return }
-        let turn = turn(after: nil, &step)
-        role.follower?.timer.turn = turn
+        let slot = turn(after: nil, &step)
+        role.follower?.timer.turn = slot
     }
 }

@@ -1,39 +1,64 @@
-/// The questions of a peer that may not vote yet, and the replies so far.
+/// The state of a peer that is probing the other peers in order to gain the right to vote.
+///
+/// A peer with an empty disk cannot know whether it is new or has lost its data, so it must not
+/// vote until it has learned what it may have promised.
+///
+/// Suppose that in a cluster of three, peer 2 votes for peer 1 in term 5, and then loses its disk.
+/// If it came back and voted for peer 3 in the same term, peers 1 and 3 would each have two votes,
+/// and term 5 would have two leaders. Instead peer 2 probes both other peers. Peer 1 replies that
+/// it is in term 5 and that its log ends with entry 40. From then on, peer 2 votes only in term 6
+/// or later, and only for logs that are at least as up to date as that of peer 1.
+///
+/// A peer gains its voting rights in one of two ways:
+///
+/// - A majority of the peers has empty disks, and so does every peer that has replied. The cluster
+///   is new, so there are no promises to keep.
+/// - All other peers have replied. The peer may then vote above the highest term in the replies.
+///
+/// The same probing is used after a disk was rolled back, and when the cluster file may be outdated
+/// (see `MembershipMismatch`).
 struct Recovery: Hashable, Sendable {
-    /// When to ask, beginning at the start of the peer.
+    /// The schedule for repeating the probes.
     var requests: RequestSchedule
 
     var replies: [NodeID: Reply] = [:]
 
-    /// The peers that asked since the last request, and were asked back.
+    /// The peers that have probed this peer since its last round of probes, and were probed in
+    /// return.
     private var askedBack: Set<NodeID> = []
 
-    /// The peers whose hosts refused a question.
+    /// The peers whose machines have refused a probe, because no process was listening.
     var refusing: Set<NodeID> = []
 
-    /// The peers that the last log line reported as missing.
+    /// The peers that were last reported in the log as not having replied.
     var awaited: [NodeID] = []
 
-    /// Why a peer does not vote although it remembers its promises; `nil` if it has forgotten them.
+    /// The difference between the configured and the remembered members that keeps this peer from
+    /// voting.
+    ///
+    /// The value is `nil` if the peer is instead probing because it may have forgotten its votes.
     let doubt: MembersDoubt?
 
-    /// The part of a reply that matters.
+    /// The parts of a probe reply that determine the voting rights.
     struct Reply: Hashable, Sendable {
         let term: Term
         let lastLog: LogPosition
         let isEmpty: Bool
     }
 
-    init(at now: Instant, _ doubt: MembersDoubt? = nil) {
+    init(at now: Instant, _ mismatch: MembersDoubt? = nil) {
         requests = RequestSchedule(at: now)
         requests.pause = RequestSchedule.startPause
-        self.doubt = doubt
+        self.doubt = mismatch
     }
 
     func lacks(_ peer: NodeID) -> Bool { replies[peer] == nil }
 
-    /// Whether to ask back at once, because the peer may have started after the last question; but
-    /// only once: two distant peers must not do that forever.
+    /// Returns whether to answer a probe from `peer` with an immediate probe in return, and records
+    /// that decision.
+    ///
+    /// The peer may have started only after this peer's last probe was sent. It is probed in return
+    /// at most once per round, or two distant peers could keep probing each other forever.
     mutating func asksBack(_ peer: NodeID, at now: Instant) -> Bool {
         let mayBeLost =
             refusing.contains(peer) || now >= requests.started + RequestSchedule.firstPause
@@ -45,17 +70,26 @@ struct Recovery: Hashable, Sendable {
         requests.noteSent(at: now, longestPause: Timing.recoveryPause)
     }
 
-    /// Whether this peer and all that have answered it are empty.
+    /// Returns whether the cluster appears to be new, because this peer and all peers that have
+    /// replied have empty disks.
     func looksNew(to node: RaftNode) -> Bool {
         node.durable.isEmpty && replies.values.allSatisfy(\.isEmpty)
     }
 
-    /// The voting rights that the replies allow a peer in this state; `nil` if there are too few.
+    /// Returns the voting rights that the replies so far justify, or `nil` if more replies are
+    /// needed.
     ///
-    /// If a majority is empty, this peer included, it has never elected anybody. So the cluster is
-    /// new, unless a reply says otherwise. In all other cases, *all* others must have answered. A
-    /// candidate that this peer voted for is among them, and was in that term by then (see
-    /// <doc:Safety>).
+    /// If a majority of the peers is empty, counting this peer, then no leader has ever been
+    /// elected. So the cluster is new, unless some reply shows otherwise. In every other case,
+    /// *all* other peers must have replied. Any candidate that this peer voted for is among them,
+    /// and has already reached the term of that vote (see <doc:Safety>).
+    ///
+    /// Replies from a majority would not be enough. Suppose that there are five peers, and that
+    /// peer 2 votes for peer 1 in term 5 while the other requests of peer 1 are delayed. Peer 2
+    /// loses its disk, and hears from peers 3, 4 and 5, which are all still in term 4. If it
+    /// settled for these replies, it could elect peer 3 in term 5 together with peer 4. Then peer 5
+    /// receives the delayed request and votes for peer 1, which now has three votes in term 5 as
+    /// well.
     func votingRights(of node: RaftNode) -> VotingRights? {
         let state = node.durable
         let log = node.log
@@ -71,26 +105,32 @@ struct Recovery: Hashable, Sendable {
 }
 
 extension RaftNode {
-    /// Asks the peers that have not answered yet, if it is time to ask again.
+    /// Probes the peers whose replies are still needed for the voting rights, if the next round is
+    /// due.
     mutating func askForRecovery(_ step: inout Step) {
         guard let recovery, step.now >= recovery.requests.next else { return }
         reportAwaitedPeers(&step)
         self.recovery?.noteSent(at: step.now)
-        // A peer that only joins has to learn when the others have founded a cluster.
-        let asksAll = !mayBootstrap && recovery.looksNew(to: self)
-        for peer in others where asksAll || recovery.lacks(peer) { probe(peer, &step) }
+        // A peer that may not bootstrap keeps probing all peers, in order to learn when they have
+        // created a cluster.
+        let probesAll = !mayBootstrap && recovery.looksNew(to: self)
+        for peer in others where probesAll || recovery.lacks(peer) { probe(peer, &step) }
         settleRecovery(&step)
     }
 
-    /// The peers whose replies this peer needs before it may vote; empty if it may vote.
+    /// The peers whose replies this peer needs before it may vote.
+    ///
+    /// The list is empty if this peer already has the right to vote.
     public var awaitedPeers: [NodeID] {
         mayVote ? [] : others.filter { recovery?.lacks($0) ?? false }
     }
 
-    /// Whether it waits for the peer's reply to a probe, and repeats the probe by itself.
+    /// Returns whether the node is waiting for `peer` to reply to a probe, which the node repeats
+    /// on its own.
     package func isAsking(_ peer: NodeID) -> Bool { recovery?.lacks(peer) ?? false }
 
-    /// Reports the missing peers after about a second, and again whenever they change.
+    /// Reports the peers that have not replied, first after about a second and then whenever the
+    /// list changes.
     private mutating func reportAwaitedPeers(_ step: inout Step) {
         let awaited = awaitedPeers
         guard !awaited.isEmpty, let recovery, recovery.requests.pause >= Timing.recoveryPause,
@@ -100,9 +140,11 @@ extension RaftNode {
         step.observe(.votingRightsAwaited(awaited))
     }
 
-    /// Takes the operator's word that this peer has forgotten no promise.
+    /// Grants voting rights because the operator has vouched that this peer has forgotten no
+    /// promise.
     ///
-    /// As long as it is empty, it says so to the others, like a bootstrapping peer.
+    /// As long as the peer's disk is empty, the peer keeps reporting that to the other peers, just
+    /// as a bootstrapping peer does.
     mutating func takeVotingRights(_ step: inout Step) {
         guard recovery != nil else { return }
         recovery = nil
@@ -111,7 +153,8 @@ extension RaftNode {
         step.observe(.votingRightsVouched)
     }
 
-    /// Allows or forbids a bootstrap; one that is under way ends if it is forbidden.
+    /// Sets whether this peer may bootstrap a new cluster, and stops a bootstrap in progress if it
+    /// may not.
     mutating func allowBootstrap(_ isAllowed: Bool, _ step: inout Step) {
         mayBootstrap = isAllowed
         guard isBootstrapping, !isAllowed else { return }
@@ -120,19 +163,23 @@ extension RaftNode {
         abandonCampaign(&step)
     }
 
-    /// Counts a reply to a request that this peer sent since its start.
+    /// Counts a probe reply towards this peer's voting rights, unless it answers a probe that was
+    /// sent before this peer began to recover them.
     mutating func handleRecoveryReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
-        guard let recovery, let asked = step.asked, asked >= recovery.requests.started
+        guard let recovery, let sendTime = step.asked, sendTime >= recovery.requests.started
         else { return }
         self.recovery?.replies[peer] = Recovery.Reply(
             term: reply.term, lastLog: reply.lastLog, isEmpty: reply.isEmpty)
         settleRecovery(&step)
     }
 
+    /// Grants voting rights, or starts or stops bootstrapping, according to the replies so far.
     private mutating func settleRecovery(_ step: inout Step) {
         let votingRights = recovery?.votingRights(of: self)
-        if let doubt = recovery?.doubt {
-            if let votingRights, doubt == .settledByAll { narrowVotingRights(votingRights, &step) }
+        if let mismatch = recovery?.doubt {
+            if let votingRights, mismatch == .settledByAll {
+                narrowVotingRights(votingRights, &step)
+            }
             return
         }
         let wasBootstrapping = isBootstrapping
@@ -140,37 +187,42 @@ extension RaftNode {
         if wasBootstrapping, !isBootstrapping { abandonCampaign(&step) }
         if isBootstrapping {
             if !wasBootstrapping { step.observe(.bootstrapped) }
-            // All peers are there, and there is no leader to wait for. A peer that is still missing
-            // gets an election timeout to bootstrap, too. After the first election, it would need
-            // the replies of *all* others.
+            // If all peers have replied, start an election soon, because there is no leader to wait
+            // for. If a peer is missing, give it an election timeout to bootstrap as well. After
+            // the first election, it would need replies from *all* other peers.
             if !others.contains(where: isAsking) {
                 recovery = nil
-                let turn = turn(after: nil, &step)
-                role.follower?.timer.turn = turn
+                let slot = turn(after: nil, &step)
+                role.follower?.timer.turn = slot
             }
         } else if let votingRights {
             recovery = nil
             durable.grantVotingRights(votingRights)
-            // This peer may have led until a moment ago, and sent heartbeats that it has forgotten.
-            // The pause keeps it within the limit of ten a second.
+            // This peer may have been the leader until a moment ago, and may have sent heartbeats
+            // that it has forgotten. The delay keeps it within the limit of ten heartbeats a
+            // second.
             heartbeats.hold(until: step.now + timing.heartbeatPeriod)
             step.observe(.votingRightsRecovered(above: votingRights.floor))
         }
     }
 
-    /// Whether this peer may vote at all, because it has voting rights.
+    /// Whether this peer has the right to vote, which a peer with an empty disk must first recover.
     public var mayVote: Bool { votingRights != nil }
 
-    /// The voting rights of this peer; `nil` while it does not know them or does not rely on them.
+    /// The voting rights that are in effect for this peer.
     ///
-    /// A bootstrapping peer saves them only when it enters a term. Until then, it is empty and says
-    /// so. Otherwise, the second peer to bootstrap would never find a majority of empty peers.
+    /// The value is `nil` while the peer is recovering its rights, or while its list of members may
+    /// be outdated.
+    ///
+    /// A bootstrapping peer saves its rights only when it enters its first term, and until then it
+    /// reports an empty disk. Otherwise the next peer to bootstrap would not find a majority of
+    /// empty peers.
     var votingRights: VotingRights? {
         guard !isDoubtingMembers else { return nil }
         return durable.votingRights ?? (isBootstrapping ? .unlimited : nil)
     }
 
-    /// Enters a later term, which ends a bootstrap and the transfer of a snapshot.
+    /// Enters a later term, which completes a bootstrap and discards any partly received snapshot.
     mutating func advance(to term: Term) {
         if isBootstrapping {
             durable.grantVotingRights(.unlimited)
@@ -184,32 +236,44 @@ extension RaftNode {
     }
 }
 
-/// Why the configured set of peers may be outdated.
+/// Describes how a peer can resume voting when its configured members differ too much from the
+/// members that it remembers.
 ///
-/// It differs by more than one peer from the set in which this peer last led or followed. So a
-/// majority of one set and a majority of the other may have no peer in common.
+/// If the two sets differ by more than one peer, a majority of one set and a majority of the other
+/// may have no peer in common. The peer then stops voting, because its cluster file may be
+/// outdated.
 package enum MembersDoubt: Hashable, Sendable {
-    /// The removed peers are no majority of the remembered set. If all configured peers agree, no
-    /// other peer can lead.
+    /// The peer may vote again once all configured peers have replied.
+    ///
+    /// The peers that the cluster file omits are not a majority of the remembered set, so they
+    /// cannot elect a leader on their own.
     case settledByAll
-    /// The removed peers are a majority of the remembered set, and may have a leader.
+    /// The peer may vote again only after it hears from a leader, or the operator vouches for the
+    /// cluster file.
+    ///
+    /// The peers that the cluster file omits are a majority of the remembered set, so they may have
+    /// a leader of their own.
     case settledByLeader
 }
 
 extension RaftNode {
-    /// Whether this peer does not vote because its set of peers may be outdated.
+    /// Whether this peer has stopped voting because the members in its cluster file may be
+    /// outdated.
     package var isDoubtingMembers: Bool { abstains(because: .outdatedFile) }
 
-    /// Stops voting until this peer hears a leader of this set, or until the operator vouches for
-    /// the set.
+    /// Stops voting until this peer hears from a leader of the configured members, or until the
+    /// operator vouches for the cluster file.
     ///
-    /// In some cases, it is enough that all others have answered (``MembersDoubt``).
-    package mutating func doubtMembers(_ doubt: MembersDoubt, at now: Instant) {
-        if recovery == nil { recovery = Recovery(at: now, doubt) }
+    /// For some kinds of ``MembershipMismatch``, it is also enough that all other peers reply.
+    package mutating func doubtMembers(_ mismatch: MembersDoubt, at now: Instant) {
+        if recovery == nil { recovery = Recovery(at: now, mismatch) }
     }
 
-    /// Votes again after all others answered, but only above everything that they know: a majority
-    /// of another set may have decided something without this peer.
+    /// Resumes voting after all other peers have replied, but only above the terms and logs that
+    /// they reported.
+    ///
+    /// A majority of a different set of members may have elected a leader or committed entries
+    /// without this peer.
     private mutating func narrowVotingRights(_ votingRights: VotingRights, _ step: inout Step) {
         recovery = nil
         let log = max(votingRights.log, durable.votingRights?.log ?? .zero)
@@ -217,8 +281,11 @@ extension RaftNode {
         step.observe(.votingRightsRecovered(above: votingRights.floor))
     }
 
-    /// Continues as if the disk were empty, because it went back to an earlier state, since which
-    /// this peer may have promised anything.
+    /// Gives up the voting rights and starts to recover them, because this peer's disk was rolled
+    /// back.
+    ///
+    /// The peer may have promised anything since the restored copy was made, so it proceeds as if
+    /// its disk were empty.
     mutating func forgetPromises(_ step: inout Step) {
         guard !isLeader, durable.votingRights != nil else { return }
         abandonCampaign(&step)

@@ -1,16 +1,22 @@
-/// A question to all others after a restart, such as whether they hear a leader.
+/// Tracks the probes that a peer sends to all other peers after a restart, for example to learn
+/// whether they have a leader.
 struct RestartInquiry: Hashable, Sendable {
-    /// When to ask, beginning at the start of the peer.
+    /// The schedule for repeating the probes, which begins when the peer starts.
     var requests: RequestSchedule
 
-    /// The peers that have not given the awaited answer yet.
+    /// The peers that have not yet given the reply that this peer is waiting for.
     var missing: [NodeID]
 }
 
 extension RaftNode {
-    /// Repeats the question to the missing peers, while this peer keeps its promise to a leader.
+    /// Asks the remaining peers again whether they have a leader, if the next round of probes is
+    /// due.
+    ///
+    /// A restarted peer assumes that it heard from a leader just before it stopped, and so refuses
+    /// to vote for a minimum election timeout. The probes can end that wait early, and they stop
+    /// when the wait is over.
     mutating func askAfterRestart(_ step: inout Step) {
-        guard let inquiry = role.follower?.inquiry, step.now >= inquiry.requests.next else {
+        guard let query = role.follower?.inquiry, step.now >= query.requests.next else {
             return
         }
         guard isLeaderAlive(at: step.now) else {
@@ -19,37 +25,41 @@ extension RaftNode {
         }
         role.follower?.inquiry?.requests.noteSent(
             at: step.now, longestPause: timing.heartbeatInterval)
-        for peer in inquiry.missing { probe(peer, &step) }
+        for peer in query.missing { probe(peer, &step) }
         settleInquiry(&step)
     }
 
-    /// Learns whether a peer hears a leader, and how far away the slowest peer is.
+    /// Handles a reply to a probe sent after a restart, recording whether the sender has a leader
+    /// and how long the round trip took.
     mutating func noteAfterRestart(
         _ peer: NodeID, isLeaderless: Bool, asked: Instant, _ step: inout Step
     ) {
-        guard let follower = role.follower, let inquiry = follower.inquiry,
-            asked >= inquiry.requests.started
+        guard let follower = role.follower, let query = follower.inquiry,
+            asked >= query.requests.started
         else { return }
         noteRoundTrip(max(follower.roundTrip ?? .zero, step.now - asked))
         if isLeaderless { role.follower?.inquiry?.missing.removeAll { $0 == peer } }
         settleInquiry(&step)
     }
 
-    /// Ends its promise to a leader when all others, a live leader among them, say that there is
-    /// none.
+    /// Ends the wait after a restart and schedules an election, once every other peer has said that
+    /// it has no leader.
+    ///
+    /// If a leader were alive, it would be one of those peers and would have said so.
     private mutating func settleInquiry(_ step: inout Step) {
         guard let follower = role.follower, follower.inquiry?.missing.isEmpty ?? false else {
             return
         }
-        // The other peers that restarted ask at the same time, so a turn includes their distance.
-        let distance = follower.roundTrip ?? .zero
-        let turn = turn(after: nil, &step) + distance * membership.rank(of: id, after: nil)
+        // Other peers that have restarted are probing at the same time, so the election slots are
+        // spaced by an additional round trip.
+        let roundTrip = follower.roundTrip ?? .zero
+        let slot = turn(after: nil, &step) + roundTrip * membership.rank(of: id, after: nil)
         role.follower?.inquiry = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
-        role.follower?.timer.turn = turn
+        role.follower?.timer.turn = slot
     }
 
-    /// Whether this peer neither leads nor hears a leader.
+    /// Returns whether this peer is not the leader and has no contact with a live leader.
     package func isLeaderless(at now: Instant) -> Bool {
         switch role {
         case .follower(let follower): follower.leader == nil || !isLeaderAlive(at: now)

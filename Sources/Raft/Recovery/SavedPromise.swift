@@ -1,22 +1,26 @@
-/// Keeps the span on the disk at least as long as every promise that may still bind this peer.
+/// Decides when to save the minimum election timeout to disk, so that a peer can honour its
+/// promises after a restart.
 ///
-/// An acknowledgement binds a peer for its minimum election timeout, even after a restart with
-/// another one.
+/// Acknowledging a heartbeat binds a peer for its minimum election timeout, even if the peer
+/// restarts with a different timeout. The saved duration must therefore be at least as long as any
+/// promise that may still be in force (see `EarlierPromise`).
 package struct SavedPromise: Hashable, Sendable {
-    /// The span that is on the disk, or on its way there; `nil` if there is none.
+    /// The duration that is on disk or is being saved, or `nil` if none has been saved.
     private var span: Duration?
 
-    package init(_ span: Duration?) { self.span = span }
+    package init(_ saved: Duration?) { self.span = saved }
 
-    /// The change that saves the present span, if it is time for that.
+    /// Returns a change that saves the node's current minimum election timeout, or `nil` if nothing
+    /// should be saved yet.
     ///
-    /// "It saves a longer span before it acknowledges anything": in the first step, whose replies wait
-    /// for it. A shorter one is saved when the earlier promises are over. An empty peer has promised
-    /// nothing, so its span is saved together with its first state, and costs a new cluster no flush.
+    /// A longer timeout is saved in the node's first step, so it is on disk before any
+    /// acknowledgement is sent. A shorter timeout is saved only after the earlier promises have
+    /// expired. An empty peer has promised nothing, so its timeout is saved together with its first
+    /// state, which spares a new cluster an extra flush.
     package mutating func update(for node: RaftNode) -> DurableChange? {
-        let present = node.timing.electionTimeout.lowerBound
-        guard span != present, !node.keepsEarlierPromise, !node.durable.isEmpty else { return nil }
-        span = present
-        return DurableChange(promiseSpan: present)
+        let current = node.timing.electionTimeout.lowerBound
+        guard span != current, !node.keepsEarlierPromise, !node.durable.isEmpty else { return nil }
+        span = current
+        return DurableChange(promiseSpan: current)
     }
 }

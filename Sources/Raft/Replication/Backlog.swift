@@ -1,20 +1,28 @@
-/// Measures how long a follower's disk takes to get the entries of its leader's log.
+/// Measures how long it takes for the leader's entries to reach a follower's disk.
 ///
-/// A busy cluster always has entries under way, so their number does not tell a healthy follower
-/// from one whose disk is full. Their age does.
+/// A busy cluster always has entries in flight, so the number of missing entries does not
+/// distinguish a healthy follower from one whose disk is full. The age of the missing entries does.
+/// The tracker therefore picks the leader's last entry as a target, measures how long the follower
+/// takes to save that entry, and then picks the next target.
 struct Backlog: Hashable, Sendable {
-    /// The end of the leader's log at `since`; the follower has not saved that entry yet.
+    /// The entry that the follower has to save next, which was the leader's last entry at
+    /// `targetSetAt`.
     private var mark: LogIndex
+
+    /// When `target` was chosen.
     private var since: Instant
 
-    /// How long the follower took to reach the previous mark.
+    /// How long the follower took to save the previous target.
     private var previousLag = Duration.zero
 
-    /// The last entry on the follower's disk, and when that last grew; `nil` if it has not.
+    /// The last entry that is known to be on the follower's disk.
     private var match: LogIndex
+
+    /// When `match` last increased, or `nil` if it has not increased since tracking began.
     private(set) var grown: Instant?
 
-    /// Whether the follower has had the whole log or reached a mark, so that its lag has a meaning.
+    /// Whether the lag is meaningful, because the follower has had the leader's whole log or has
+    /// reached a target.
     private(set) var isMeasured: Bool
 
     init(from match: LogIndex, to last: LogIndex, at now: Instant) {
@@ -24,33 +32,47 @@ struct Backlog: Hashable, Sendable {
         isMeasured = match > .zero
     }
 
-    /// Notes how far the follower's disk and the leader's log are.
+    /// Records the follower's match index, and makes the leader's `last` entry the new target if
+    /// the follower has reached the current one.
     mutating func note(_ match: LogIndex, of last: LogIndex, at now: Instant) {
         if match > self.match { grown = now }
         self.match = match
-        if match >= mark { (mark, since, previousLag, isMeasured) = (last, now, now - since, true) }
+        guard match >= mark else { return }
+        previousLag = now - since
+        mark = last
+        since = now
+        isMeasured = true
     }
 
-    /// How far the follower's disk is behind, in time.
+    /// Returns how far the follower's disk is behind the leader's log, measured in time.
     func lag(at now: Instant) -> Duration { max(previousLag, now - since) }
 }
 
 extension Progress {
-    /// Notes where the leader's log ends; a follower that lags is no longer steady.
+    /// Updates the follower's lag, given the index of the leader's last entry.
+    ///
+    /// If the follower has fallen behind, this also resets `steadySince`, the time since which it
+    /// has been a suitable successor.
     mutating func noteBacklog(upTo last: LogIndex, at now: Instant, _ timing: Timing) {
         if !keepsUp(at: now, timing) { steadySince = nil }
-        guard match < last else { return backlog = nil }
+        guard match < last else {
+            backlog = nil
+            return
+        }
         backlog = backlog ?? Backlog(from: match, to: last, at: now)
         backlog?.note(match, of: last, at: now)
     }
 
-    /// Whether the follower saves entries quickly enough to get the last ones during a transfer.
+    /// Returns whether the follower saves entries quickly enough to catch up during a leadership
+    /// transfer.
     ///
-    /// It may take a round trip and half of the transfer's time.
+    /// The follower may lag by one round trip plus half of the time limit for a transfer, but never
+    /// by the whole limit.
     func keepsUp(at now: Instant, _ timing: Timing) -> Bool {
         guard let lag = backlog?.lag(at: now) else { return true }
         if case .snapshot = flow { return false }
         let limit = timing.transferLimit
-        return lag < limit && (lag - (roundTrip ?? .zero)).microseconds * 2 < limit.microseconds
+        let diskLag = lag - (roundTrip ?? .zero)
+        return lag < limit && diskLag.microseconds * 2 < limit.microseconds
     }
 }

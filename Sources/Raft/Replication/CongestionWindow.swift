@@ -1,46 +1,62 @@
-/// How many datagrams a sender may have in flight, so that heartbeats do not wait behind them.
+/// Limits how many datagrams a sender has in flight, so that heartbeats are not delayed behind bulk
+/// data.
 ///
-/// A slow link queues datagrams long before it drops one, and some links lose datagrams although
-/// they are idle. So the window follows the delay, as in LEDBAT (RFC 6817), and only dense losses
-/// shrink it.
+/// The leader has one window for each follower, and the store's client uses one for long requests.
+/// The sender checks ``hasRoom(inFlight:at:)`` before each datagram, and reports what it sends,
+/// each round trip that it measures, and each delivery or loss.
+///
+/// Packet loss is a poor signal of congestion here. A slow link queues datagrams long before it
+/// drops one, and some links lose datagrams even when they are idle. So the window reacts to delay,
+/// as in LEDBAT (RFC 6817). It treats the shortest round trip as the base, and anything above the
+/// base as time spent in a queue. The window grows while the queueing delay is short, and shrinks
+/// when the delay is long. Losses shrink the window only if they follow each other closely.
 package struct CongestionWindow: Hashable, Sendable {
-    /// The largest window: with Linux's default limit, a socket holds 450 datagrams in segments.
+    /// The maximum size of a window, in datagrams.
+    ///
+    /// With Linux's default buffer limit, the receiving socket holds 450 datagrams if they are sent
+    /// with segmentation offload.
     package static let largest = 448
 
-    /// The size for a link of unknown speed.
+    /// The window size for a link whose speed is not known yet.
     private let initial: Double
     private var size: Double
 
-    /// The round trip without a queue, in microseconds.
+    /// The round-trip time when nothing is queued, in microseconds, or `nil` before the first
+    /// measurement.
     private var baseRoundTrip: Int64?
 
-    /// The round trip of the latest reply.
+    /// The most recently measured round-trip time.
     var latestRoundTrip: Duration { .microseconds((baseRoundTrip ?? 0) + queue) }
 
-    /// How much longer the last round trip was, in microseconds.
+    /// The amount by which the latest round trip exceeded `baseRoundTrip`, in microseconds.
     private var queue: Int64 = 0
 
-    /// The last round trips in a row that this stream cannot have prolonged, in microseconds.
+    /// The latest consecutive round-trip times, in microseconds, that were measured while this
+    /// stream sent too little to cause a queue.
     private var quietRoundTrips: [Int64] = []
 
-    /// When a datagram last left, and when one last filled half of the window.
+    /// When the most recent datagram was sent.
     private var lastSent = Instant.zero
+
+    /// When the datagrams in flight last filled at least half of the window.
     private var lastUsed = Instant.zero
 
     private var deliveredSinceLoss = CongestionWindow.largest
 
-    /// An unused window halves in this span, because the link may have changed (RFC 7661).
+    /// The interval after which an unused window is halved, because the link's capacity may have
+    /// changed (RFC 7661).
     private static let halfLife = Duration.milliseconds(500)
 
-    /// The window of one of this many streams that leave through the same link.
+    /// Creates the window for one of several streams that share an outgoing link.
     ///
-    /// Together they begin with 16 datagrams, which take 60 ms at 2 Mbit/s.
+    /// Together the streams start with 16 datagrams, which take 60 ms to send at 2 Mbit/s.
     package init(oneOf streams: Int) {
         initial = Double(max(2, 16 / max(1, streams)))
         size = initial
     }
 
-    /// Whether another datagram may leave.
+    /// Returns whether another datagram may be sent, after shrinking the window if it has been
+    /// unused.
     package mutating func hasRoom(inFlight: Int, at now: Instant) -> Bool {
         while size > initial, now >= lastUsed + Self.halfLife {
             size = max(initial, size / 2)
@@ -49,7 +65,9 @@ package struct CongestionWindow: Hashable, Sendable {
         return inFlight < Int(size)
     }
 
-    /// Notes a datagram that has left; `inFlight` includes it.
+    /// Records that a datagram was sent.
+    ///
+    /// The count `inFlight` includes that datagram.
     package mutating func noteSent(inFlight: Int, at now: Instant) {
         lastSent = now
         if isUsed(by: inFlight) { lastUsed = now }
@@ -57,23 +75,28 @@ package struct CongestionWindow: Hashable, Sendable {
 
     private func isUsed(by inFlight: Int) -> Bool { Double(inFlight * 2) >= size }
 
-    /// Whether this stream is too thin to cause a queue.
+    /// Returns whether this stream is sending too little to cause a queue in the network.
     func isQuiet(inFlight: Int, at now: Instant) -> Bool {
         inFlight <= 1 || isStale(at: now)
     }
 
-    /// Whether nothing has been sent for so long that the link may have changed.
+    /// Returns whether nothing has been sent for so long that the measurements of the link may be
+    /// out of date.
     package func isStale(at now: Instant) -> Bool { now >= lastSent + Self.halfLife }
 
-    /// The queue that this stream may be causing, in microseconds.
+    /// Returns the queueing delay that this stream may be causing, in microseconds.
     func ownQueue(inFlight: Int, at now: Instant) -> Int64 {
         isQuiet(inFlight: inFlight, at: now) ? 0 : queue
     }
 
-    /// Notes a round trip, without the time for which the receiver held its reply.
+    /// Records a round-trip time, which must exclude any time for which the receiver held back its
+    /// reply.
     ///
-    /// A route can become longer, but the base must not follow the sender's own queue. So it grows
-    /// only if this stream is quiet and knows the queue of the others, in microseconds.
+    /// The base round trip has to increase when the route becomes longer, but not when the sender's
+    /// own datagrams build up a queue. So the base increases only after three consecutive samples
+    /// that were taken while this stream was quiet. For such a sample, the caller passes the
+    /// queueing delay that the other streams cause, in microseconds. Otherwise the caller passes
+    /// `nil`.
     package mutating func note(roundTrip: Duration, queueOfOthers: Int64? = nil) {
         let sample = max(0, roundTrip.microseconds)
         var base = min(sample, baseRoundTrip ?? sample)
@@ -86,38 +109,46 @@ package struct CongestionWindow: Hashable, Sendable {
         queue = sample - base
     }
 
-    /// Notes that `count` of the datagrams in flight have arrived, with the round trip just noted.
+    /// Adjusts the window after `count` of the datagrams in flight were acknowledged.
     ///
-    /// A full window doubles in each round trip without a queue, and halves in each with a long one.
+    /// Record the round trip of the acknowledgement first. A full window doubles with every round
+    /// trip while nothing is queued, and halves with every round trip while the queueing delay is
+    /// too long.
     package mutating func noteDelivered(_ count: Int, of inFlight: Int, _ timing: Timing) {
         guard count > 0, let base = baseRoundTrip else { return }
         deliveredSinceLoss = min(deliveredSinceLoss + count, Self.largest)
         let tolerated = Self.toleratedQueue(beyond: base, timing)
         if queue > tolerated {
             // A stream that hardly uses its window has not caused the delay.
-            size = max(size - Double(count) / 2, isUsed(by: inFlight) ? 1 : min(size, initial))
+            let smallestSize = isUsed(by: inFlight) ? 1 : min(size, initial)
+            size = max(size - Double(count) / 2, smallestSize)
         } else if inFlight >= Int(size) {
-            // A short queue may be only the time that both processors need for a burst.
+            // A short delay may be just the time that the sender and the receiver need to process a
+            // burst.
             let growth = queue * 2 < tolerated ? Double(count) : Double(count) / 8
             size = min(size + growth, Double(Self.largest))
         }
     }
 
-    /// A third of the time by which a heartbeat may be late, but 4 to 30 ms; in microseconds.
+    /// Returns the longest queueing delay that does not shrink the window, in microseconds.
     ///
-    /// A long way may add its own round trip, because its jitter grows with it, and is no queue.
+    /// The limit is a third of the time by which a heartbeat may be late, clamped to between 4 and
+    /// 30 ms. On a long route the limit may be as high as the base round trip, because jitter grows
+    /// with distance and must not be mistaken for a queue.
     private static func toleratedQueue(beyond base: Int64, _ timing: Timing) -> Int64 {
         let slack = timing.leaseDuration - timing.leaseNotice - timing.heartbeatPeriod
         return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))
     }
 
-    /// Notes a lost datagram; this shrinks the window only if few have arrived since the last loss.
+    /// Records that a datagram was lost.
+    ///
+    /// The window shrinks only if few datagrams have been delivered since the previous loss.
     package mutating func noteLoss() {
         size = min(size, max(1, size / 2, Double(deliveredSinceLoss * 2)))
         deliveredSinceLoss = 0
     }
 
-    /// Forgets everything that was measured.
+    /// Discards all measurements and returns the window to its initial size.
     mutating func reset() {
         size = initial
         baseRoundTrip = nil

@@ -1,46 +1,56 @@
-/// When a leader sends its next heartbeats: in two rounds, half a period apart, each to half of the
-/// followers.
+/// Decides when a leader sends its next heartbeats.
 ///
-/// The first follower whose heartbeat is late notices that the leader has died. With a single
-/// round, that takes half a period on average, and with two rounds a quarter.
+/// The followers are divided into two groups, and each group has its own round of heartbeats. The
+/// two rounds are half a period apart, which makes a failure of the leader visible sooner. The
+/// first follower whose heartbeat is late notices the failure. On average, that takes half a period
+/// with a single round, but only a quarter of a period with two rounds.
 ///
-/// The rounds begin together, because a new leader tells everybody at once. Then they drift apart
-/// through gaps that are a little longer than usual, which every follower tolerates.
+/// Both rounds start at the same time, because a new leader announces itself to all followers at
+/// once. One round then drifts away from the other by using slightly longer intervals, which every
+/// follower tolerates.
 struct HeartbeatSchedule: Hashable, Sendable {
-    /// When the next heartbeats of each round may leave.
+    /// The earliest time at which each round may send its next heartbeats.
     ///
-    /// A peer gets at most ten a second, even if this peer restarts, or wins another election at
-    /// once.
+    /// These times ensure that no follower receives more than ten heartbeats a second, even if the
+    /// leader restarts or immediately wins another election.
     var next: [Instant]
 
-    /// How much longer than usual a gap between two heartbeats may be.
+    /// The most by which the interval between two heartbeats is lengthened to move the rounds
+    /// apart.
     static let longestDrift = Duration.milliseconds(4)
 
-    /// If the followers do not notice a late heartbeat anyway, one round is enough.
+    /// Creates a schedule whose rounds are all due at `instant`.
+    ///
+    /// A single round is enough if there is only one follower, or if probing is off so that
+    /// followers do not react to a late heartbeat.
     init(from instant: Instant, followers: Int, _ timing: Timing) {
         next = Array(repeating: instant, count: timing.isProbing && followers > 1 ? 2 : 1)
     }
 
-    /// Adds or drops the second round, and sends no heartbeat earlier than planned.
+    /// Adds or removes the second round to suit the followers and the timing, without moving any
+    /// heartbeat to an earlier time.
     mutating func adapt(followers: Int, _ timing: Timing) {
         let wanted = HeartbeatSchedule(from: next.max() ?? .zero, followers: followers, timing)
         if wanted.next.count != next.count { self = wanted }
     }
 
-    /// Lets both rounds begin together again, because followers may move to the earlier one.
+    /// Postpones the earlier round to the time of the later round.
+    ///
+    /// Call this when followers may have changed groups. Otherwise a follower that moved to the
+    /// earlier round would receive its next heartbeat too soon.
     mutating func align() { hold(until: next.max() ?? .zero) }
 
     var rounds: Range<Int> { next.indices }
 
-    /// When the first round is due.
+    /// The time at which the earliest round is due.
     var deadline: Instant { min(next[0], next[next.count - 1]) }
 
     func isDue(_ round: Int, at now: Instant) -> Bool { now >= next[round] }
 
-    /// The round of the follower with this index among the others.
+    /// Returns the round that serves the follower at this index in the leader's list of followers.
     func round(of index: Int) -> Int { index % next.count }
 
-    /// Notes that a round was sent, and schedules the next one.
+    /// Schedules the next heartbeats of a round that was sent just now.
     mutating func noteSent(_ round: Int, at now: Instant, _ period: Duration) {
         let other = next[next.count - 1 - round]
         let excess = max(other - now - period.half, .zero)
@@ -48,6 +58,6 @@ struct HeartbeatSchedule: Hashable, Sendable {
         next[round] = now + period + drift
     }
 
-    /// Sends nothing before this instant.
+    /// Postpones every round that is due before `instant` until then.
     mutating func hold(until instant: Instant) { next = next.map { max($0, instant) } }
 }

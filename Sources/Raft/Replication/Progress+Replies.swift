@@ -1,17 +1,20 @@
 extension Progress {
-    /// Notes a round trip; thousands of replies a second must not hide a slow one.
-    private mutating func noteRoundTrip(_ span: Duration, sentAt sent: Instant) {
+    /// Updates `roundTrip` with a new sample.
+    ///
+    /// The previous maximum decays with elapsed time instead of with each reply. Otherwise
+    /// thousands of fast replies a second would immediately hide a slow one.
+    private mutating func noteRoundTrip(_ sample: Duration, sentAt sent: Instant) {
         let heartbeat = Duration.milliseconds(100)
         let elapsed = answered.map { min(max(sent - $0, .zero), heartbeat) } ?? .zero
         let slowest = (roundTrip ?? .zero).microseconds
-        let fading = slowest * elapsed.microseconds / (32 * heartbeat.microseconds)
-        roundTrip = max(span, .microseconds(slowest - fading))
+        let decay = slowest * elapsed.microseconds / (32 * heartbeat.microseconds)
+        roundTrip = max(sample, .microseconds(slowest - decay))
     }
 
-    /// Notes a reply to a request that was sent at `sent`.
+    /// Updates the follower's progress from its reply to a request that was sent at `sent`.
     ///
-    /// `last` is the leader's last entry. `linkQueue` is the longest queue that the data for any
-    /// follower causes, in microseconds.
+    /// `last` is the index of the leader's last entry. `linkQueueDelay` is the longest queueing
+    /// delay that the data for any follower is causing, in microseconds.
     mutating func note(
         _ reply: AppendEntries.Reply, sentAt sent: Instant, at now: Instant, _ last: LogIndex,
         linkQueue: Int64, _ timing: Timing
@@ -24,11 +27,11 @@ extension Progress {
         if reply.hasFailedLately { steadySince = nil }
         if fitness.readiness == .warming { steadySince = nil }
         isAhead = reply.isAhead
-        let before = match
-        let awaited = inFlight
+        let previousMatch = match
+        let previousInFlight = inFlight
         defer {
-            if match != before { resendAt = nil }
-            if match > before { lastProgress = now }
+            if match != previousMatch { resendAt = nil }
+            if match > previousMatch { lastProgress = now }
             if case .replicate(let ends, _) = flow, !ends.isEmpty { scheduleResending(at: now) }
         }
         if let received = reply.received {
@@ -36,10 +39,10 @@ extension Progress {
             let isLost = transfer.note(received: received, sentAt: sent, at: now)
             flow = .snapshot(transfer)
             guard !isLost else { return window.noteLoss() }
-            window.noteDelivered(awaited - inFlight, of: awaited, timing)
+            window.noteDelivered(previousInFlight - inFlight, of: previousInFlight, timing)
         } else if let match = reply.match {
             noteMatch(min(match, last), sentAt: sent)
-            window.noteDelivered(awaited - inFlight, of: awaited, timing)
+            window.noteDelivered(previousInFlight - inFlight, of: previousInFlight, timing)
         } else if reply.isSuccess {
             noteSuccess(sentAt: sent)
         } else {
@@ -47,26 +50,34 @@ extension Progress {
         }
     }
 
-    /// Learns from the newest reply that the follower is alive, and whether it would lead.
+    /// Records that the follower is alive and whether it is willing to lead, unless a later request
+    /// has already been answered.
     ///
-    /// It may be silent for `gap` without a break in ``steadySince``.
+    /// A silence of `gap` or longer interrupts the period of good health that `steadySince`
+    /// measures.
     private mutating func noteContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
-        guard sent >= answered ?? sent else { return }
-        let isBroken = sent >= (answered ?? .zero) + gap
-        if isBroken || !isWilling { steadySince = nil }
+        if let latest = answered, sent < latest { return }
+        let previousContact = answered ?? .zero
+        let wasSilent = sent >= previousContact + gap
+        if wasSilent || !isWilling { steadySince = nil }
         if isWilling { steadySince = steadySince ?? sent }
         self.isWilling = isWilling
         answered = sent
     }
 
-    /// "Update nextIndex and matchIndex for follower" (Figure 2, Leaders).
+    /// Handles a reply which reports that the follower's disk matches the leader's log up to
+    /// `index`.
+    ///
+    /// "If successful: update nextIndex and matchIndex for follower" (Figure 2, Leaders).
     private mutating func noteMatch(_ index: LogIndex, sentAt sent: Instant) {
         switch flow {
         case .probe(let request?) where sent >= request.since:
             match = max(match, index)
-            // A later heartbeat has arrived, so the entries are most likely lost.
+            // The follower has answered a later heartbeat without having the entries, so the
+            // request that carried them was most likely lost.
             if sent > request.since, match < request.last, request.isLong {
-                return flow = .probe(nil)
+                flow = .probe(nil)
+                return
             }
             next = max(match, request.last).next
             flow = .replicate(ends: match < request.last ? [request.last] : [], since: sent)
@@ -83,13 +94,18 @@ extension Progress {
         }
     }
 
-    /// Notes a success of a follower of an earlier version, which does not say what it has: only
-    /// the reply to the last request shows that.
+    /// Handles a successful reply from a follower that runs an earlier release, which does not
+    /// report its match index.
+    ///
+    /// The leader can infer the match index only from a reply to its most recent request.
     private mutating func noteSuccess(sentAt sent: Instant) {
         switch flow {
         case .probe(let request?) where sent >= request.since:
             guard sent > request.since || !request.isAmbiguous else { return }
-            guard sent == request.since || !request.isLong else { return flow = .probe(nil) }
+            guard sent == request.since || !request.isLong else {
+                flow = .probe(nil)
+                return
+            }
             match = max(match, request.last)
             next = request.last.next
             flow = .probe(nil)
@@ -100,11 +116,14 @@ extension Progress {
         }
     }
 
+    /// Moves `next` back after the follower has rejected a request.
+    ///
     /// "If AppendEntries fails because of log inconsistency: decrement nextIndex and retry (§5.3)"
     /// (Figure 2, Leaders).
     ///
-    /// The same happens after a datagram was lost. The follower's hint skips many entries, so
-    /// the leader may send some entries again that match.
+    /// A follower also rejects a request when an earlier datagram was lost. The follower's
+    /// `conflict` hint skips many entries at once, so the leader may resend some entries that
+    /// already match.
     private mutating func noteRefusal(_ conflict: LogIndex?, sentAt sent: Instant) {
         let previous: LogIndex
         switch flow {

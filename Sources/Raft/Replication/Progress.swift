@@ -1,92 +1,142 @@
-/// A leader's knowledge of one follower (Figure 2, "Volatile state on leaders").
+/// The leader's view of one follower (Figure 2, "Volatile state on leaders").
+///
+/// At its core are the paper's nextIndex and matchIndex. The leader calls `nextRequest` to learn
+/// what to send to the follower, and passes each reply to `handleReply`.
+///
+/// As in etcd, replication to a follower is in one of three modes:
+///
+/// - In `probe` mode, the leader does not know yet where the two logs diverge. It sends one request
+///   at a time, and moves `next` back after each rejection. (This mode has nothing to do with the
+///   `Probe` message.)
+/// - In `replicate` mode, the logs are known to match. The leader sends requests without waiting
+///   for replies, as far as the congestion window allows. A rejection or a timeout leads back to
+///   `probe` mode.
+/// - In `snapshot` mode, the follower needs entries that the leader has discarded, so the leader
+///   sends its snapshot instead.
+///
+/// This type also tracks the follower's health, which the leader uses for its lease, for the quorum
+/// check, and to choose a successor.
 struct Progress: Hashable, Sendable {
     let peer: NodeID
 
-    /// "Index of the next log entry to send to that server".
+    /// The paper's nextIndex: the "index of the next log entry to send to that server".
     var next: LogIndex
 
-    /// "Index of highest log entry known to be replicated"; it goes down with a new disk.
+    /// The paper's matchIndex: the "index of highest log entry known to be replicated" on the
+    /// follower.
+    ///
+    /// Unlike in the paper, the index can decrease, because the follower's disk may be replaced.
     var match: LogIndex = .zero
 
     var flow = Flow.probe(nil)
 
-    /// How many requests may be in flight to the follower.
+    /// Limits how many requests may be in flight to the follower.
     var window: CongestionWindow
 
-    /// Whether this leader's log is empty, and the follower has or acknowledged entries.
+    /// Whether the leader's log is empty although the follower has entries, or has acknowledged
+    /// some in the past.
     var isAhead = false
 
-    /// When the newest round was sent that the follower answered.
+    /// When the leader sent the most recent request that the follower has answered.
+    ///
+    /// The value is `nil` until the follower's first reply in this term.
     var answered: Instant?
 
-    /// Whether the follower would lead, as its newest reply says.
+    /// Whether the follower is willing to become the leader, according to its latest reply.
     var isWilling = true
 
-    /// How well the follower's service would work, as its newest reply says.
+    /// How well the service would run on the follower if it became the leader, according to its
+    /// latest reply.
     var fitness = Fitness()
 
-    /// Since when the follower has been heard, and willing to lead, without a break.
+    /// The time since which the follower has continuously been responsive, healthy and willing to
+    /// lead.
+    ///
+    /// The value is `nil` if the follower does not meet these conditions at present.
     var steadySince: Instant?
 
-    /// How far the follower's disk is behind; `nil` while it has the whole log.
+    /// Measures how far the follower's disk is behind the leader's log.
+    ///
+    /// The value is `nil` while the follower has the whole log.
     var backlog: Backlog?
 
-    /// When a reply last raised ``match``.
+    /// When a reply last increased `match`, or `nil` if no reply has done so.
     var lastProgress: Instant?
 
-    /// The slowest recent round trip; it fades by a thirty-second part in 100 ms.
+    /// The slowest recent round trip to the follower, or `nil` before the first reply.
+    ///
+    /// The value decays by 1/32 every 100 ms.
     var roundTrip: Duration?
 
-    /// When to send unacknowledged entries again, because the last request may be lost.
+    /// When to resend the unacknowledged entries, in case the last request was lost.
+    ///
+    /// The value is `nil` if no retransmission is scheduled.
     var resendAt: Instant?
 
-    /// What the follower had when entries were sent again; heartbeats do the rest.
+    /// The value of `match` at the last retransmission, or `nil` if there has been none.
+    ///
+    /// The leader schedules only one retransmission for each match index. Further retries are left
+    /// to the heartbeats.
     var resentAfter: LogIndex?
 
-    /// When the last request left.
+    /// When the leader last sent a request to the follower, or `nil` if it has sent none.
     var lastSent: Instant?
 
-    /// How the leader sends what the follower lacks.
+    /// The way in which the leader sends a follower the entries that it lacks.
     enum Flow: Hashable, Sendable {
-        /// One request at a time, because the leader does not know where the logs part.
+        /// The leader sends one request at a time, because it does not know where the two logs
+        /// diverge.
         ///
-        /// A follower of an earlier version never says that, and stays in this state.
+        /// The associated value is the request that awaits a reply, if any. A follower that runs an
+        /// earlier release never reports its match index, so it stays in this mode.
         case probe(Request?)
 
-        /// Requests that end at these entries; a reply to one from before `since` does not count.
+        /// The leader sends requests without waiting for replies.
+        ///
+        /// `ends` holds the last index of each request in flight. Replies to requests that were
+        /// sent before `since` are ignored.
         case replicate(ends: [LogIndex], since: Instant)
 
-        /// The snapshot, because the log no longer has entries that the follower lacks.
+        /// The leader sends a snapshot, because it has discarded entries that the follower lacks.
         case snapshot(SnapshotTransfer)
     }
 
-    /// A request for the entries after `previous` up to `last`.
+    /// An AppendEntries request for the entries after index `previous`, up to and including index
+    /// `last`.
     struct Request: Hashable, Sendable {
-        /// When the request was first sent; a reply to any later copy counts as well.
+        /// When the request was first sent.
+        ///
+        /// A reply to any later copy of the request counts as well.
         var since: Instant
         let previous: LogIndex
         var last: LogIndex
 
-        /// Whether another request left at `since`, and so has the same sequence number.
+        /// Whether another request was sent at the same instant, so that the two share a sequence
+        /// number and their replies cannot be told apart.
         var isAmbiguous: Bool
 
-        /// Whether heartbeats repeat it without its entries, so that their replies confirm none.
+        /// Whether the request is too long to be repeated in a heartbeat.
+        ///
+        /// Heartbeats then omit the entries, so a reply to a heartbeat does not confirm them.
         let isLong: Bool
     }
 
-    /// A follower that is assumed to have everything: "initialized to leader last log index + 1".
+    /// Creates the progress of a follower that is assumed to have the leader's whole log.
+    ///
+    /// Figure 2 says that nextIndex is "initialized to leader last log index + 1".
     init(of peer: NodeID, oneOf followers: Int, after last: LogIndex) {
         self.peer = peer
         next = last.next
         window = CongestionWindow(oneOf: followers)
     }
 
-    /// Whether the follower had answered within the minimum election timeout before `now`.
+    /// Returns whether the follower is responsive, meaning that it has answered a request that is
+    /// less than one minimum election timeout old.
     func isLive(at now: Instant, _ timing: Timing) -> Bool {
         answered.map { now < $0 + timing.electionTimeout.lowerBound } ?? false
     }
 
-    /// How many requests count against the window.
+    /// The number of unacknowledged requests that count against the congestion window.
     var inFlight: Int {
         switch flow {
         case .probe: 0
@@ -96,16 +146,21 @@ struct Progress: Hashable, Sendable {
     }
 }
 
-// Outgoing requests.
+// Deciding what to send to the follower.
 extension Progress {
-    /// The next request, which counts as sent; `nil` if the follower must answer first or lacks
-    /// nothing.
+    /// Returns the next request for the follower, and records it as sent.
     ///
-    /// Entries leave at once if no request is under way. Otherwise, they leave with the next reply,
-    /// or when they fill a datagram, so they gather while a disk or the network is busy. The rest
-    /// of a burst leaves with it: the end of a long command would otherwise need a second flush.
+    /// The result is `nil` if the follower lacks nothing, or if the leader has to wait for a reply
+    /// first.
     ///
-    /// A heartbeat is never long, so that the lease survives a path that drops long datagrams.
+    /// New entries are sent immediately if no request is in flight. While one is in flight, they
+    /// wait until the next reply arrives or until they fill a datagram, so entries are batched
+    /// while a disk or the network is busy. Once a burst of requests has begun, the remaining
+    /// entries are sent with it even if they do not fill a datagram. Otherwise the end of a long
+    /// command would cost the follower a second flush.
+    ///
+    /// The entries in a heartbeat fill at most half of a request, so that the leader keeps its
+    /// lease even on a network path that drops large datagrams.
     mutating func nextRequest(
         from log: Log, within limits: ReplicationLimits, asHeartbeat: Bool, isInBurst: Bool = false,
         at now: Instant
@@ -137,11 +192,11 @@ extension Progress {
             let hasRoom = window.hasRoom(inFlight: ends.count, at: now)
             let entries = hasRoom ? nextEntries() : []
             let isFull = entries.last.map { $0.index < log.last.index } ?? false
-            guard asHeartbeat || isFull || (ends.isEmpty || isInBurst) && !entries.isEmpty else {
-                return nil
-            }
+            let maySendPartial = ends.isEmpty || isInBurst
+            let sendsPartial = maySendPartial && !entries.isEmpty
+            guard asHeartbeat || isFull || sendsPartial else { return nil }
             let request = request(entries)
-            // Without the second reference, `ends` grows in place.
+            // Drop the second reference to `ends`, so that appending does not copy the array.
             flow = .probe(nil)
             if request.last > previous {
                 ends.append(request.last)
@@ -155,12 +210,16 @@ extension Progress {
         }
     }
 
+    /// Schedules a retransmission after two round trips, but no sooner than in 10 ms.
+    ///
+    /// Nothing changes if a retransmission is already scheduled, or has been made at this match
+    /// index.
     mutating func scheduleResending(at now: Instant) {
         guard resendAt == nil, resentAfter != match else { return }
         resendAt = now + .microseconds(max(10_000, (roundTrip?.microseconds ?? 0) * 2))
     }
 
-    /// Goes back to the first entry that the follower has not acknowledged.
+    /// Prepares to resend everything from the first entry that the follower has not acknowledged.
     mutating func goBack() {
         resendAt = nil
         resentAfter = match
@@ -173,7 +232,8 @@ extension Progress {
         }
     }
 
-    /// The next pieces of the snapshot, which count as sent.
+    /// Returns the next pieces of the snapshot and records them as sent, starting a transfer if
+    /// none is in progress.
     mutating func nextPieces(
         of snapshot: Snapshot, bytes: Int, asHeartbeat: Bool, at now: Instant
     ) -> [SnapshotPiece] {
@@ -183,7 +243,8 @@ extension Progress {
         return transfer.nextPieces(bytes: bytes, asHeartbeat: asHeartbeat, within: &window, at: now)
     }
 
-    /// The last entry that this follower most likely no longer needs.
+    /// The index of the last entry that the leader can probably discard without affecting this
+    /// follower.
     var settled: LogIndex {
         switch flow {
         case .probe: next.previous
@@ -194,8 +255,11 @@ extension Progress {
 }
 
 extension Progress {
-    /// Replaces each instant by another date, and forgets how long anything takes.
-    mutating func date(_ dating: Dating) {
+    /// Replaces each stored instant by the result of `mapping`, and discards all measured
+    /// durations.
+    ///
+    /// The state-space explorer uses this to merge states that differ only in their timing.
+    mutating func date(_ mapping: Dating) {
         roundTrip = nil
         steadySince = nil
         lastProgress = nil
@@ -204,17 +268,17 @@ extension Progress {
         resentAfter = nil
         lastSent = nil
         backlog = nil
-        answered = answered.map { dating(.contact, $0) }
+        answered = answered.map { mapping(.contact, $0) }
         switch flow {
         case .probe(nil): break
         case .probe(var request?):
-            request.since = dating(.request, request.since)
+            request.since = mapping(.request, request.since)
             request.isAmbiguous = false
             flow = .probe(request)
         case .replicate(let ends, let since):
-            flow = .replicate(ends: ends, since: dating(.request, since))
+            flow = .replicate(ends: ends, since: mapping(.request, since))
         case .snapshot(var transfer):
-            transfer.date(dating)
+            transfer.date(mapping)
             flow = .snapshot(transfer)
         }
     }

@@ -1,5 +1,24 @@
 extension RaftNode {
-    /// AppendEntries, receiver implementation (Figure 2).
+    /// Handles an AppendEntries request, following the receiver implementation in Figure 2.
+    ///
+    /// The central step is the consistency check (§5.3). A follower accepts new entries only if its
+    /// log contains the entry that precedes them, with the same index and the same term. By
+    /// induction, the follower's log then matches the leader's log up to the last new entry.
+    ///
+    /// Suppose that peer 1 leads term 4, and that peer 2 has an uncommitted entry left over from
+    /// term 2. The table shows the term of each entry:
+    ///
+    /// ```
+    /// index    1  2  3  4
+    /// peer 1   1  1  3  4
+    /// peer 2   1  1  2
+    /// ```
+    ///
+    /// Peer 1 sends entry 4, and says that it follows entry 3 of term 3. If peer 2 compared only
+    /// the index, it would append entry 4 after the wrong entry, and the two peers would apply
+    /// different commands at index 3. Instead peer 2 rejects the request. Peer 1 goes back and
+    /// sends entries 3 and 4, which follow entry 2 of term 1. Peer 2 has that entry, so it replaces
+    /// its own entry 3 and appends entry 4.
     mutating func handleAppendEntries(
         _ request: AppendEntries, from peer: NodeID, _ step: inout Step
     ) {
@@ -14,8 +33,8 @@ extension RaftNode {
         noteRoundTrip(request.roundTrip)
         role.follower?.following?.note(
             commit: request.commit, last: log.last.index, at: step.now, timing)
-        // A peer that has forgotten its votes must not acknowledge anything: it could prolong the
-        // lease of a leader that it helped to replace.
+        // A peer that has forgotten its votes must not acknowledge anything, because it could
+        // extend the lease of a leader that it has helped to replace.
         guard votingRights != nil else { return }
         lastAcknowledged = step.now
         // "2. Reply false if log doesn't contain an entry at prevLogIndex whose term matches
@@ -29,15 +48,16 @@ extension RaftNode {
             return answer(false, conflict: conflict, to: peer, &step)
         }
         let request = joiningEarlyEntries(request)
-        let isNew = store(request.entries, &step)
+        let hasNewEntries = store(request.entries, &step)
         let agreed = max(role.follower?.following?.agreed ?? .zero, request.last)
         role.follower?.following?.agreed = agreed
         // "5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
         // entry)."
-        let settled = min(request.commit, request.last)
-        if settled > commitIndex { commit(upTo: settled, &step) }
-        if isNew {
-            // The leader has found another way than the snapshot that it began to send.
+        let knownCommitted = min(request.commit, request.last)
+        if knownCommitted > commitIndex { commit(upTo: knownCommitted, &step) }
+        if hasNewEntries {
+            // The leader is sending entries again, so a partly received snapshot is no longer
+            // needed.
             incoming = nil
             closeGap(isAnotherOpen: role.follower?.following?.early.isEmpty == false, &step)
             oweReply(upTo: request.last, &step)
@@ -46,7 +66,10 @@ extension RaftNode {
         }
     }
 
-    /// Keeps a request that may have overtaken the entries before its own.
+    /// Buffers the entries of a request that seems to have overtaken an earlier request.
+    ///
+    /// Returns whether the request looks reordered. That is the case if this follower's whole log
+    /// is known to match the leader's, and the request starts beyond the end of that log.
     private mutating func keepsEarly(_ request: AppendEntries) -> Bool {
         guard let following = role.follower?.following, following.agreed > .zero,
             following.agreed == log.last.index, request.previous.index > log.last.index
@@ -57,7 +80,8 @@ extension RaftNode {
         return true
     }
 
-    /// The request with the entries of those that came before it and continue it.
+    /// Returns the request extended by any buffered entries that continue it, and removes those
+    /// entries from the buffer.
     private mutating func joiningEarlyEntries(_ request: AppendEntries) -> AppendEntries {
         guard let early = role.follower?.following?.early, !early.isEmpty else { return request }
         var request = request
@@ -68,6 +92,8 @@ extension RaftNode {
         return request
     }
 
+    /// Sends the reply to an AppendEntries request, adding this peer's willingness and fitness to
+    /// lead.
     func answer(
         _ isSuccess: Bool, conflict: LogIndex? = nil, match: LogIndex? = nil, received: Int? = nil,
         isAhead: Bool = false, to peer: NodeID, _ step: inout Step
@@ -80,6 +106,8 @@ extension RaftNode {
         step.answer(.appendEntriesReply(reply), to: peer)
     }
 
+    /// Accepts `peer` as the leader of the current term, and resets the election timer.
+    ///
     /// "If AppendEntries RPC received from new leader: convert to follower" (Figure 2, Candidates).
     mutating func follow(_ peer: NodeID, _ cause: ElectionCause?, _ step: inout Step) {
         if isDoubtingMembers { recovery = nil }
@@ -93,12 +121,13 @@ extension RaftNode {
         hearLeader(&step)
     }
 
-    /// Notes the round trip that the leader measured, which cannot exceed the limit.
+    /// Stores a measured round-trip time in the follower's state, capped at the age beyond which
+    /// replies are ignored.
     mutating func noteRoundTrip(_ roundTrip: Duration?) {
         if let roundTrip { role.follower?.roundTrip = min(roundTrip, timing.answerLimit) }
     }
 
-    /// Notes a sign of life of the leader, and resets the election timer.
+    /// Records that the leader is alive, and resets the election timer.
     mutating func hearLeader(_ step: inout Step) {
         guard var follower = role.follower, let leader = follower.leader else { return }
         if follower.failureDetector.suspicion != nil, follower.lastContact != nil {
@@ -110,12 +139,16 @@ extension RaftNode {
         role = .follower(follower)
     }
 
-    /// Stores the entries that are missing, and returns whether there were any.
+    /// Appends the entries that the log does not have yet, and returns whether there were any.
     ///
     /// "3. If an existing entry conflicts with a new one (same index but different terms), delete
     /// the existing entry and all that follow it (§5.3). 4. Append any new entries not already in
-    /// the log." An entry that matches deletes nothing, so a short or late message cannot truncate
-    /// the log.
+    /// the log" (Figure 2).
+    ///
+    /// Only a conflict deletes entries. Suppose that a follower has acknowledged entries 1 to 8,
+    /// and then receives a delayed copy of the request that carried entry 5. If the follower cut
+    /// its log after entry 5, it would lose entries 6 to 8, which the leader may have committed by
+    /// now.
     private mutating func store(_ entries: [LogEntry], _ step: inout Step) -> Bool {
         let known = entries.prefix { log.contains($0.position) }.count
         let new = entries.dropFirst(known)
@@ -126,7 +159,8 @@ extension RaftNode {
         return true
     }
 
-    /// Marks the entries up to this one as committed, and hands them out.
+    /// Advances the commit index to `index`, and outputs the newly committed entries for the state
+    /// machine.
     mutating func commit(upTo index: LogIndex, _ step: inout Step) {
         step.output.promises.committed += log.suffix(after: commitIndex).prefix {
             $0.index <= index
@@ -135,12 +169,13 @@ extension RaftNode {
         commitIndex = index
     }
 
-    /// Whether the request would delete a committed entry, which no leader asks for.
+    /// Returns whether the request would overwrite a committed entry, which a correct leader never
+    /// asks for.
     private func contradictsCommitted(_ request: AppendEntries) -> Bool {
         func contradicts(_ position: LogPosition) -> Bool {
             position.index <= commitIndex && !log.contains(position)
         }
-        return request.snapshot != nil && contradicts(request.previous)
-            || request.entries.contains { contradicts($0.position) }
+        if request.snapshot != nil, contradicts(request.previous) { return true }
+        return request.entries.contains { contradicts($0.position) }
     }
 }

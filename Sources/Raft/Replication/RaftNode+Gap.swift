@@ -1,53 +1,63 @@
-/// A request of the leader that a follower answers later.
+/// A request from the leader whose reply the follower has postponed.
 struct HeldRequest: Hashable, Sendable {
     let sequence: UInt64
     let arrival: Instant
 
-    /// The request that this step handles.
+    /// Captures the request that the given step is handling.
     init(of step: Step) {
         sequence = step.sequence
         arrival = step.now
     }
 }
 
-/// Entries or pieces that are missing although a later request has arrived.
+/// A hole in the entries or snapshot pieces that a follower has received, revealed by the arrival
+/// of a later request.
 ///
-/// UDP reorders and duplicates datagrams, so a follower waits a moment before it reports a loss.
+/// UDP can reorder and duplicate datagrams, so the follower waits briefly for the missing request
+/// before it reports a loss.
 struct Gap: Hashable, Sendable {
-    /// The request that arrived last.
+    /// The most recent request that arrived out of order, which the follower answers when it
+    /// reports the loss.
     var request: HeldRequest
 
-    /// When the missing request counts as lost.
+    /// The time at which the missing request is considered lost.
     var due: Instant
 
+    /// Whether the missing data is a piece of a snapshot instead of log entries.
     let isInSnapshot: Bool
 }
 
 extension RaftNode {
-    /// How long a request may be overtaken: half a round trip nearby, and a quarter far away.
+    /// How long a follower waits for a request that a later request has overtaken.
     ///
-    /// The wait delays a reply that renews the lease, so it is short against a heartbeat interval.
+    /// The wait is half a round trip on a local network, and a quarter of a round trip over a long
+    /// distance. It delays a reply that renews the leader's lease, so it is limited to a quarter of
+    /// the heartbeat interval.
     private var reorderingAllowance: Duration {
-        let trip = role.follower?.roundTrip?.microseconds ?? 0
-        let wanted = max(2_000, min(trip / 2, 10_000), trip / 4)
+        let roundTrip = role.follower?.roundTrip?.microseconds ?? 0
+        let wanted = max(2_000, min(roundTrip / 2, 10_000), roundTrip / 4)
         return .microseconds(min(wanted, timing.heartbeatInterval.microseconds / 4))
     }
 
-    /// Holds the reply to a request that does not continue what this follower has.
+    /// Postpones the reply to a request that arrived out of order, to give the missing request time
+    /// to arrive.
     mutating func noteGap(isInSnapshot: Bool, _ step: inout Step) {
         let due = role.follower?.following?.gap?.due ?? step.now + reorderingAllowance
         role.follower?.following?.gap = Gap(
             request: HeldRequest(of: step), due: due, isInSnapshot: isInSnapshot)
     }
 
-    /// Notes that the next request in order has arrived; another gap gets its own time.
+    /// Closes the current gap, because the missing request has arrived.
+    ///
+    /// If another gap remains after it, the follower starts a new wait for that gap.
     mutating func closeGap(isAnotherOpen: Bool, _ step: inout Step) {
         guard var gap = role.follower?.following?.gap else { return }
         gap.due = step.now + reorderingAllowance
         role.follower?.following?.gap = isAnotherOpen ? gap : nil
     }
 
-    /// Tells the leader where to continue, if a gap has not closed in time.
+    /// Tells the leader where to resume sending, if a missing request has not arrived by its
+    /// deadline.
     mutating func reportGap(_ step: inout Step) {
         guard let following = role.follower?.following, let gap = following.gap,
             step.now >= gap.due
@@ -55,9 +65,10 @@ extension RaftNode {
         role.follower?.following?.gap = nil
         guard votingRights != nil else { return }
         step.resume(gap.request)
-        answer(
-            false, conflict: gap.isInSnapshot ? nil : log.last.index.next,
-            received: gap.isInSnapshot ? incoming?.data.count ?? 0 : nil, to: following.leader,
-            &step)
+        if gap.isInSnapshot {
+            answer(false, received: incoming?.data.count ?? 0, to: following.leader, &step)
+        } else {
+            answer(false, conflict: log.last.index.next, to: following.leader, &step)
+        }
     }
 }

@@ -1,14 +1,18 @@
 extension RaftNode {
-    /// "Upon election: send initial empty AppendEntries RPCs (heartbeat) to each server" (Figure
-    /// 2, Leaders); nextIndex and matchIndex start anew.
+    /// Makes this peer the leader after it has won an election, and reinitializes nextIndex and
+    /// matchIndex for every follower.
+    ///
+    /// "Upon election: send initial empty AppendEntries RPCs (heartbeat) to each server" (Figure 2,
+    /// Leaders).
     mutating func becomeLeader(_ candidate: Candidate, _ step: inout Step) {
         failedElections = 0
+        let reclaimsLeadership = isEligible && reclaimedTerm == durable.term
         role = .leader(
             Leader(
                 since: step.now, cause: candidate.campaign.cause,
                 leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
-                isCaretaker: !wantsToLead && !(isEligible && reclaimedTerm == durable.term),
+                isCaretaker: !wantsToLead && !reclaimsLeadership,
                 failureDetector: trust(from: step.now)))
         reserveNextTerm()
         step.observe(
@@ -22,7 +26,8 @@ extension RaftNode {
         Progress(of: peer, oneOf: others.count + learners.count, after: log.last.index)
     }
 
-    /// Sends AppendEntries to each follower whose heartbeat is due, with the entries that it lacks.
+    /// Sends AppendEntries to each follower whose heartbeat is due, including entries that the
+    /// follower lacks.
     mutating func sendHeartbeats(_ step: inout Step) {
         for round in heartbeats.rounds where heartbeats.isDue(round, at: step.now) {
             heartbeats.noteSent(round, at: step.now, timing.heartbeatPeriod)
@@ -33,8 +38,12 @@ extension RaftNode {
         }
     }
 
+    /// Sends a follower as many of its missing entries or snapshot pieces as flow control allows.
+    ///
     /// "If last log index ≥ nextIndex for a follower: send AppendEntries RPC with log entries
     /// starting at nextIndex" (Figure 2, Leaders).
+    ///
+    /// If `asHeartbeat` is true, a request is sent even if there is no data to send.
     mutating func replicate(to peer: NodeID, asHeartbeat: Bool = false, _ step: inout Step) {
         guard var follower = role.leader?[peer], let cause else { return }
         let earlierRequests = step.output.requests.count
@@ -53,8 +62,8 @@ extension RaftNode {
         if let snapshot = neededSnapshot(of: follower) {
             let pieces = follower.nextPieces(
                 of: snapshot, bytes: limits.commandBytes, asHeartbeat: asHeartbeat, at: step.now)
-            // A follower that already has the snapshot's last entry says so. For a follower of an
-            // earlier version, the message is a heartbeat.
+            // A follower that already has the snapshot's last entry says so in its reply. A
+            // follower that runs an earlier release treats the message as a heartbeat.
             for piece in pieces { send(after: snapshot.last, [], piece) }
         } else {
             var isInBurst = false
@@ -76,28 +85,48 @@ extension RaftNode {
         role.leader?[peer] = follower
     }
 
-    /// Learns from a reply how far a follower is (Figure 2, Leaders), and sends the next entries.
+    /// Updates a follower's progress from its reply, commits what a majority now has, and sends the
+    /// next entries (Figure 2, Leaders).
     mutating func handleAppendEntriesReply(
         _ reply: AppendEntries.Reply, from peer: NodeID, _ step: inout Step
     ) {
         guard let leader = role.leader, reply.term == durable.term,
-            let asked = step.asked, asked >= leader.since
+            let sendTime = step.asked, sendTime >= leader.since
         else { return }
-        let before = answeredByMajority(leader, at: step.now)
-        let linkQueue = leader.followers.reduce(Int64(0)) {
+        let previousQuorumContact = answeredByMajority(leader, at: step.now)
+        let linkQueueDelay = leader.followers.reduce(Int64(0)) {
             max($0, $1.window.ownQueue(inFlight: $1.inFlight, at: step.now))
         }
         role.leader?[peer]?.note(
-            reply, sentAt: asked, at: step.now, log.last.index, linkQueue: linkQueue, timing)
-        watchDistance(since: before, &step)
+            reply, sentAt: sendTime, at: step.now, log.last.index, linkQueue: linkQueueDelay, timing
+        )
+        watchDistance(since: previousQuorumContact, &step)
         advanceCommit(&step)
         replicate(to: peer, &step)
         guard let transfer = leader.transfer, step.now < transfer.limit else { return }
         if transfer.target == peer, !transfer.isTold { continueTransfer(&step) }
     }
 
+    /// Commits the entries that a majority has saved, provided that the last of them is from the
+    /// leader's own term.
+    ///
     /// "If there exists an N such that N > commitIndex, a majority of matchIndex[i] ≥ N, and
     /// log[N].term == currentTerm: set commitIndex = N (§5.3, §5.4)" (Figure 2, Leaders).
+    ///
+    /// The condition on the term is needed because an entry from an earlier term can be overwritten
+    /// even after it has reached a majority. Figure 8 of the paper shows how, with five peers:
+    ///
+    /// 1. Peer 1 leads term 2. It appends an entry at index 2, copies it to peer 2, and crashes.
+    /// 2. Peer 5 wins term 3 with the votes of peers 3 and 4. It appends a different entry at index
+    ///    2, and crashes before sending it.
+    /// 3. Peer 1 restarts, wins term 4, and copies its entry from term 2 to peer 3. Three of the
+    ///    five peers now have that entry.
+    /// 4. Peer 1 crashes again. Peer 5 can win term 5, because its log ends in term 3, and the logs
+    ///    of peers 2, 3 and 4 end in term 2 or earlier. Peer 5 then overwrites index 2 everywhere.
+    ///
+    /// If peer 1 had committed index 2 in step 3, a committed entry would be lost in step 4. So
+    /// peer 1 waits until a majority has also saved an entry from term 4. That majority refuses to
+    /// vote for peer 5, which makes it safe to commit both entries.
     mutating func advanceCommit(_ step: inout Step) {
         guard let leader = role.leader, log.last.index > commitIndex else { return }
         let replicated = replicatedByMajority(leader)
@@ -105,7 +134,9 @@ extension RaftNode {
         commit(upTo: replicated, &step)
     }
 
-    /// The last entry that is on the disks of a majority.
+    /// Returns the index of the last entry that a majority of the members has saved to disk.
+    ///
+    /// The leader counts itself only for the entries that its own disk has saved.
     func replicatedByMajority(_ leader: Leader) -> LogIndex {
         let followers = leader.followers
         let own = persisted
@@ -114,9 +145,15 @@ extension RaftNode {
         } ?? .zero
     }
 
+    /// Appends the commands to the leader's log and starts to replicate them, or reports why they
+    /// are refused.
+    ///
     /// "If command received from client: append entry to local log" (Figure 2, Leaders).
     mutating func propose(_ commands: [[UInt8]], _ step: inout Step) {
-        if let refusal = refusal(of: commands) { return step.output.proposal = .refused(refusal) }
+        if let refusal = refusal(of: commands) {
+            step.output.proposal = .refused(refusal)
+            return
+        }
         let start = log.last.index.next
         for command in commands {
             log.append(LogEntry(term: durable.term, index: log.last.index.next, command: command))
@@ -134,12 +171,12 @@ extension RaftNode {
         return isTooLong ? .tooLong(limit: limits.commandBytes) : nil
     }
 
-    /// Whether this leader should append an entry without a command, because it does not know yet
-    /// which earlier entries are committed (§8).
+    /// Whether this leader should append an empty entry in order to find out which earlier entries
+    /// are committed (§8).
     ///
-    /// A cluster that only elects writes nothing: all logs are empty, and no such entry is needed.
-    /// The leader's own log is not enough to tell, because a follower may have an entry that only a
-    /// later one can replace.
+    /// A cluster that is used only for leader election has empty logs and needs no such entry, so
+    /// it never writes to its logs. It is not enough for the leader's own log to be empty, though.
+    /// A follower may have a leftover entry, which only a newer entry can replace.
     public var lacksOwnEntry: Bool {
         guard log.last.term < durable.term, isLeader, let leader = role.leader,
             leader.transfer == nil
@@ -147,20 +184,29 @@ extension RaftNode {
         return log.last.index > .zero || leader.followers.contains(where: \.isAhead)
     }
 
-    mutating func stepDown(_ loss: StepDownReason, _ step: inout Step) {
-        step.observe(.leadershipLost(durable.term, loss))
+    /// Gives up the leadership for the given reason, and becomes a follower in the same term.
+    mutating func stepDown(_ reason: StepDownReason, _ step: inout Step) {
+        step.observe(.leadershipLost(durable.term, reason))
         becomeFollower(&step)
     }
 
-    /// The slowest recent round trip to a follower; `nil` if this peer knows none.
+    /// Returns the slowest recent round trip to a follower.
+    ///
+    /// The result is `nil` if this peer is not the leader, or if the follower has not replied yet.
     public func roundTrip(to follower: NodeID) -> Duration? { role.leader?[follower]?.roundTrip }
 
-    /// When a majority was last in contact; the election counts, because a majority voted.
+    /// Returns when the leader was last in contact with a majority of the members.
+    ///
+    /// Until a majority has answered a heartbeat, the election counts as the last contact, because
+    /// a majority voted in it.
     func quorumContact(of leader: Leader, at now: Instant) -> Instant {
         answeredByMajority(leader, at: now) ?? leader.since
     }
 
-    /// When the newest round was sent that a majority answered; `nil` if none was.
+    /// Returns when the leader sent the most recent round of heartbeats that a majority has
+    /// answered.
+    ///
+    /// The result is `nil` if no majority has answered in this term.
     func answeredByMajority(_ leader: Leader, at now: Instant) -> Instant? {
         let followers = leader.followers
         return membership.reached(among: followers.count + 1) { index in
@@ -169,24 +215,28 @@ extension RaftNode {
     }
 }
 
-/// The outcome of a proposed command.
+/// The immediate result of proposing a command.
 public enum ProposalOutcome: Hashable, Sendable {
-    /// The command is at this position in the leader's log.
+    /// The leader has appended the command to its log at this position.
     ///
-    /// It is committed once ``Output/Promises/committed`` has an entry of exactly this position. If
-    /// the entry at this index has another term, the command is lost.
+    /// The command is committed once ``Output/Promises/committed`` contains an entry with exactly
+    /// this index and term. If the committed entry at this index has a different term, the command
+    /// was lost.
     case appended(LogPosition)
 
-    /// The command is not in the log, and never will be.
+    /// The command was not appended to the log, and will never be committed.
     case refused(ProposalRefusal)
 }
 
-/// Why a peer refuses a proposed command.
+/// The reason why a peer refused a proposed command.
 public enum ProposalRefusal: Hashable, Sendable {
-    /// Only a leader accepts commands (§5.3); this is the known leader, if any.
+    /// This peer is not the leader, and only the leader accepts commands (§5.3).
+    ///
+    /// The associated value is the current leader, or `nil` if this peer knows of none.
     case notLeader(NodeID?)
-    /// The leader hands over to this peer, and accepts no commands (dissertation §3.10).
+    /// The leader is transferring its leadership to the given peer, and accepts no commands in the
+    /// meantime (dissertation §3.10).
     case transferUnderWay(to: NodeID)
-    /// The command is longer than this many bytes, the most that fits into a request.
+    /// The command is longer than `limit` bytes, which is the most that fits into one request.
     case tooLong(limit: Int)
 }

@@ -1,43 +1,49 @@
-/// A reply of a follower that has to wait until the acknowledged entries are on its disk.
+/// A follower's reply to AppendEntries that is deferred until the new entries are on the follower's
+/// disk.
 struct OwedReply: Hashable, Sendable {
-    /// The newest request.
+    /// The most recent of the requests that the reply will answer.
     let request: HeldRequest
 
-    /// The last entry that the reply will acknowledge.
+    /// The index of the last entry that the reply will acknowledge.
     let last: LogIndex
 
-    /// Since when the leader has had no reply.
+    /// The time since which the leader has been waiting for a reply.
     let since: Instant
 }
 
 extension RaftNode {
-    /// The last entry up to which this peer's log is certainly on its disk.
+    /// The index up to which this peer's log is certain to be on disk.
     ///
-    /// Entries that an unsaved change replaces do not count, even if an earlier change wrote the
-    /// same entries: in between, the disk may hold others.
+    /// An entry does not count while a pending change will rewrite it, even if an earlier change
+    /// saved an identical entry. Until the pending change is saved, the disk may hold a different
+    /// entry at that index.
     package var persisted: LogIndex {
         unsaved.lazy.compactMap(\.firstIndex).min()?.previous ?? log.last.index
     }
 
-    /// Whether the term, the vote or the voting rights may not be on the disk yet.
+    /// Whether a change to the term, the vote or the voting rights is still waiting to be saved.
     package var isSavingState: Bool { unsaved.contains { $0.state != nil } }
 
+    /// Whether this peer has cast a vote in the current term that may not be on disk yet.
     var isSavingVote: Bool { durable.vote != nil && isSavingState }
 
-    /// How many unsaved changes of the log a peer tells apart: far more than a flush gathers.
+    /// The maximum number of pending log changes that a peer tracks separately.
+    ///
+    /// This is far more than normally accumulate during one flush.
     private static let mostUnsaved = 256
 
-    /// Remembers a change until it is on the disk.
+    /// Adds a change to the list of changes that are waiting to be saved.
     ///
-    /// A leader whose disk hangs goes on, because its followers are a majority without it. So beyond
-    /// the limit, changes of the log are merged, and count as saved with the last of them.
+    /// A leader whose disk hangs keeps working, because its followers form a majority without it.
+    /// To keep the list from growing without limit, log changes beyond `maximumUnsavedChanges` are
+    /// merged. Merged changes count as saved when the last of them is saved.
     mutating func noteUnsaved(_ change: DurableChange) {
         guard unsaved.count >= Self.mostUnsaved, change.state == nil, unsaved.last?.state == nil
         else { return unsaved.append(change) }
         unsaved.append(.outline(of: [unsaved.removeLast(), change], numbered: change.number))
     }
 
-    /// Gives a change a number that no other change has, and remembers it until it is saved.
+    /// Assigns a unique number to a change, and tracks the change until it is saved.
     mutating func beginSaving(_ change: consuming DurableChange) -> DurableChange {
         changeCount += 1
         change.number = changeCount
@@ -45,16 +51,26 @@ extension RaftNode {
         return change
     }
 
-    /// Counts this peer's own vote and its own entries, because they are on its disk.
+    /// Handles the report that a change, and every change before it, has been saved to disk.
+    ///
+    /// Only now does a candidate count its own vote, a leader count its own entries, or a follower
+    /// acknowledge new entries.
     mutating func notePersisted(_ change: DurableChange, _ step: inout Step) {
-        let last =
-            change.number.map { number in unsaved.lastIndex { $0.number ?? 0 <= number } }
-            ?? unsaved.firstIndex(of: change)
+        let last: Int? =
+            if let number = change.number {
+                unsaved.lastIndex { pending in
+                    let pendingNumber = pending.number ?? 0
+                    return pendingNumber <= number
+                }
+            } else {
+                unsaved.firstIndex(of: change)
+            }
         guard let last else { return }
         let saved = unsaved[...last]
         unsaved.removeFirst(saved.count)
         if change.isWithoutLog, saved.contains(where: { $0.log != nil }) {
-            // A disk may be full for days, so keep no copy of the entries.
+            // The disk was full, so the entries are still unsaved. That can last for days, so
+            // remember only where they start instead of keeping a copy.
             unsaved.insert(.outline(of: saved, numbered: change.number), at: 0)
         }
         if durable.vote != nil, saved.contains(where: { $0.state != nil }), !isSavingVote {
@@ -65,11 +81,13 @@ extension RaftNode {
         sendOwedReply(&step)
     }
 
-    /// Continues after this peer's vote is on its disk: a candidate may win now.
+    /// Continues the election now that this peer's vote is on disk.
+    ///
+    /// A candidate may win at this point, because its own vote now counts.
     private mutating func noteSavedVote(_ step: inout Step) {
         switch role {
         case .follower(let follower):
-            // The vote leaves only now, and its candidate gets the time to win.
+            // The vote is sent only now, so give the candidate a full election timeout to win.
             role.follower?.timer.deadline = max(
                 follower.timer.deadline, step.now + timing.electionTimeout.lowerBound)
         case .candidate:
@@ -79,8 +97,12 @@ extension RaftNode {
         }
     }
 
-    /// Plans to acknowledge new entries when they are on the disk, with one reply for each flush,
-    /// or earlier if the leader would lose its lease.
+    /// Defers the acknowledgement of new entries until they are on disk, so that the leader gets
+    /// one reply for each flush.
+    ///
+    /// If the leader has already waited for half a heartbeat interval, the follower also replies
+    /// immediately with what it has saved so far. Otherwise a slow disk would cost the leader its
+    /// lease.
     mutating func oweReply(upTo last: LogIndex, _ step: inout Step) {
         guard let following = role.follower?.following else { return }
         let since = following.owed?.since ?? step.now
@@ -98,9 +120,10 @@ extension RaftNode {
         acknowledge(upTo: owed.last, to: following.leader, &step)
     }
 
-    /// Tells the leader up to which entry this peer's disk matches the leader's log.
+    /// Tells the leader up to which entry this follower's disk matches the leader's log.
     ///
-    /// To an earlier version, a success means that the disk has everything that was sent.
+    /// The reply is a success only if it covers the entry at `last`, because a leader that runs an
+    /// earlier release takes a success to mean that everything it sent has been saved.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
         let saved = min(persisted, max(last, role.follower?.following?.agreed ?? last))
         let match = min(saved, lastAcceptable ?? saved)

@@ -1,10 +1,10 @@
-/// A snapshot that arrives piece by piece.
+/// A snapshot that a follower is assembling from the pieces that the leader sends.
 struct IncomingSnapshot: Hashable, Sendable {
     let last: LogPosition
     let total: Int
     private(set) var data: [UInt8] = []
 
-    /// Pieces that overtook earlier ones, by their offsets.
+    /// The pieces that arrived out of order, keyed by their offsets.
     private(set) var early: [Int: [UInt8]] = [:]
 
     init(last: LogPosition, total: Int) {
@@ -12,7 +12,9 @@ struct IncomingSnapshot: Hashable, Sendable {
         self.total = total
     }
 
-    /// Adds a piece, and returns whether it was the next one in order.
+    /// Adds a piece to the snapshot, and returns whether it was the next piece in order.
+    ///
+    /// A piece that arrives too early is buffered until the pieces before it have arrived.
     mutating func add(_ piece: SnapshotPiece) -> Bool {
         guard piece.offset == data.count else {
             let isUseful = piece.offset > data.count && !piece.bytes.isEmpty
@@ -29,16 +31,21 @@ struct IncomingSnapshot: Hashable, Sendable {
 
 // The leader's side.
 extension RaftNode {
-    /// The snapshot that this follower needs, because the log no longer has its next entries; one
-    /// that is already on its way comes first.
+    /// Returns the snapshot to send to a follower, or `nil` if the log still has the entries that
+    /// the follower needs.
+    ///
+    /// A transfer that is in progress keeps its snapshot, even if the leader has taken a newer one
+    /// since.
     func neededSnapshot(of follower: Progress) -> Snapshot? {
         if case .snapshot(let transfer) = follower.flow { return transfer.snapshot }
         return follower.next <= log.base.index ? snapshot : nil
     }
 
-    /// Drops the transfer to a silent follower if a newer snapshot serves that follower better.
+    /// Abandons the snapshot transfer to an unresponsive follower if the leader has a newer
+    /// snapshot.
     ///
-    /// The bytes that the follower has are worth keeping only while the log continues their snapshot.
+    /// The transfer is kept if the follower already has part of the old snapshot and the leader's
+    /// log still has all the entries that follow it.
     func dropOutdatedTransfer(to follower: inout Progress, at now: Instant) {
         guard case .snapshot(let transfer) = follower.flow, !follower.isLive(at: now, timing),
             transfer.snapshot.last != snapshot?.last,
@@ -47,9 +54,13 @@ extension RaftNode {
         follower.flow = .probe(nil)
     }
 
-    /// "The server discards the entire log up through" the snapshot's last entry (§7).
+    /// Stores a snapshot of this peer's own state machine, and compacts the log.
+    ///
+    /// The server "discards the entire log up through" the snapshot's last entry (§7). A leader may
+    /// keep some of those entries for its slow followers.
     mutating func takeSnapshot(_ snapshot: Snapshot, _ step: inout Step) {
-        guard snapshot.last.index > self.snapshot?.last.index ?? log.base.index,
+        let coveredIndex = self.snapshot?.last.index ?? log.base.index
+        guard snapshot.last.index > coveredIndex,
             snapshot.last.index <= commitIndex, log.contains(snapshot.last)
         else { return }
         self.snapshot = snapshot
@@ -57,7 +68,10 @@ extension RaftNode {
         step.save(snapshot)
     }
 
-    /// The last entry without which no live follower would need the whole snapshot.
+    /// Returns the index up to which the log can be discarded without forcing a responsive follower
+    /// to download the snapshot.
+    ///
+    /// Slow followers are no longer considered once the log has grown to its size limit.
     private func dispensable(at now: Instant) -> LogIndex {
         guard let leader = role.leader, log.bytes < Log.longestTail else { return log.last.index }
         return liveFollowers(of: leader, now).map(\.settled).min() ?? log.last.index
@@ -66,8 +80,10 @@ extension RaftNode {
 
 // The follower's side.
 extension RaftNode {
-    /// InstallSnapshot, receiver implementation (Figure 13); the reply says how many bytes have
-    /// arrived without a gap.
+    /// Handles one piece of the leader's snapshot, following the receiver implementation of
+    /// InstallSnapshot (Figure 13).
+    ///
+    /// The reply tells the leader how many bytes have arrived without a gap.
     mutating func take(
         _ piece: SnapshotPiece, of last: LogPosition, from peer: NodeID, _ step: inout Step
     ) {
@@ -84,7 +100,9 @@ extension RaftNode {
         oweReply(upTo: last.index, &step)
     }
 
-    /// "Discard the entire log", and "reset state machine" (Figure 13, 7 and 8).
+    /// Replaces this peer's log and state machine with a complete snapshot.
+    ///
+    /// These are steps 7 and 8 of Figure 13: "Discard the entire log" and "Reset state machine".
     mutating func install(_ snapshot: Snapshot, _ step: inout Step) {
         incoming = nil
         self.snapshot = snapshot

@@ -1,20 +1,28 @@
-/// A snapshot on its way to a follower; while the follower answers, no newer one replaces it.
+/// The leader's state for sending a snapshot to one follower, piece by piece.
+///
+/// As long as the follower keeps replying, the transfer continues with the same snapshot even if
+/// the leader takes a newer one.
 struct SnapshotTransfer: Hashable, Sendable {
     let snapshot: Snapshot
 
-    /// Since when the leader has been sending its pieces, or sending them again.
+    /// When the transfer started, or was last restarted after a loss.
+    ///
+    /// Replies to earlier requests are ignored.
     var since: Instant
 
-    /// How many bytes the follower has, and when the leader learned that.
+    /// The number of bytes that the follower has confirmed.
     private var received = 0
+
+    /// When the leader last learned that `received` had increased.
     private var receivedAt = Instant.zero
 
-    /// The pieces in flight, in order.
+    /// The pieces that have been sent but not yet confirmed, in the order of their offsets.
     private var flights: [Flight] = []
 
-    /// Whether only one piece may be in flight, because its reply tells where to continue.
+    /// Whether the leader sends only one piece at a time, because it needs the reply to learn where
+    /// to continue.
     ///
-    /// A follower of an earlier version never sends that reply.
+    /// A follower that runs an earlier release never sends such a reply.
     private var isProbing = true
 
     private struct Flight: Hashable, Sendable {
@@ -29,15 +37,16 @@ struct SnapshotTransfer: Hashable, Sendable {
 
     var inFlight: Int { flights.count }
 
-    /// Whether the follower has confirmed any bytes.
+    /// Whether the follower has confirmed any part of the snapshot.
     var hasBegun: Bool { received > 0 }
 
-    /// The offset of the next piece.
+    /// The offset of the next piece to send.
     private var next: Int { flights.last?.end ?? received }
 
-    /// The next pieces, which count as sent.
+    /// Returns the pieces to send next, and records them as in flight.
     ///
-    /// A heartbeat is an empty piece. If the follower lacks the bytes before it, it says so.
+    /// If a heartbeat is due but no data may be sent, the result is one empty piece. The follower's
+    /// reply to that piece reveals whether any earlier bytes were lost.
     mutating func nextPieces(
         bytes: Int, asHeartbeat: Bool, within window: inout CongestionWindow, at now: Instant
     ) -> [SnapshotPiece] {
@@ -58,11 +67,13 @@ struct SnapshotTransfer: Hashable, Sendable {
             bytes: Array(snapshot.data[next...].prefix(bytes)))
     }
 
-    /// Notes how many bytes the follower had when it answered a request that left at `sent`, and
-    /// returns whether pieces were lost.
+    /// Records how many bytes the follower has confirmed, and returns whether its reply shows that
+    /// pieces were lost.
     ///
-    /// A reply without progress shows a loss only if the missing piece left no later than that
-    /// request. Fewer bytes than before show a restart, unless the reply was overtaken.
+    /// `sent` is the time at which the answered request was sent. A reply that shows no progress
+    /// indicates a loss only if the missing piece was sent no later than that request. A reply with
+    /// fewer bytes than before means that the follower has restarted, unless the reply is merely
+    /// older than the previous one.
     mutating func note(received bytes: Int, sentAt sent: Instant, at now: Instant) -> Bool {
         guard sent >= since, bytes <= snapshot.data.count else { return false }
         if bytes > received {
@@ -72,8 +83,8 @@ struct SnapshotTransfer: Hashable, Sendable {
             flights.removeAll { $0.end <= bytes }
             return false
         }
-        guard let known = bytes < received ? receivedAt : flights.first?.sent, sent >= known
-        else { return false }
+        let earliestConclusive = bytes < received ? receivedAt : flights.first?.sent
+        guard let earliestConclusive, sent >= earliestConclusive else { return false }
         received = bytes
         flights = []
         since = now
@@ -81,9 +92,10 @@ struct SnapshotTransfer: Hashable, Sendable {
         return true
     }
 
-    /// Replaces each instant by another date, and forgets when each piece left.
-    mutating func date(_ dating: Dating) {
-        since = dating(.request, since)
+    /// Replaces the start time by the result of `mapping`, and discards the times of individual
+    /// pieces, for the state-space explorer.
+    mutating func date(_ mapping: Dating) {
+        since = mapping(.request, since)
         receivedAt = .zero
         for index in flights.indices { flights[index].sent = .zero }
     }
