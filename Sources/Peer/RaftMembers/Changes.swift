@@ -1,22 +1,27 @@
 package import Raft
 
-/// What a leader does next about its members.
+/// The leader's next step towards changing the members, as computed by `MembershipPlanner`.
 struct ChangeStep: Hashable {
+    /// The action to take now, or `nil` if there is none.
     var decision: Decision?
 
-    /// What any change waits for.
+    /// The reason why a change cannot proceed yet, or `nil` if nothing is blocked.
     var wait: String?
 
-    /// Whether a leader that leaves keeps leading; `nil` if that stays as it is.
+    /// Whether a leader that is leaving the cluster should keep leading for now.
+    ///
+    /// The value is `nil` if the previous decision still applies.
     var keepsLeading: Bool?
 
     let now: Instant
 }
 
 extension MembersPolicy {
-    /// How long a change may wait for one reason before the log reports it.
+    /// How long a change may be blocked for the same reason before that reason is logged.
     private static let quietWait = Duration.seconds(3)
 
+    /// Updates the policy's state from a planned step, and returns the step's decision together
+    /// with any report that is due.
     mutating func follow(_ step: ChangeStep) -> [Decision] {
         keepsLeading = step.keepsLeading ?? keepsLeading
         var decisions = step.decision.map { [$0] } ?? []
@@ -29,7 +34,12 @@ extension MembersPolicy {
         return decisions
     }
 
-    /// Whether no change can be due; this is nearly always so, and must be quick to see.
+    /// Returns whether the leader has nothing to change, because its members already match the
+    /// cluster file.
+    ///
+    /// Differences in addresses and priorities count only if a majority of the peers has the same
+    /// values as the leader in their files. The result is nearly always true, so this check has to
+    /// be cheap.
     func isAsWished(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest) -> Bool {
         let peers = file.peers
         let members = node.record?.members ?? []
@@ -45,42 +55,49 @@ extension MembersPolicy {
                 isSame && members[index].address == peer.address
                 && members[index].priority == peer.priority
         }
-        // Behind routers, each file has addresses of its own, for good.
+        if isSame { return true }
+        // Behind NAT routers, each peer's cluster file permanently has different addresses.
         let layout = digest.layout
-        return isSame || 1 + contacts.values.count { $0.file?.layout == layout } <= peers.count / 2
+        let agreeingPeers = 1 + contacts.values.count { $0.file?.layout == layout }
+        return agreeingPeers <= peers.count / 2
     }
 
-    /// Whether a leader can end the fixed mode: all peers answer, each with a disk id.
+    /// Returns whether the leader can write the first membership record, because every peer is
+    /// replying with a disk id and has no record yet.
     func hasDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
-            guard let standing = contacts[peer]?.standing else { return false }
-            return standing.history == nil && node.hears(peer, at: now)
+            guard let header = contacts[peer]?.standing else { return false }
+            return header.history == nil && node.hears(peer, at: now)
         }
     }
 
-    /// Whether the node has the directory of an earlier version whose peer was alone.
+    /// Returns whether the node's data directory comes from a single-peer cluster of an earlier
+    /// release, which had no membership record.
     ///
-    /// That peer needs a history before it meets newcomers, which may have founded a cluster.
+    /// Such a peer needs a record and a cluster id before it meets any newcomers, because they may
+    /// have bootstrapped a cluster of their own.
     package func needsSoleRecord(_ node: RaftNode, remembered members: [NodeID]) -> Bool {
         !node.hasRecord && node.disk != nil && members == [node.id]
             && node.durable.votingRights != nil && node.storage == .writable
     }
 
-    /// The first record of such a peer.
+    /// Returns a first membership record that lists this peer as the only member.
     package func soleRecord(
-        of node: RaftNode, _ circumstances: Circumstances,
+        of node: RaftNode, _ context: Circumstances,
         using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
-        let own = circumstances.file.peers.filter { $0.id == node.id }
-        return Outlook(self, node, circumstances).firstRecord(of: own, using: &generator)
+        let own = context.file.peers.filter { $0.id == node.id }
+        return Outlook(self, node, context).firstRecord(of: own, using: &generator)
     }
 }
 
-// A leader moves the members to those of its file, through a joint consensus (§6).
+// A leader changes the members to those in its cluster file, by way of a joint consensus (§6).
 extension Outlook {
-    /// How long a new peer must have answered, so that one that keeps crashing does not get a vote.
+    /// How long a new peer must have been replying before it gets a vote, so that a peer that keeps
+    /// crashing does not become a member.
     private static let probation = Duration.seconds(2)
 
+    /// Returns a cluster's first membership record, with a new random cluster id.
     func firstRecord(
         of peers: [ClusterFile.Peer], using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
@@ -90,24 +107,26 @@ extension Outlook {
             members: peers.compactMap(member).sorted { $0.id < $1.id })
     }
 
-    /// Begins the next change if one is possible.
+    /// Returns the step that starts to bring the members in line with the cluster file, or that
+    /// says why the change has to wait.
     func nextChange() -> ChangeStep {
         guard let record = node.record else { return ChangeStep(now: now) }
         var next = record
-        var wait = followFile(&next)
+        var reason = followFile(&next)
         if Set(file.ids) != Set(record.ids) {
-            let obstacle = obstacleToIDs(after: record)
-            if obstacle == nil {
+            let idBlocker = obstacleToIDs(after: record)
+            if idBlocker == nil {
                 let newcomers = file.peers.filter { !record.ids.contains($0.id) }
                 next.replaceMembers(keeping: file.ids, adding: newcomers.compactMap(member))
             }
-            wait = obstacle ?? wait
+            reason = idBlocker ?? reason
         }
-        guard next != record else { return ChangeStep(wait: wait, now: now) }
-        return stepToCommit(record) ?? ChangeStep(decision: .write(next), wait: wait, now: now)
+        guard next != record else { return ChangeStep(wait: reason, now: now) }
+        return stepToCommit(record) ?? ChangeStep(decision: .write(next), wait: reason, now: now)
     }
 
-    /// Ends a joint consensus or a recovery if that is possible.
+    /// Returns the step that completes a joint consensus or a recovery from a lost majority, or
+    /// that says why it cannot be completed yet.
     func endOfChange() -> ChangeStep {
         guard let record = node.record else { return ChangeStep(now: now) }
         if let step = stepToCommit(record) { return step }
@@ -116,23 +135,25 @@ extension Outlook {
             return ChangeStep(decision: .write(record.settled(keepingNew: stays)), now: now)
         }
         let hasSuccessor = !node.successors(at: now).isEmpty
-        // A leader that gave up its priority too early could not serve after another election.
+        // Keep leading while the successors lag. A leader that gave up its priority too early could
+        // not run the service after another election.
         if hasSuccessor, !node.mustHandOver, node.upToDateSuccessor(at: now) == nil {
-            let wait = "peer \(node.id) leaves, but the peers that stay lag behind its log"
-            return ChangeStep(wait: wait, keepsLeading: true, now: now)
+            let reason = "peer \(node.id) leaves, but the peers that stay lag behind its log"
+            return ChangeStep(wait: reason, keepsLeading: true, now: now)
         }
-        let wait = "peer \(node.id) leaves, and no peer that stays has taken over yet"
+        let reason = "peer \(node.id) leaves, and no peer that stays has taken over yet"
         return ChangeStep(
-            wait: hasSuccessor ? wait : noSuccessorReason, keepsLeading: !hasSuccessor, now: now)
+            wait: hasSuccessor ? reason : noSuccessorReason, keepsLeading: !hasSuccessor, now: now)
     }
 
-    /// What must happen before the node replaces its record; `nil` if nothing must.
+    /// Returns the step that is needed to commit the current membership record, or `nil` if the
+    /// record is committed and may be replaced.
     private func stepToCommit(_ record: MembershipRecord) -> ChangeStep? {
         guard !node.mayReplaceRecord(at: now) else { return nil }
-        let again: Decision =
+        let rewrite: Decision =
             record.phase == .recovering ? .skipAhead(andWrite: record) : .write(record)
         return ChangeStep(
-            decision: node.hasOwnRecord ? nil : again,
+            decision: node.hasOwnRecord ? nil : rewrite,
             wait: "a majority has not saved the members and the log yet", now: now)
     }
 
@@ -140,15 +161,21 @@ extension Outlook {
         "peer \(node.id) leaves, but no peer that stays would lead; undrain one, or use the previous file"
     }
 
-    /// Whether a majority of the old members has a file that keeps this leader, which was to leave.
+    /// Returns whether the operator has reverted the removal of this leader.
+    ///
+    /// That is the case if the leader's cluster file lists the leader again, and a majority of the
+    /// old members has the same ids in their files.
     private func haveFilesGoneBack(from record: MembershipRecord) -> Bool {
         file.lists(node.id) && record.ids.count(where: agrees) > record.ids.count / 2
     }
 
-    /// Takes new disks, and the addresses and priorities that most files have; returns why a new disk
-    /// has to wait.
+    /// Updates `record` with replacement disks, and with the addresses and priorities that a
+    /// majority of the cluster files agrees on.
+    ///
+    /// Returns the reason why a replacement disk has to wait, or `nil` if none has to.
     private func followFile(_ record: inout MembershipRecord) -> String? {
-        // A disk that is no member has no say, or a machine that was replaced would vote for itself.
+        // Ignore the files of peers whose disks are not members. Otherwise a machine that was
+        // replaced could vote itself back in.
         let vacancies = node.membership.vacancies
         let layouts = file.ids.filter { answers($0) && !vacancies.contains($0) }
             .map { digest(of: $0)?.layout }
@@ -156,7 +183,7 @@ extension Outlook {
             layouts.count { $0 == layout } > file.peers.count / 2
         }
         let isAgreed = isMajority(circumstances.digest.layout)
-        var wait: String?
+        var reason: String?
         for (index, old) in record.members.enumerated() where old.votes {
             guard let listed = file[old.id] else { continue }
             let hasMoved = listed.address != old.address
@@ -166,20 +193,22 @@ extension Outlook {
                 record.members[index].address = listed.address
             }
             guard vacancies.contains(old.id), let new = member(listed) else { continue }
-            // Behind routers, each file has its own addresses, and no majority is against this one.
+            // Behind NAT routers, each file has different addresses. Then no majority contradicts
+            // this file, and the address is not disputed.
             let isDisputed =
                 layouts.contains(where: isMajority) || old.formerAddress == listed.address
-            let obstacle = obstacleToDisk(
+            let diskBlocker = obstacleToDisk(
                 of: old.id, isDisputed: hasMoved && !isAgreed && isDisputed)
-            if obstacle == nil { record.replaceDisk(of: old.id, by: new.disk) }
-            wait = wait ?? obstacle
+            if diskBlocker == nil { record.replaceDisk(of: old.id, by: new.disk) }
+            reason = reason ?? diskBlocker
         }
-        return wait
+        return reason
     }
 
-    /// Why a member's new disk cannot get its vote yet; `nil` if it can.
+    /// Returns the reason why a member's new disk cannot be given the member's vote yet, or `nil`
+    /// if it can.
     private func obstacleToDisk(of peer: NodeID, isDisputed: Bool) -> String? {
-        if let lack = lack(of: peer) { return lack }
+        if let reason = lack(of: peer) { return reason }
         guard !isDisputed, !circumstances.misplaced.contains(peer) else {
             return "most files have another address for the new disk of peer \(peer)"
         }
@@ -187,15 +216,17 @@ extension Outlook {
             ? nil : "too few members answer to give the new disk of peer \(peer) a vote"
     }
 
-    /// Why the ids of this leader's file cannot become the members yet; `nil` if they can.
+    /// Returns the reason why the peers in the leader's cluster file cannot become the members yet,
+    /// or `nil` if they can.
     ///
-    /// The files vote: afterwards a majority has this file, so no later leader goes back by itself.
+    /// A majority of the old members and a majority of the new members must have the same ids in
+    /// their own files. That keeps a later leader with an outdated file from undoing the change.
     private func obstacleToIDs(after record: MembershipRecord) -> String? {
-        if let mistake = file.mistake(after: record) { return mistake }
+        if let error = file.mistake(after: record) { return error }
         let wanted = file.ids
         let old = record.ids
         let new = wanted.filter { !old.contains($0) }
-        if let lack = new.lazy.compactMap(lack).first { return lack }
+        if let reason = new.lazy.compactMap(lack).first { return reason }
         let staying = wanted.count { agrees($0) && !node.membership.vacancies.contains($0) }
         guard node.membership.isQuorum(where: agrees), staying > wanted.count / 2 else {
             guard let peer = (old + wanted).filter({ answers($0) && !agrees($0) }).min() else {
@@ -203,10 +234,11 @@ extension Outlook {
             }
             return "peer \(peer) has other ids in its file than peer \(node.id), the leader"
         }
-        // A peer says whether it would lead only when it is a member.
+        // Only members report whether they are willing to lead, so assume that the newcomers are.
         let successors = node.successors(at: now) + new
         let hasLeader = file.peers.contains {
-            $0.id == node.id || $0.priority > 0 && successors.contains($0.id)
+            if $0.id == node.id { return true }
+            return $0.priority > 0 && successors.contains($0.id)
         }
         guard hasLeader else { return noSuccessorReason }
         return new.first(where: isOnProbation).map { "peer \($0) has not answered for 2 s yet" }
@@ -217,21 +249,23 @@ extension Outlook {
         return now < contact.since + Self.probation || now >= contact.heard + node.shortestBreak
     }
 
-    /// What a peer lacks to get a vote; `nil` if it lacks nothing.
+    /// Returns the reason why a peer has not caught up with the leader's log, or `nil` if it has
+    /// caught up.
     private func lack(of peer: NodeID) -> String? {
         guard !node.hasCaughtUp(peer, at: now) else { return nil }
         if circumstances.mistimed.contains(peer) { return "peer \(peer) has another timing" }
         guard policy.wasHeard(peer, by: node, at: now) else {
             return "peer \(peer) does not answer"
         }
-        guard let standing = digest(of: peer)?.standing else {
+        guard let header = digest(of: peer)?.standing else {
             return "peer \(peer) runs an earlier version"
         }
-        return standing.history == node.record?.history
+        return header.history == node.record?.history
             ? "peer \(peer) is getting the log" : "peer \(peer) has another history"
     }
 
-    /// Whether a peer answers, and has the same ids in its file as this one.
+    /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's
+    /// file.
     private func agrees(_ peer: NodeID) -> Bool {
         answers(peer) && digest(of: peer)?.hasSameIDs(as: circumstances.digest) == true
     }

@@ -1,15 +1,18 @@
 package import Raft
 package import RaftAddress
 
-/// The part of `cluster.json` that a reload applies: the members as the operator wishes them.
+/// The part of `cluster.json` that a reload can change, which describes the members that the
+/// operator wants.
 package struct ClusterFile: Hashable, Sendable {
     package struct Peer: Hashable, Sendable {
         package let id: NodeID
 
-        /// Its configured address, for people and commands.
+        /// The peer's address as it is written in the file, which is the form that is shown to
+        /// operators and passed to commands.
         package let address: String
 
-        /// The endpoint of that address; `nil` if it is a name that must be looked up.
+        /// The socket address to which `address` refers, or `nil` if `address` is a host name that
+        /// has to be looked up.
         package let endpoint: SocketAddress?
 
         package let priority: Int
@@ -26,8 +29,15 @@ package struct ClusterFile: Hashable, Sendable {
     }
 
     package var peers: [Peer]
+
+    /// Whether a follower probes a leader whose heartbeat is late.
     package var isProbing: Bool
+
+    /// Whether a leader hands over to a healthy peer that has a higher priority.
     package var isPreempting: Bool
+
+    /// Whether the peers may bootstrap a new cluster, or recover from a lost majority, without an
+    /// operator.
     package var mayBootstrap: Bool
 
     package init(peers: [Peer], isProbing: Bool, isPreempting: Bool, mayBootstrap: Bool = true) {
@@ -55,7 +65,10 @@ package struct ClusterFile: Hashable, Sendable {
             isPreempting: isPreempting)
     }
 
-    /// Why this file can never become the membership; `nil` if it can.
+    /// Returns the reason why the peers in this file can never become the members, or `nil` if they
+    /// can.
+    ///
+    /// If a membership record is given, the file must keep at least one of its members.
     package func mistake(after record: MembershipRecord?) -> String? {
         guard peers.contains(where: { $0.priority > 0 }) else {
             return "all peers of the file have priority 0, so none of them could lead"

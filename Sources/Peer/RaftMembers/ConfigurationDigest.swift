@@ -1,53 +1,60 @@
 package import Raft
 
-/// A short digest of a peer's `cluster.json`, so that peers with different files notice it.
+/// A short hash of a peer's `cluster.json`, which peers exchange in order to notice that their
+/// files differ.
 ///
-/// It guards against mistakes, not against attackers (FNV-1a, Fowler, Noll and Vo).
+/// The hash is FNV-1a (Fowler, Noll and Vo). It protects against accidents, not against attackers.
 package struct ConfigurationDigest: Hashable, Sendable {
-    /// The part that safety depends on: the ids and the timing.
+    /// The hash of the settings that safety depends on, which are the peer ids and the timing.
     ///
-    /// It has 16 hexadecimal digits: two for the number of peers, six for their ids, eight for the
-    /// timing.
+    /// It consists of 16 hexadecimal digits: two for the number of peers, six for their ids, and
+    /// eight for the timing.
     package let safety: String
 
-    /// Everything else that all peers should agree on: addresses, priorities, probing.
+    /// The hash of the other settings that all peers should agree on, such as addresses, priorities
+    /// and probing.
     ///
-    /// 8 hexadecimal digits.
+    /// It consists of 8 hexadecimal digits.
     package let layout: String
 
-    /// The sender's disk and membership; `nil` from an earlier version, and for a file alone.
+    /// The disk id and the membership record version of the peer that sent this digest.
+    ///
+    /// The value is `nil` if the sender runs an earlier release, or if the digest describes only a
+    /// file.
     package var standing: Standing?
 
-    /// The digest of these members with this timing.
+    /// Creates a digest from the members, the timing, and the text of the remaining settings.
     ///
     /// - Parameters:
-    ///   - membership: The ids.
-    ///   - timing: The heartbeat and the election timeout.
-    ///   - layout: All other settings, one per line, in an order that does not depend on the file.
+    ///   - membership: The members, of which only the ids are hashed.
+    ///   - timing: The heartbeat interval and the election timeout.
+    ///   - layout: All other settings, one per element, in an order that does not depend on their
+    ///     order in the file.
     package init(_ membership: Membership, _ timing: Timing, layout: [String]) {
         let ids = membership.members.map { "\($0)" }.joined(separator: ",")
-        let spans = [
+        let durations = [
             timing.heartbeatInterval, timing.electionTimeout.lowerBound,
             timing.electionTimeout.upperBound,
         ].map { "\($0.microseconds)" }.joined(separator: ",")
         safety =
             hexadecimal(UInt64(membership.members.count), digits: 2)
-            + hexadecimal(fnv1a(ids), digits: 6) + hexadecimal(fnv1a(spans), digits: 8)
+            + hexadecimal(fnv1a(ids), digits: 6) + hexadecimal(fnv1a(durations), digits: 8)
         self.layout = hexadecimal(fnv1a(layout.joined(separator: "\n")), digits: 8)
     }
 
-    /// The digest of these members, at these addresses, with this timing.
+    /// Creates the digest of a cluster file from its settings.
     ///
     /// - Parameters:
-    ///   - membership: The ids and the priorities.
-    ///   - timing: The heartbeat, the election timeout and the probing.
-    ///   - addresses: The addresses of the members, as they are configured.
-    ///   - isPreempting: Whether a leader hands over to a healthy peer of higher priority.
+    ///   - membership: The ids and the priorities of the members.
+    ///   - timing: The heartbeat interval, the election timeout, and whether probing is on.
+    ///   - addresses: The addresses of the members, as they are written in the file.
+    ///   - isPreempting: Whether a leader hands over to a healthy peer that has a higher priority.
     package init(
         _ membership: Membership, _ timing: Timing, addresses: [NodeID: String],
         isPreempting: Bool
     ) {
-        // Default values are left out, so that a file of an earlier version has the same digest.
+        // Default values are omitted, so that the same file has the same digest in earlier
+        // releases.
         let lines = membership.members.map { id in
             let priority = membership.priority(of: id)
             let isDefault = priority == Membership.defaultPriority
@@ -58,7 +65,8 @@ package struct ConfigurationDigest: Hashable, Sendable {
             layout: lines + ["probing \(timing.isProbing)"] + (isPreempting ? ["preempt"] : []))
     }
 
-    /// A digest from a datagram; `nil` if no peer writes such a digest.
+    /// Creates a digest from the two hashes in a datagram, or returns `nil` if either hash is
+    /// malformed.
     package init?(safety: String, layout: String) {
         guard safety.isHexadecimal(digits: 16), layout.isHexadecimal(digits: 8) else { return nil }
         self.safety = safety
@@ -70,22 +78,25 @@ extension ConfigurationDigest {
     /// The number of peers in the configuration.
     package var peerCount: Int { Int(safety.prefix(2), radix: 16) ?? 0 }
 
-    /// Whether both files say the same, whatever the standings are.
+    /// Returns whether the two digests describe the same settings, ignoring their membership
+    /// headers.
     package func isSameFile(as other: ConfigurationDigest) -> Bool {
         safety == other.safety && layout == other.layout
     }
 
-    /// Whether both files have the same ids.
+    /// Returns whether the two cluster files list the same peer ids.
     package func hasSameIDs(as other: ConfigurationDigest) -> Bool {
         safety == other.safety || safety.utf8.prefix(8).elementsEqual(other.safety.utf8.prefix(8))
     }
 
-    /// Whether both files have the same heartbeat and the same election timeout.
+    /// Returns whether the two cluster files have the same heartbeat interval and election timeout.
     package func hasSameTiming(as other: ConfigurationDigest) -> Bool {
         safety == other.safety || safety.utf8.suffix(8).elementsEqual(other.safety.utf8.suffix(8))
     }
 
-    /// How another configuration differs from this one in what safety depends on; `nil` if both may
+    /// Describes how another peer's ids or timing differ from this peer's.
+    ///
+    /// The result is `nil` if the ids and the timing are the same, so that the two peers can safely
     /// work together.
     package func difference(of other: ConfigurationDigest) -> String? {
         guard other.safety != safety else { return nil }
@@ -98,12 +109,12 @@ extension ConfigurationDigest {
     }
 }
 
-/// FNV-1a of 64 bits.
+/// Returns the 64-bit FNV-1a hash of a string.
 private func fnv1a(_ text: String) -> UInt64 {
     text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
 }
 
-/// The lowest hexadecimal digits of a number.
+/// Returns the least significant hexadecimal digits of a number, padded with zeros.
 private func hexadecimal(_ number: UInt64, digits: Int) -> String {
     let text = String(number, radix: 16)
     return String(repeating: "0", count: max(0, digits - text.count)) + text.suffix(digits)

@@ -1,21 +1,30 @@
 package import Raft
 package import RaftAddress
 
-/// What a peer of the file or of the record has said about itself since its disk last changed.
+/// What another peer has reported about itself since its disk last changed.
+///
+/// The policy keeps a contact for each peer in the cluster file or the membership record that it
+/// has heard from.
 package struct Contact: Hashable, Sendable {
-    /// Its file and its standing; `nil` from the earliest version.
+    /// The digest of the peer's cluster file, including the peer's membership header.
+    ///
+    /// The value is `nil` if the peer runs the earliest release, which sends no digest.
     var file: ConfigurationDigest?
 
+    /// The address from which the peer's latest datagram came.
     package internal(set) var source: SocketAddress
 
-    /// When it was last heard, and since when without a break.
+    /// When a datagram from the peer last arrived.
     var heard: Instant
+
+    /// The time since which the peer has been heard without a long silence.
     var since: Instant
 
-    /// When it last answered a probe, and how.
+    /// The peer's latest reply to a probe, or `nil` if it has not replied to one.
     var probed: Probed?
 
-    /// Until when it counts as a leader, of whatever history.
+    /// The time until which the peer is assumed to be a leader, whether of this cluster or of
+    /// another one.
     var leadsUntil = Instant.zero
 
     struct Probed: Hashable {
@@ -25,34 +34,42 @@ package struct Contact: Hashable, Sendable {
 
     package var standing: Standing? { file?.standing }
 
-    /// Notes what the peer says; an AppendEntries has no version, so the last one stays.
+    /// Updates the contact from a datagram that has just arrived.
+    ///
+    /// An AppendEntries request carries no record version, so the previously reported version is
+    /// kept in that case.
     fileprivate mutating func hear(
-        _ told: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ gap: Duration
+        _ reported: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ gap: Duration
     ) {
         if now >= heard + gap { since = now }
         self.source = source
         heard = now
-        var told = told
-        if told?.standing?.version == nil, told?.standing?.history == standing?.history,
+        var reported = reported
+        if reported?.standing?.version == nil, reported?.standing?.history == standing?.history,
             standing != nil
         {
-            told?.standing = standing
+            reported?.standing = standing
         }
-        file = told
+        file = reported
     }
 }
 
-/// What a datagram of a peer's address says about the machine there.
+/// The result of comparing the disk id in a datagram with the disk id that was last seen for its
+/// sender.
 package enum Meeting: Hashable, Sendable {
+    /// The datagram comes from the same disk as the sender's previous datagram.
     case sameDisk
-    /// The peer is heard for the first time, or with another disk than before.
+    /// This is the first datagram from the peer, or the peer now has a different disk.
     case otherDisk
-    /// It is another disk under the id of a member that still answers elsewhere, so it is ignored.
+    /// The datagram comes from a second disk that uses the id of a member, and should be ignored.
+    ///
+    /// The member itself is still replying from another address.
     case twin
 }
 
 extension MembersPolicy {
-    /// Notes what a peer says about itself.
+    /// Records the digest and the source address of a datagram from a peer, and returns whether the
+    /// peer's disk has changed.
     package mutating func meet(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress, _ node: RaftNode,
         _ now: Instant
@@ -73,14 +90,18 @@ extension MembersPolicy {
         return .otherDisk
     }
 
-    /// Notes a message of a peer that this one has met, whether or not the node admits it.
+    /// Records whether a message shows its sender to be a leader, and remembers probe replies from
+    /// this cluster.
+    ///
+    /// Call this for every message whose sender has a contact, even if the node ignores the
+    /// message.
     package mutating func note(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, _ node: RaftNode,
+        _ message: Message, from peer: NodeID, _ header: Standing?, _ node: RaftNode,
         _ now: Instant
     ) {
         if message.isFromLeader { contacts[peer]?.leadsUntil = now + Self.sightingSpan }
-        guard let standing, node.hasRecord, !node.awaitsRecordSave,
-            node.sharesHistory(with: peer, standing)
+        guard let header, node.hasRecord, !node.awaitsRecordSave,
+            node.sharesHistory(with: peer, header)
         else { return }
         if !foreigners.isEmpty { foreigners[peer] = nil }
         if case .probeReply(let reply) = message {
@@ -88,34 +109,41 @@ extension MembersPolicy {
         }
     }
 
-    /// Forgets the peers that are neither in the file nor in the record.
+    /// Forgets every peer except those in `ids`, which are the peers of the cluster file and the
+    /// membership record.
     package mutating func keepContacts(with ids: [NodeID]) {
         contacts = contacts.filter { ids.contains($0.key) }
         foreigners = foreigners.filter { ids.contains($0.key) }
     }
 
+    /// Returns whether a datagram from `peer` has arrived within the maximum election timeout.
     package func wasHeard(_ peer: NodeID, by node: RaftNode, at now: Instant) -> Bool {
         contacts[peer].map { now < $0.heard + node.patience } ?? false
     }
 
-    /// Whether a member answers with its own disk.
+    /// Returns whether a member is responsive and has the disk that the membership record lists for
+    /// it.
+    ///
+    /// This peer itself counts only if it has the right to vote.
     func isPresent(_ peer: NodeID, to node: RaftNode, at now: Instant) -> Bool {
         let isOwn = peer == node.id
         let disk = isOwn ? node.disk : contacts[peer]?.standing?.disk
-        return node.record?.counts(peer, disk: disk) == true
-            && (isOwn ? node.mayVote : wasHeard(peer, by: node, at: now))
+        guard node.record?.counts(peer, disk: disk) == true else { return false }
+        return isOwn ? node.mayVote : wasHeard(peer, by: node, at: now)
     }
 }
 
 extension RaftNode {
-    /// How long a peer counts as answering after it was heard.
+    /// How long a peer is considered responsive after its last datagram arrived.
     package var patience: Duration { timing.electionTimeout.upperBound }
 
-    /// The silence after which a new peer's probation begins again.
+    /// How long a new peer may be silent before its probation starts again.
     ///
-    /// A long election timeout exceeds the whole probation, so a dead peer would pass it.
+    /// A new peer must reply for a probation period before it gets a vote. The silence is limited
+    /// to six heartbeat intervals, because a long election timeout would exceed that whole period,
+    /// and then even a dead peer would pass.
     var shortestBreak: Duration {
-        // Every datagram needs this, and the multiplication of `Duration` is slow.
+        // This runs for every datagram, and multiplying a `Duration` directly is slow.
         min(patience, Duration(attoseconds: timing.heartbeatInterval.attoseconds * 6))
     }
 }

@@ -1,40 +1,58 @@
 package import Raft
 
-/// The reply to an operator who asks for a recovery.
+/// The reply to an operator's request to recover from a lost majority.
 package enum RecoveryReply: Hashable, Sendable {
+    /// The recovery starts with this membership record.
     case begins(MembershipRecord)
-    /// The recovery is under way already, or was made for this very request.
+    /// A recovery is already in progress, or has already been started for this same request.
     case underWay
+    /// The recovery is not possible, for the given reason.
     case refused(String)
 }
 
-// A recovery begins a new history, whose first election needs the vote of every remaining peer. So
-// the peer with the best log wins, and no remaining peer still serves the old history.
+// A recovery continues the cluster under a new cluster id, and its first election needs the vote of
+// every remaining peer. So the peer with the most up-to-date log wins, and no remaining peer still
+// serves the old cluster.
 extension MembersPolicy {
-    /// Recovers without an operator if nothing can be lost, or if no old disk can come back.
+    /// Starts a recovery without an operator if no committed entry can be lost, or if none of the
+    /// missing disks can come back.
+    ///
+    /// Only the peer with the lowest id in the cluster file does this.
     mutating func recoverUnattended(
-        _ node: RaftNode, _ circumstances: Circumstances,
+        _ node: RaftNode, _ context: Circumstances,
         using generator: inout some RandomNumberGenerator
     ) -> [Decision] {
-        let file = circumstances.file
-        guard hasListened(node, at: circumstances.now), node.mayVote, file.ids.min() == node.id,
-            let old = node.record, case let outlook = Outlook(self, node, circumstances),
-            let (isLossless, isNoneSilent) = outlook.lostMajority(of: old),
+        let file = context.file
+        guard hasListened(node, at: context.now), node.mayVote, file.ids.min() == node.id,
+            let old = node.record, case let planner = Outlook(self, node, context),
+            let (isLossless, isNoneSilent) = planner.lostMajority(of: old),
             isLossless || isNoneSilent
         else { return [] }
         guard file.mayBootstrap else { return reportRestraint(.awaitsRecover) }
-        // A silent member may have gone on alone, with terms of its own.
-        let record = outlook.recovery(
+        // A member that is merely silent may have continued on its own and reached later terms.
+        let record = planner.recovery(
             from: old, as: isLossless ? .regrouping : .recovering,
             jumpsTerms: !(isLossless && isNoneSilent), using: &generator)
         return [.recover(record)]
     }
 
-    /// Recovers because the operator says that these members are gone.
+    /// Starts a recovery because the operator has declared that the members in `gone` are lost for
+    /// good.
     ///
-    /// `nil` stands for all members that the file lacks.
+    /// If `gone` is `nil`, it stands for all members that the cluster file no longer lists.
+    ///
+    /// Suppose that peers 4 to 7 of a cluster of seven are destroyed. The logs of peers 1 and 2 end
+    /// at entry 100, and the log of peer 3 ends at entry 120 of the same term. The operator reduces
+    /// the cluster file to peers 1, 2 and 3, and runs `raftctl recover --gone 4,5,6,7`. The result
+    /// is a record with these three members and a new cluster id. With ordinary majorities, peers 1
+    /// and 2 could now elect peer 1 and lose entries 101 to 120. But the first election needs all
+    /// three votes, so only peer 3 can win.
+    ///
+    /// The term also jumps by at least a million. Even if the lost peers were only cut off and have
+    /// gone on electing leaders, the recovered cluster then has the higher terms in practice, and
+    /// therefore the higher fencing tokens.
     package mutating func recover(
-        gone: [NodeID]?, request: UInt64, _ node: RaftNode, _ circumstances: Circumstances,
+        gone: [NodeID]?, request: UInt64, _ node: RaftNode, _ context: Circumstances,
         using generator: inout some RandomNumberGenerator
     ) -> RecoveryReply {
         guard let old = node.record else {
@@ -44,54 +62,64 @@ extension MembersPolicy {
                     : "its cluster is fixed; see raftctl members")
         }
         guard request != recoveryRequest else { return .underWay }
-        noteSearch(of: node, circumstances.file, at: circumstances.now)
-        let outlook = Outlook(self, node, circumstances)
-        if let obstacle = outlook.obstacle(toDropping: gone, of: old) { return .refused(obstacle) }
-        guard !canElect(node, at: circumstances.now) else {
+        noteSearch(of: node, context.file, at: context.now)
+        let planner = Outlook(self, node, context)
+        if let reason = planner.obstacle(toDropping: gone, of: old) { return .refused(reason) }
+        guard !canElect(node, at: context.now) else {
             return old.isUnanimous ? .underWay : .refused("a majority is left")
         }
         recoveryRequest = request
         return .begins(
-            outlook.recovery(from: old, as: .recovering, jumpsTerms: true, using: &generator))
+            planner.recovery(from: old, as: .recovering, jumpsTerms: true, using: &generator))
     }
 
-    /// Whether the members that answer are sure to elect a leader.
+    /// Returns whether the responsive members are certain to be able to elect a leader.
     ///
-    /// A peer that has lost its log votes only for a log that may be gone with the majority.
+    /// A peer that has lost its log does not count. It votes only for a log that is as up to date
+    /// as the one it is waiting for, and that log may have been lost with the majority.
     func canElect(_ node: RaftNode, at now: Instant) -> Bool {
         node.record?.membership().isQuorum { peer in
             isPresent(peer, to: node, at: now) && hasWholeLog(peer, node)
         } ?? true
     }
 
-    /// Whether a peer's disk has every entry that it has acknowledged, as far as the peer has said.
+    /// Returns whether a peer's disk has every entry that the peer has acknowledged.
+    ///
+    /// For another peer, this is assumed unless its latest probe reply says otherwise.
     fileprivate func hasWholeLog(_ peer: NodeID, _ node: RaftNode) -> Bool {
         peer == node.id ? node.hasWholeLog : contacts[peer]?.probed?.reply.hasWholeLog != false
     }
 
-    /// Adds to the node's reply what a peer must know before it recovers, or drops a damaged log.
+    /// Adds to a probe reply the facts that its receiver needs before starting a recovery or
+    /// discarding a damaged log.
     package func complete(_ reply: inout Probe.Reply, of node: RaftNode, at now: Instant) {
         guard let record = node.record else { return }
-        // During a recovery, a new disk is a member before it has the log.
+        // During a recovery, a new disk becomes a member before it has received the log.
         if record.isUnanimous, reply.hasWholeLog != nil { reply.hasWholeLog = false }
         guard reply.isLeaderless else { return }
         if !node.hasWholeLog { reply.hasWholeLog = false }
-        reply.opposesRecovery =
-            livingMember(node, at: now) != nil || node.isMember && !hasListened(node, at: now)
+        let hearsMissingMember = livingMember(node, at: now) != nil
+        let isStillListening = node.isMember && !hasListened(node, at: now)
+        reply.opposesRecovery = hearsMissingMember || isStillListening
     }
 }
 
 extension Outlook {
-    /// How many earlier histories a record names; a peer that has missed more counts as foreign.
+    /// The maximum number of earlier cluster ids that a membership record lists.
+    ///
+    /// A peer that has missed more recoveries than this is treated as part of a different cluster.
     private static let mostAncestors = 32
 
-    /// How many lost members a record names: as many as a file can have.
+    /// The maximum number of lost members that a membership record lists, which equals the maximum
+    /// number of peers in a cluster file.
     private static let mostLost = 101
 
-    /// What is known about the missing majority; `nil` if none is missing, or if it is too early.
+    /// Assesses the risks of recovering, if the responsive members are not a majority.
     ///
-    /// `isLossless` says that the missing disks are too few to have committed anything. `isNoneSilent`
-    /// says that another disk answers at the address of each of them.
+    /// The result is `nil` if a majority is present, or if a recovery is not possible yet.
+    /// `isLossless` means that the missing disks are too few to have committed an entry on their
+    /// own. `isNoneSilent` means that a different disk is replying at the address of each missing
+    /// one.
     fileprivate func lostMajority(of record: MembershipRecord)
         -> (isLossless: Bool, isNoneSilent: Bool)?
     {
@@ -105,19 +133,22 @@ extension Outlook {
             && [record.ids, record.nextIDs].allSatisfy { half in
                 half.count { !isKept($0) || record[$0]?.part == .replacing } <= half.count / 2
             }
-        // Behind routers, each file has addresses of its own, so a move does not show.
+        // Behind NAT routers, each file has different addresses, so a move cannot be detected.
         let isBehindRouters = Set(file.ids.map { digest(of: $0)?.layout }).count == file.peers.count
-        // The old disk of a member that the files have moved may still run at its old address.
+        // If the cluster files give a member a new address, its old disk may still be running at
+        // the old address.
         func isAccountedFor(_ peer: NodeID) -> Bool {
+            guard file.lists(peer) else { return false }
             let isInPlace =
                 file[peer]?.address == record[peer]?.address
                 && !circumstances.misplaced.contains(peer)
-            return file.lists(peer) && (isKept(peer) || isBehindRouters || isInPlace)
+            return isKept(peer) || isBehindRouters || isInPlace
         }
         return (isLossless, (record.ids + record.nextIDs).allSatisfy(isAccountedFor))
     }
 
-    /// Why the cluster cannot go on without these members; `nil` if it can.
+    /// Returns the reason why the cluster cannot be recovered without the members in `gone`, or
+    /// `nil` if it can.
     fileprivate func obstacle(toDropping gone: [NodeID]?, of record: MembershipRecord) -> String? {
         let missing = record.members.filter { $0.votes && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
@@ -135,7 +166,8 @@ extension Outlook {
         return obstacleToRecovery ?? alive.map { "peer \($0) answers" }
     }
 
-    /// Why the peers of the file cannot recover now; `nil` if they can.
+    /// The reason why the peers in the cluster file cannot start a recovery now, or `nil` if they
+    /// can.
     private var obstacleToRecovery: String? {
         guard policy.isLeaderless else { return "it hears a leader" }
         guard file.lists(node.id) else { return "its file omits it" }
@@ -144,16 +176,17 @@ extension Outlook {
             return "it cannot write its files"
         }
         guard !circumstances.isStateTooLarge else { return "its state is too large for a snapshot" }
-        if let mistake = file.mistake(after: nil) { return mistake }
+        if let error = file.mistake(after: nil) { return error }
         if let member = policy.livingMember(node, at: now) {
             return "peer \(member.id) runs at \(member.address)"
         }
-        if let obstacle = file.ids.lazy.compactMap(objection).first { return obstacle }
+        if let reason = file.ids.lazy.compactMap(objection).first { return reason }
         return policy.hasListened(node, at: now)
             ? nil : "it has only just lost its leader, or started"
     }
 
-    /// Why another peer of the file is not ready for a recovery; `nil` if it is.
+    /// Returns the reason why another peer in the cluster file is not ready for a recovery, or
+    /// `nil` if it is ready.
     private func objection(of peer: NodeID) -> String? {
         guard peer != node.id else { return nil }
         guard let contact = policy.contacts[peer], let probed = contact.probed,
@@ -172,14 +205,17 @@ extension Outlook {
         return isSame ? nil : "peer \(peer) knows other members"
     }
 
-    /// How far terms jump, to lie above those that only the lost peers knew.
+    /// The amount by which a recovery raises the term, so that it exceeds any term that only the
+    /// lost peers have seen.
     ///
-    /// The time is part of it, so that two survivors that recover in turn get different tokens.
+    /// The amount includes the time of day, so that two survivors that recover separately, one
+    /// after the other, get different fencing tokens.
     private var termJump: UInt64 {
         min(MembershipRecord.leastTermJump + min(circumstances.secondsSince2026, 1 << 32), 1 << 32)
     }
 
-    /// The first record of a history that the peers of the file continue.
+    /// Returns the membership record that starts a recovery, with a new cluster id and the peers of
+    /// the cluster file as its members.
     fileprivate func recovery(
         from old: MembershipRecord, as phase: MembershipRecord.Phase, jumpsTerms: Bool,
         using generator: inout some RandomNumberGenerator

@@ -1,126 +1,165 @@
 package import Raft
 
-/// Decides what a peer wants of its members: when to record, change or recover them, and when to
-/// hold back because another cluster may exist.
+/// Decides when a peer should record, change or recover the members of its cluster, and when it
+/// should hold back because a second cluster may exist.
 ///
-/// The node decides what is safe, so a mistake here cannot give one term two leaders. But founding
-/// and recovering begin a history, and only the policy can keep a second one from arising.
+/// The work is divided between this policy and `RaftNode`. The policy decides what is desirable, by
+/// comparing the cluster file (`cluster.json`) with the agreed `MembershipRecord` and with what the
+/// other peers report. The node decides what is safe, so a bug in the policy cannot give a term two
+/// leaders. However, bootstrapping and recovering both create a cluster with a new id, and only the
+/// policy can prevent that while the old cluster is still alive.
 ///
-/// The owner notes what it hears. After its inputs, and at the ``deadline``, it calls ``watch(_:at:)``,
-/// gives the node the ``orders(for:_:at:)``, and carries out what ``decide(_:_:using:)`` returns.
+/// What the policy does depends on the peer's ``PeerPhase``:
+///
+/// - The leader of a cluster without a record writes the first record, once it knows every disk.
+/// - A leader whose members differ from its cluster file starts a joint consensus, and later
+///   completes it.
+/// - A peer without a leader checks whether a majority is lost and the cluster can be recovered.
+/// - A peer that hears from a different cluster reports it, and may quarantine itself, which means
+///   that it neither votes nor leads.
+///
+/// The policy performs no I/O. The server reports every datagram that it receives. After each batch
+/// of inputs, and at the ``deadline``, the server calls ``updateLeaderSearch(_:at:)``, passes the
+/// result of ``reconfigurations(for:_:at:)`` to the node, and carries out what
+/// ``decide(_:_:using:)`` returns.
 package struct MembersPolicy: Hashable, Sendable {
     package internal(set) var contacts: [NodeID: Contact] = [:]
 
-    /// The contacts that have shown another history.
+    /// The peers among the contacts that have shown a membership record from a different cluster.
     var foreigners: [NodeID: Foreigner] = [:]
 
+    /// The machines that use this cluster's name, but whose messages this peer does not accept.
     var sightings = Sightings<Rumour>()
 
-    /// This peer's time without a leader; `nil` while it hears one.
+    /// The state of this peer's search for a leader, or `nil` while it has a leader.
     var search: Search?
 
-    /// What a change waits for, while this peer leads.
+    /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
     var wait: Wait?
 
-    /// Whether this leader, if it is leaving, keeps the service until a successor can take over;
-    /// `nil` until it has written a record.
+    /// Whether this leader, if it is leaving the cluster, keeps running the service until a
+    /// successor can take over.
+    ///
+    /// The value is `nil` until this peer has written a membership record as the leader.
     var keepsLeading: Bool?
 
-    /// Until when a peer that has started as the only member waits for the other peers of its file.
+    /// The time until which a peer that started as the only member waits to hear from the other
+    /// peers in its cluster file.
     let unsureUntil: Instant
 
-    /// The request that began the last recovery, because a client repeats its requests.
+    /// The id of the request that started the last recovery, so that a retransmitted request does
+    /// not start another one.
     var recoveryRequest: UInt64?
 
-    /// Whether the log has said that `"bootstrap": false` makes this peer wait, since its last leader
-    /// or record.
+    /// Whether this peer has already logged that `"bootstrap": false` is making it wait.
+    ///
+    /// The flag is reset when the peer finds a leader or gets a new membership record.
     var hasReportedRestraint = false
 
-    /// When the policy next decides something by time alone; `nil` if it never does.
+    /// The next time at which the policy has to run even without new input, or `nil` if there is
+    /// none.
     package private(set) var deadline: Instant?
 
-    /// How long one sign of another history counts: many rounds of questions.
+    /// How long a single observation of another cluster stays valid, which is long enough to cover
+    /// many rounds of probes.
     package static let sightingSpan = Duration.seconds(3)
 
+    /// The state of a peer that is not the leader and has no contact with one.
     struct Search: Hashable {
         let since: Instant
 
-        /// Since when the peer has listened without a pause, and until when at least.
-        var listeningSince, lastTurn: Instant
+        /// The time since which the peer has been listening without being suspended or idle.
+        var listeningSince: Instant
 
-        /// Whether the peer asks nobody, because neither its record nor its file has it.
+        /// When the event loop last ran.
+        var lastTurn: Instant
+
+        /// Whether the peer sends no probes, because neither its membership record nor its cluster
+        /// file lists it.
         var isIdle = false
 
-        /// Whether the search has lasted for several elections.
+        /// Whether the search has lasted long enough for several elections to have taken place.
         var isLong = false
 
-        /// The longest time between two turns of a running peer; twice as long, and it was paused.
+        /// The longest interval between two iterations of the event loop during a search.
+        ///
+        /// If twice this interval passes, the process is assumed to have been suspended.
         static let turn = Duration.milliseconds(250)
     }
 
     struct Wait: Hashable {
         let reason: String
 
-        /// When the log reports it; `nil` after that.
+        /// When to log the reason, or `nil` if it has already been logged.
         var reportAt: Instant?
     }
 
-    /// The policy of a node that has just started.
+    /// Creates the policy for a node that has just started.
     package init(for node: RaftNode, at now: Instant) {
         let isAlone = node.record?.ids == [node.id] && !node.learners.isEmpty
         unsureUntil = isAlone ? now + node.patience : .zero
     }
 
-    /// What a change of the members waits for, while this peer leads.
+    /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
     package var waitingFor: String? { wait?.reason }
 
-    /// Whether the members are changing, or this peer leads and a change waits.
+    /// Returns whether a change of the members is in progress, or whether this peer is the leader
+    /// and is waiting to start one.
     package func isChanging(_ node: RaftNode) -> Bool {
         wait != nil || node.record?.isChanging == true
     }
 
     var isLeaderless: Bool { search != nil }
 
-    /// Whether the node's disk has no place among the members, and no leader gives it the log.
+    /// Returns whether the node's disk is not a member and no leader is sending it the log.
     ///
-    /// A newcomer has no place either, so it gets the time of several elections to hear a leader.
+    /// A newcomer is not a member either, so the result becomes true only after the peer has been
+    /// without a leader for several election timeouts.
     package func isDismissed(_ node: RaftNode) -> Bool {
         search?.isLong == true && node.record?.counts(node.id, disk: node.disk) == false
     }
 
-    /// Whether to keep a copy of the node's log before its record is saved.
+    /// Returns whether a backup of the node's log should be made before its new membership record
+    /// is saved.
     ///
-    /// The recovery did without this log, which may be the last copy of a confirmed change.
+    /// The cluster was recovered without this peer, so its log may hold the last copy of a
+    /// committed entry.
     package func setsLogAside(_ node: RaftNode) -> Bool {
         node.awaitsRecordSave && node.record?.ancestors.isEmpty == false && node.log.last != .zero
     }
 
     // MARK: Inputs
 
-    /// Notes that the peer runs; call this before the inputs of a turn.
+    /// Records that an iteration of the event loop has started.
     ///
-    /// A process that was paused has heard nothing, and the datagrams that wait for it are old.
+    /// Call this before handling the iteration's inputs. A long gap since the previous iteration
+    /// means that the process was suspended. It has heard nothing in the meantime and its queued
+    /// datagrams are stale, so the time for which it has listened for other members starts again.
     package mutating func beginTurn(at now: Instant) {
         guard let last = search?.lastTurn else { return }
         if now > last + Search.turn * 2 { search?.listeningSince = now }
         search?.lastTurn = now
     }
 
-    /// Notes whether the node hears a leader.
+    /// Starts, continues or ends the search for a leader, depending on whether the node has one.
     package mutating func watch(_ node: RaftNode, at now: Instant) {
         if !node.hasOwnRecord { keepsLeading = nil }
         guard node.isLeaderless(at: now) else {
-            return (search, hasReportedRestraint) = (nil, false)
+            search = nil
+            hasReportedRestraint = false
+            return
         }
-        var search = search ?? Search(since: now, listeningSince: now, lastTurn: now)
-        search.isLong = now >= search.since + node.patience * 3
-        self.search = search
+        var current = search ?? Search(since: now, listeningSince: now, lastTurn: now)
+        current.isLong = now >= current.since + node.patience * 3
+        search = current
     }
 
-    /// Notes that the node uses another record.
+    /// Updates the policy after the node has switched from the membership record `old` to a new
+    /// one.
     package mutating func noteRecord(of node: RaftNode, after old: MembershipRecord?) {
         hasReportedRestraint = false
-        // A successor that the change has just admitted has not said yet whether it would lead.
+        // After a real change, keep leading for now. A successor that has only just become a member
+        // has not said yet whether it is willing to lead.
         keepsLeading = node.hasOwnRecord ? node.record?.version.number != old?.version.number : nil
         guard node.record?.history != old?.history else { return }
         sightings = Sightings()
@@ -130,64 +169,77 @@ package struct MembersPolicy: Hashable, Sendable {
 
     // MARK: Outputs
 
-    /// The orders that bring the node in line with this policy; nearly always none.
+    /// Returns the requests that bring the node's settings in line with this policy.
+    ///
+    /// The result is nearly always empty.
     package func orders(for node: RaftNode, _ file: ClusterFile, at now: Instant)
         -> [Reconfiguration]
     {
-        var orders: [Reconfiguration] = []
-        let isBarred = isBarred(node, at: now)
-        if isBarred != node.isBarred { orders.append(.barred(isBarred)) }
+        var requests: [Reconfiguration] = []
+        let mustQuarantine = isBarred(node, at: now)
+        if mustQuarantine != node.isBarred { requests.append(.barred(mustQuarantine)) }
         if !file.mayBootstrap {
-            // If the operator has vouched for a peer, it bootstraps without that permission.
-            if node.mayBootstrap || node.isBootstrapping { orders.append(.bootstrap(false)) }
-        } else if node.mayBootstrap == isBarred, Phase(of: node) == .founding {
-            orders.append(.bootstrap(!isBarred))
+            // A peer for which the operator has vouched can be bootstrapping even without
+            // permission.
+            if node.mayBootstrap || node.isBootstrapping { requests.append(.bootstrap(false)) }
+        } else if node.mayBootstrap == mustQuarantine, Phase(of: node) == .founding {
+            requests.append(.bootstrap(!mustQuarantine))
         }
-        guard node.disk != nil else { return orders }
-        // A leaving peer may stand if its file has gone back, or if no peer that stays was elected.
+        guard node.disk != nil else { return requests }
+        // A leaving peer may become the leader if its cluster file lists it again, or if none of
+        // the remaining peers gets elected.
         let leads = keepsLeading ?? (file.lists(node.id) || search?.isLong == true)
-        if leads != node.leadsWhileLeaving { orders.append(.leadsWhileLeaving(leads)) }
-        return orders
+        if leads != node.leadsWhileLeaving { requests.append(.leadsWhileLeaving(leads)) }
+        return requests
     }
 
-    /// Whether ``decide(_:_:using:)`` has nothing to do: this peer hears a leader, or leads the
-    /// members that its file has.
+    /// Returns whether ``decide(_:_:using:)`` can be skipped.
+    ///
+    /// That is the case if this peer follows a live leader, or if it is the leader and the members
+    /// match its cluster file.
     package func isAtRest(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
         -> Bool
     {
         guard search == nil, wait == nil, deadline == nil, !node.isBarred else { return false }
-        return !node.isLeader || Phase(of: node) == .member && isAsWished(node, file, digest)
+        guard node.isLeader else { return true }
+        return Phase(of: node) == .member && isAsWished(node, file, digest)
     }
 
-    /// The next steps; the generator draws the id of a new history.
+    /// Returns the actions that the server should take next, and updates ``deadline``.
+    ///
+    /// The generator is used to choose a new cluster id.
     package mutating func decide(
-        _ node: RaftNode, _ circumstances: Circumstances,
+        _ node: RaftNode, _ context: Circumstances,
         using generator: inout some RandomNumberGenerator
     ) -> [Decision] {
-        defer { deadline = nextDeadline(of: node, circumstances.file, at: circumstances.now) }
+        defer { deadline = nextDeadline(of: node, context.file, at: context.now) }
         let leads = node.isLeader && node.storage == .writable
         if !leads { wait = nil }
-        noteSearch(of: node, circumstances.file, at: circumstances.now)
+        noteSearch(of: node, context.file, at: context.now)
         switch Phase(of: node) {
         case .founding:
-            let waits = !circumstances.file.mayBootstrap && hasListened(node, at: circumstances.now)
+            let waits = !context.file.mayBootstrap && hasListened(node, at: context.now)
             return waits ? reportRestraint(.awaitsCluster) : []
         case .fixed:
-            guard leads, hasDiskOfEveryPeer(node, at: circumstances.now) else { return [] }
-            let outlook = Outlook(self, node, circumstances)
-            return [.write(outlook.firstRecord(of: circumstances.file.peers, using: &generator))]
-        case .member where leads && isAsWished(node, circumstances.file, circumstances.digest):
+            guard leads, hasDiskOfEveryPeer(node, at: context.now) else { return [] }
+            let planner = Outlook(self, node, context)
+            return [.write(planner.firstRecord(of: context.file.peers, using: &generator))]
+        case .member where leads && isAsWished(node, context.file, context.digest):
             wait = nil
             return []
-        case .member where leads: return follow(Outlook(self, node, circumstances).nextChange())
+        case .member where leads: return follow(Outlook(self, node, context).nextChange())
         case .changing where leads, .recovering where leads:
-            return follow(Outlook(self, node, circumstances).endOfChange())
+            return follow(Outlook(self, node, context).endOfChange())
         case .joining, .member, .changing, .recovering, .removed:
-            return recoverUnattended(node, circumstances, using: &generator)
+            return recoverUnattended(node, context, using: &generator)
         }
     }
 
-    /// Nobody speaks to a removed peer, so silence means nothing before it asks.
+    /// Records whether this peer is probing for a leader, and restarts its listening period when it
+    /// starts to probe.
+    ///
+    /// The other peers send nothing to a removed peer unless it asks, so their silence before it
+    /// starts probing proves nothing.
     mutating func noteSearch(of node: RaftNode, _ file: ClusterFile, at now: Instant) {
         guard let wasIdle = search?.isIdle else { return }
         let isIdle = node.hasRecord && !isSearching(node, file)
@@ -195,22 +247,33 @@ package struct MembersPolicy: Hashable, Sendable {
         search?.isIdle = isIdle
     }
 
-    mutating func reportRestraint(_ news: News) -> [Decision] {
+    /// Returns a decision to log that `"bootstrap": false` is making this peer wait, unless that
+    /// has already been logged.
+    mutating func reportRestraint(_ event: News) -> [Decision] {
         defer { hasReportedRestraint = true }
-        return hasReportedRestraint ? [] : [.report(news)]
+        return hasReportedRestraint ? [] : [.report(event)]
     }
 
-    /// Whether this peer has been without a leader for long enough to have heard any living member.
+    /// Returns whether this peer has been listening without a leader for so long that it would have
+    /// heard from any live member.
     package func hasListened(_ node: RaftNode, at now: Instant) -> Bool {
         search.map { now >= $0.listeningSince + node.patience } ?? false
     }
 
-    /// Whether this peer has no leader, and belongs to the members or to its file.
+    /// Returns whether this peer is probing for a leader.
+    ///
+    /// It does so if it has a membership record but no leader, and is either a member or listed in
+    /// its cluster file.
     func isSearching(_ node: RaftNode, _ file: ClusterFile) -> Bool {
-        search != nil && node.hasRecord && (node.isMember || file.lists(node.id))
+        guard search != nil, node.hasRecord else { return false }
+        return node.isMember || file.lists(node.id)
     }
 
-    /// A leader's waits for its followers need no deadline here, because it has its heartbeats.
+    /// Returns the next time at which the policy has to run, or `nil` if it only needs to react to
+    /// inputs.
+    ///
+    /// A leader that is waiting for its followers needs no deadline, because its heartbeats wake it
+    /// regularly.
     private func nextDeadline(of node: RaftNode, _ file: ClusterFile, at now: Instant) -> Instant? {
         var deadline = wait?.reportAt
         func consider(_ instant: Instant?) {

@@ -1,119 +1,162 @@
 package import Raft
 package import RaftAddress
 
-// A stranger may make an empty peer or a recovery wait, and nothing else. It never stops a member,
-// or a rescued copy could depose the real cluster.
+// A foreign peer can delay a bootstrap or a recovery, but nothing else. In particular it never
+// stops a member. Otherwise a rescued copy of a data directory could depose the leader of the real
+// cluster.
 extension MembersPolicy {
-    /// What a stranger has said.
+    /// What the policy knows about one foreign peer.
     struct Rumour: Hashable, Sendable {
-        /// `nil` from an earlier version.
+        /// The disk id and cluster id that the foreign peer reported, or `nil` if it runs an
+        /// earlier release.
         var standing: Standing?
 
-        /// Until when it counts as the machine at an address of the file, which answered a question.
+        /// The time until which the foreign peer is known to be at an address in the cluster file,
+        /// because it replied to a query sent there.
         var answeredUntil = Instant.zero
 
-        /// What the log has said about it.
+        /// The kind under which the foreign peer was last logged, or `nil` if it has not been
+        /// logged.
         var reported: Stranger.Kind?
     }
 
-    /// How long a stranger must be heard before the log names it; a newcomer joins sooner.
+    /// How long a foreign peer must have been heard before it is logged.
+    ///
+    /// An ordinary newcomer joins the cluster in less time, so it causes no warning.
     private static let quietSighting = Duration.milliseconds(300)
 
-    /// Notes that a machine with this cluster's name was just heard, and returns what is news.
+    /// Records a datagram from a machine that uses this cluster's name but is not accepted as a
+    /// peer, and returns an event if it should be logged.
     ///
-    /// `isAnswer` says that it has answered a question to an address of the file.
+    /// `isAnswer` says whether the datagram is the reply to a query that was sent to an address in
+    /// the cluster file.
     package mutating func sight(
-        _ id: NodeID, at source: SocketAddress, _ standing: Standing?, isAnswer: Bool = false,
+        _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
         _ node: RaftNode, _ now: Instant
     ) -> News? {
         let known = sightings.sighting(of: id, at: source, now)
-        var rumour = known?.note ?? Rumour()
-        rumour.standing = standing
-        if isAnswer { rumour.answeredUntil = now + Self.sightingSpan }
-        defer { sightings.keep(rumour, on: id, at: source, now) }
-        guard let kind = kind(of: id, rumour, node, at: now), kind != rumour.reported,
-            now < rumour.answeredUntil || now >= (known?.since ?? now) + Self.quietSighting
-        else { return nil }
-        rumour.reported = kind
+        var state = known?.note ?? Rumour()
+        state.standing = header
+        if isAnswer { state.answeredUntil = now + Self.sightingSpan }
+        defer { sightings.keep(state, on: id, at: source, now) }
+        guard let kind = kind(of: id, state, node, at: now), kind != state.reported else {
+            return nil
+        }
+        let firstHeard = known?.since ?? now
+        guard now < state.answeredUntil || now >= firstHeard + Self.quietSighting else {
+            return nil
+        }
+        state.reported = kind
         return kind == .elder && node.hasEntries
             ? .otherHistory(id, yields: true) : .heard(Stranger(kind, id: id, at: "\(source)"))
     }
 
-    /// Forgets the strangers, because they were believed for other keys.
+    /// Forgets all foreign peers, because their datagrams were authenticated with keys that have
+    /// since been replaced.
     package mutating func forgetStrangers() { sightings = Sightings() }
 
-    private func kind(of id: NodeID, _ rumour: Rumour, _ node: RaftNode, at now: Instant)
+    /// Returns why a foreign peer matters to this node, or `nil` if it does not matter.
+    private func kind(of id: NodeID, _ state: Rumour, _ node: RaftNode, at now: Instant)
         -> Stranger.Kind?
     {
         guard let record = node.record else {
-            return node.durable.isEmpty || now < rumour.answeredUntil ? .elder : nil
+            return node.durable.isEmpty || now < state.answeredUntil ? .elder : nil
         }
-        if node.isLeaderless(at: now), record.counts(id, disk: rumour.standing?.disk),
+        if node.isLeaderless(at: now), record.counts(id, disk: state.standing?.disk),
             !isPresent(id, to: node, at: now)
         {
             return .member
         }
-        guard let history = rumour.standing?.history else { return nil }
-        return history == record.history || record.ancestors.contains(history) ? nil : .foreign
+        guard let clusterID = state.standing?.history else { return nil }
+        let isOwnCluster = clusterID == record.history || record.ancestors.contains(clusterID)
+        return isOwnCluster ? nil : .foreign
     }
 
-    /// The strangers that matter to this peer, the earliest first.
+    /// Returns the foreign peers that matter to this node, in the order in which they were first
+    /// heard.
     package func strangers(_ node: RaftNode, at now: Instant) -> [Stranger] {
-        sightings.current(at: now).compactMap { sighting in
-            kind(of: sighting.id, sighting.note, node, at: now).map {
-                Stranger($0, id: sighting.id, at: "\(sighting.source)")
+        sightings.current(at: now).compactMap { entry in
+            kind(of: entry.id, entry.note, node, at: now).map {
+                Stranger($0, id: entry.id, at: "\(entry.source)")
             }
         }
     }
 
-    /// The machines whose cluster keeps this peer from founding one, or from going on with its own.
+    /// Returns the foreign peers whose existing cluster keeps this peer from bootstrapping, or from
+    /// continuing a cluster that has no membership record.
     private func elders(_ node: RaftNode, at now: Instant) -> [NodeID] {
         node.hasRecord ? [] : strangers(node, at: now).map(\.id)
     }
 
-    /// A member that is missing, but alive: its disk speaks from an unknown address.
+    /// Returns a member that seems to be missing but is alive, because its disk is sending from an
+    /// unknown address.
+    ///
+    /// The result is `nil` if no such member has been heard.
     func livingMember(_ node: RaftNode, at now: Instant) -> Stranger? {
         strangers(node, at: now).first { $0.kind == .member }
     }
 
-    /// Whether a stranger has missed a recovery, or the change that removed it.
-    package static func isLeftBehind(_ id: NodeID, _ standing: Standing, by node: RaftNode) -> Bool
-    {
-        guard let record = node.record, let history = standing.history else { return false }
-        guard history == record.history else { return record.ancestors.contains(history) }
-        return !record.counts(id, disk: standing.disk)
-            && standing.version.map { $0 < record.version } ?? true
+    /// Returns whether a foreign peer has missed a recovery of this cluster, or has missed the
+    /// change that removed it.
+    package static func isLeftBehind(_ id: NodeID, _ header: Standing, by node: RaftNode) -> Bool {
+        guard let record = node.record, let clusterID = header.history else { return false }
+        guard clusterID == record.history else { return record.ancestors.contains(clusterID) }
+        let isOutdated = header.version.map { $0 < record.version } ?? true
+        return !record.counts(id, disk: header.disk) && isOutdated
     }
 }
 
-// A peer of the file or of the record that has another history can stop this one.
+// Unlike a foreign peer, a peer from the cluster file or the membership record can stop this peer
+// if it belongs to a different cluster.
 extension MembersPolicy {
+    /// The state that is kept for a known peer that has shown a membership record from a different
+    /// cluster.
     struct Foreigner: Hashable, Sendable {
+        /// The time at which the conflict expires unless the peer shows its record again.
         let until: Instant
 
-        /// Whether this peer must yield to its cluster.
+        /// Whether this peer must stop voting and leading in favour of the other cluster.
         let isRival: Bool
     }
 
-    /// Notes that a peer has a record that the node finds apart from its own, and returns any news.
+    /// Records that a peer belongs to a different cluster, and returns an event to log if the
+    /// conflict is new.
+    ///
+    /// This peer yields to the other cluster if it has no membership record itself. With a record,
+    /// it yields only to a leader that is not in that record, and whose own record lists this peer
+    /// as a voter at this address.
+    ///
+    /// Suppose that peer 1 forms a cluster on its own, and the operator adds peers 2 and 3. They
+    /// start with empty disks, cannot reach peer 1, and bootstrap a second cluster because they are
+    /// a majority of their cluster file. Later they receive the record of peer 1. If their logs are
+    /// still empty, they simply adopt it. But if they have committed entries, joining would
+    /// overwrite those entries, and carrying on would run the service twice. So they keep their
+    /// data and stop voting and leading until the operator has chosen a cluster. Peer 1 keeps
+    /// running.
     package mutating func noteForeign(
         _ theirs: MembershipRecord, of peer: NodeID, _ node: RaftNode, _ now: Instant
     ) -> News? {
-        // A cluster that counts on this very peer goes before one that the peer has founded apart.
-        let isRival =
+        // A cluster that counts this peer as a voter takes priority over a cluster that this peer
+        // bootstrapped separately.
+        let mustYield =
             node.record.map { own in
-                theirs[node.id].map { $0.votes && $0.address == own[node.id]?.address } == true
-                    && now < contacts[peer]?.leadsUntil ?? .zero && own[peer] == nil
+                guard let listed = theirs[node.id], listed.votes else { return false }
+                let leadsUntil = contacts[peer]?.leadsUntil ?? .zero
+                return listed.address == own[node.id]?.address && now < leadsUntil
+                    && own[peer] == nil
             } ?? true
-        defer { foreigners[peer] = Foreigner(until: now + Self.sightingSpan, isRival: isRival) }
-        return isForeign(peer, at: now) ? nil : .otherHistory(peer, yields: isRival)
+        defer { foreigners[peer] = Foreigner(until: now + Self.sightingSpan, isRival: mustYield) }
+        return isForeign(peer, at: now) ? nil : .otherHistory(peer, yields: mustYield)
     }
 
+    /// Returns whether `peer` has recently shown a membership record from a different cluster.
     package func isForeign(_ peer: NodeID, at now: Instant) -> Bool {
-        now < foreigners[peer]?.until ?? .zero
+        guard let conflict = foreigners[peer] else { return false }
+        return now < conflict.until
     }
 
-    /// The peers whose history is not this one's, so that a person has to choose.
+    /// Returns the peers that belong to a different cluster, so that an operator has to choose
+    /// which cluster to keep.
     package func otherHistory(_ node: RaftNode, at now: Instant) -> [NodeID] {
         Set(foreignPeers(at: now) + (node.hasEntries ? elders(node, at: now) : [])).sorted()
     }
@@ -122,29 +165,33 @@ extension MembersPolicy {
         foreigners.isEmpty ? [] : foreigners.filter { now < $0.value.until }.keys.sorted()
     }
 
-    /// Whether the node must neither vote nor lead, because its cluster may not be the only one.
+    /// Returns whether the node must neither vote nor lead, because its cluster may not be the only
+    /// one.
     func isBarred(_ node: RaftNode, at now: Instant) -> Bool {
         !elders(node, at: now).isEmpty || mayBeOutgrown(node, at: now)
             || foreigners.values.contains { $0.isRival && now < $0.until }
     }
 
-    /// The next instant at which a reason for a bar expires.
+    /// Returns the next time at which one of the reasons for a quarantine expires, or `nil` if none
+    /// is pending.
     func endOfBar(at now: Instant) -> Instant? {
         let ends = sightings.current(at: now).flatMap { [$0.until, $0.note.answeredUntil] }
         return (ends + foreigners.values.map(\.until) + [unsureUntil]).filter { $0 > now }.min()
     }
 
-    /// Whether this peer has just started as the only member, and others may have a newer record.
+    /// Returns whether this peer has just started as the only member, while other peers in its
+    /// cluster file may have a newer membership record.
     ///
-    /// A directory from a backup would otherwise lead at once, and undo their changes.
+    /// Without this check, a data directory that was restored from the time when the cluster had
+    /// one member would become the leader immediately, and undo the other peers' changes.
     package func mayBeOutgrown(_ node: RaftNode, at now: Instant) -> Bool {
         guard now < unsureUntil, let record = node.record, record.ids == [node.id],
             record.phase == .settled
         else { return false }
         return node.learners.contains { peer in
-            guard let standing = contacts[peer]?.standing else { return true }
-            return standing.history == record.history
-                && standing.version.map { $0 > record.version } ?? true
+            guard let header = contacts[peer]?.standing else { return true }
+            let mayBeNewer = header.version.map { $0 > record.version } ?? true
+            return header.history == record.history && mayBeNewer
         }
     }
 }

@@ -1,19 +1,23 @@
 package import Raft
 
-/// Where a peer stands in its cluster.
+/// The stage that a peer has reached in becoming, being or ceasing to be a member of its cluster.
 package enum Phase: Hashable, Sendable {
-    /// It has neither a term, a vote nor a record, so it founds a cluster or joins one.
+    /// The peer has no term, vote or membership record, so it will either bootstrap a cluster or
+    /// join one.
     case founding
-    /// Its file is its membership, until a leader writes the first record.
+    /// The peer takes its members from the cluster file, because no leader has written a membership
+    /// record yet.
     case fixed
-    /// It has a record, in which its disk has no vote yet.
+    /// The peer has a membership record, but that record does not give its disk a vote yet.
     case joining
+    /// The peer is a voting member, and no change of the members is in progress.
     case member
-    /// It votes in a joint consensus.
+    /// The peer is a voter in a joint consensus.
     case changing
-    /// It votes in a new history, whose first leader needs every member.
+    /// The peer is a voter in a cluster that is recovering from a lost majority, so the first
+    /// leader needs the vote of every member.
     case recovering
-    /// It keeps its data, and neither votes nor leads.
+    /// The peer is a former member, which keeps its data but neither votes nor leads.
     case removed
 
     package init(of node: borrowing RaftNode) {
@@ -25,31 +29,41 @@ package enum Phase: Hashable, Sendable {
             self = node.isRemoved ? .removed : .joining
             return
         }
-        self = record.isUnanimous ? .recovering : record.phase == .joint ? .changing : .member
+        switch record.phase {
+        case .settled: self = .member
+        case .joint: self = .changing
+        case .regrouping, .recovering: self = .recovering
+        }
     }
 }
 
-/// What the policy must know besides its node and its contacts.
+/// The facts that the server supplies for a decision of ``MembersPolicy``, in addition to the node
+/// itself.
 package struct Circumstances: Hashable, Sendable {
     package var now: Instant
 
-    /// The file in use, and its digest.
+    /// The cluster file that is in use.
     package var file: ClusterFile
+
+    /// The digest of `file`.
     package var digest: ConfigurationDigest
 
-    /// Why the last reload was refused; `nil` if it was not.
+    /// The reason why the last reload of the configuration was refused, or `nil` if it was
+    /// accepted.
     package var refusal: String?
 
-    /// The peers that were last heard at an address that they have moved away from.
+    /// The peers that have been given a new address, but were last heard at their old one.
     package var misplaced: [NodeID] = []
 
-    /// The peers that are ignored for their timing.
+    /// The peers whose messages are ignored because they have a different heartbeat interval or
+    /// election timeout.
     package var mistimed: Set<NodeID> = []
 
     /// Whether the state machine is too large for a snapshot.
     package var isStateTooLarge = false
 
-    /// The time of day; only the term of a recovery depends on it.
+    /// The wall-clock time, which is used only to choose the first term after a recovery from a
+    /// lost majority.
     package var secondsSince2026: UInt64 = 0
 
     package init(_ file: ClusterFile, _ digest: ConfigurationDigest, at now: Instant) {
@@ -59,49 +73,68 @@ package struct Circumstances: Hashable, Sendable {
     }
 }
 
-/// A step that the policy asks of its owner.
+/// An action that ``MembersPolicy`` asks the server to carry out.
 package enum Decision: Hashable, Sendable {
-    /// Have the leader write this record, and send it to every peer.
+    /// The leader should write this membership record and send it to every peer.
     case write(MembershipRecord)
-    /// Replace the leader's log by a snapshot far ahead, and then write this record.
+    /// The leader should replace its log with a snapshot at a much higher index, and then write
+    /// this membership record.
+    ///
+    /// The snapshot overrides the log of any lost peer that returns after the recovery.
     case skipAhead(andWrite: MembershipRecord)
-    /// Begin a history with this record, and send it to its members.
+    /// The peer should start to recover from a lost majority with this membership record, and send
+    /// the record to its members.
     case recover(MembershipRecord)
+    /// The server should log this event.
     case report(News)
 }
 
-/// Something that an operator should read.
+/// An event concerning the cluster's members that is logged for the operator.
 package enum News: Hashable, Sendable {
-    /// A change of the members has waited for a while, for this reason.
+    /// A change of the members has been blocked for a while, for the given reason.
     case wait(String)
-    /// `"bootstrap": false` keeps this peer from a founding, or from a recovery.
-    case awaitsCluster, awaitsRecover
+    /// The peer is waiting to join a cluster, because `"bootstrap": false` forbids creating one.
+    case awaitsCluster
+    /// The peer is waiting for `raftctl recover`, because `"bootstrap": false` forbids recovering
+    /// automatically.
+    case awaitsRecover
+    /// This peer has heard from a machine that uses the cluster's name but is not accepted as a
+    /// peer.
     case heard(Stranger)
-    /// A peer has another history, to which this peer may have to yield.
+    /// The given peer belongs to a different cluster.
+    ///
+    /// If `yields` is true, this peer stops voting and leading in favour of that cluster.
     case otherHistory(NodeID, yields: Bool)
 }
 
-/// Everything that one decision depends on.
+/// Computes membership changes and recoveries from a read-only view of the policy, the node and the
+/// context.
+///
+/// ``MembersPolicy`` creates a planner for each decision, so that the many helper methods need not
+/// pass these three values around.
 struct Outlook {
     let policy: MembersPolicy
     let node: RaftNode
     let circumstances: Circumstances
 
-    init(_ policy: MembersPolicy, _ node: RaftNode, _ circumstances: Circumstances) {
+    init(_ policy: MembersPolicy, _ node: RaftNode, _ context: Circumstances) {
         self.policy = policy
         self.node = node
-        self.circumstances = circumstances
+        self.circumstances = context
     }
 
     var now: Instant { circumstances.now }
     var file: ClusterFile { circumstances.file }
 
-    /// The digest of a peer's file, as far as it is known.
+    /// Returns the digest of a peer's cluster file, or `nil` if the peer has not reported one.
     func digest(of peer: NodeID) -> ConfigurationDigest? {
         peer == node.id ? circumstances.digest : policy.contacts[peer]?.file
     }
 
-    /// A peer of the file as a member, with the disk that answers for it.
+    /// Returns the entry in a membership record for a peer from the cluster file, using the disk
+    /// that is replying for that peer.
+    ///
+    /// The result is `nil` if the peer's disk id is not known.
     func member(_ peer: ClusterFile.Peer) -> MembershipRecord.Member? {
         let disk = peer.id == node.id ? node.disk : policy.contacts[peer.id]?.standing?.disk
         return disk.map { .init(peer.id, disk: $0, address: peer.address, priority: peer.priority) }

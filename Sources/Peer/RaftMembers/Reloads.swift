@@ -1,39 +1,49 @@
 package import Raft
 internal import RaftAddress
 
-/// What a peer does with a reloaded file.
+/// What a peer does with a cluster file that it has reloaded.
 package enum FileOutcome: Hashable, Sendable {
+    /// The file takes effect immediately.
     case applied
 
-    /// It has other ids, so it takes effect when this peer has a record, or restarts.
+    /// The file lists different ids, so it takes effect only when this peer gets a membership
+    /// record or restarts.
     case postponed
 
-    /// It cannot be right. If it keeps no member, its machines must learn that this cluster exists.
+    /// The file is rejected for the given reason.
+    ///
+    /// If `keepsNoMember` is true, the file lists only new machines. They must be informed that
+    /// this cluster exists, or they would bootstrap another one.
     case refused(String, keepsNoMember: Bool)
 }
 
 extension MembersPolicy {
-    /// The members whose addresses a file gives to other ids, each with the peer that gets it.
+    /// Returns the members whose addresses a new cluster file assigns to different ids, each with
+    /// the peer that would get the address.
     ///
-    /// `address` is where this peer looks for a member at present, itself included.
+    /// `address` returns the address that is currently in use for a member, including this peer
+    /// itself.
     package func displacements(
         by file: ClusterFile, _ node: RaftNode, address: (NodeID) -> String?
     ) -> [(owner: NodeID, by: ClusterFile.Peer)] {
-        func has(_ id: NodeID, _ place: ClusterFile.Peer) -> Bool {
-            guard id != node.id else { return node.isMember && address(id) == place.address }
-            return address(id) == place.address
-                || place.endpoint.map { $0 == contacts[id]?.source } == true
+        func occupiesAddress(_ id: NodeID, of listed: ClusterFile.Peer) -> Bool {
+            guard id != node.id else { return node.isMember && address(id) == listed.address }
+            return address(id) == listed.address
+                || listed.endpoint.map { $0 == contacts[id]?.source } == true
         }
+        let members = [node.id] + node.others
         return file.peers.flatMap { peer in
-            ([node.id] + node.others).filter { $0 != peer.id && has($0, peer) }.map { ($0, peer) }
+            members.filter { $0 != peer.id && occupiesAddress($0, of: peer) }.map { ($0, peer) }
         }
     }
 
-    /// What to do with a file that differs from the one in use.
+    /// Decides whether to apply, postpone or refuse a reloaded cluster file that differs from the
+    /// one in use.
     package func outcome(
         of file: ClusterFile, _ node: RaftNode, address: (NodeID) -> String?, at now: Instant
     ) -> FileOutcome {
-        // The record of a peer without a leader may be outdated.
+        // Do not validate against the record of a peer without a leader, because that record may be
+        // outdated.
         let known = node.isLeaderless(at: now) ? nil : node.record
         let running = displacements(by: file, node, address: address).first {
             $0.owner == node.id || wasHeard($0.owner, by: node, at: now)
@@ -42,24 +52,27 @@ extension MembersPolicy {
             "the file gives \(peer.address) to peer \(peer.id), but peer \(owner) runs there; "
                 + "keep the ids, or stop peer \(owner) and reload again"
         }
-        if let mistake = file.mistake(after: known) ?? renumbering {
-            return .refused(mistake, keepsNoMember: file.keepsNoMember(of: known))
+        if let error = file.mistake(after: known) ?? renumbering {
+            return .refused(error, keepsNoMember: file.keepsNoMember(of: known))
         }
         return node.accepts(file.membership) ? .applied : .postponed
     }
 }
 
-// The peers whose records or disks may be news.
+// Which peers the server should probe, because they may have a different membership record or disk.
 extension MembersPolicy {
-    /// The peers that may end this peer's search for a leader, or its quarrel with another history.
+    /// Returns the peers to probe in order to find a leader, or to learn whether a conflict with
+    /// another cluster has ended.
     package func soughtPeers(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID] {
         isSearching(node, file) ? node.others + node.learners : foreignPeers(at: now)
     }
 
-    /// The silent members without which this peer, which is no member, might recover.
+    /// Returns the silent members that this peer, which is not a member, should query before it
+    /// recovers the cluster without them.
     ///
-    /// They ignore its probes, so it must ask as a client. A removed peer at another address counts as
-    /// a rescued copy, and asks nobody: the members would not take its record.
+    /// Members ignore probes from a peer that they do not know, so this peer has to query them as a
+    /// client. A removed peer that now runs at a different address is assumed to be a rescued copy.
+    /// It queries no members, because they would not adopt its record anyway.
     package func omittedMembers(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID]
     {
         guard !node.isMember, isSearching(node, file), let record = node.record,
@@ -69,14 +82,20 @@ extension MembersPolicy {
         return node.others.filter { !file.lists($0) && !wasHeard($0, by: node, at: now) }
     }
 
-    /// Whether this peer has a record and a leader, and knows of no other disk or history.
+    /// Returns whether this peer has no reason to probe for other disks or clusters.
+    ///
+    /// That is the case if it has a membership record and a leader, and knows of no learner,
+    /// replaced disk, lost member or conflicting cluster.
     package func seeksNobody(_ node: RaftNode) -> Bool {
         search == nil && foreigners.isEmpty && node.learners.isEmpty
             && node.membership.vacancies.isEmpty
             && node.record?.members.allSatisfy { $0.part != .lost } == true
     }
 
-    /// The members that a recovery has left behind, and that may still go on apart.
+    /// Returns the members that were given up in a recovery from a lost majority, and that may
+    /// still be running the old cluster.
+    ///
+    /// Only the leader probes them, so the result is empty on any other peer.
     package func lostPeers(_ node: RaftNode) -> [NodeID] {
         guard node.isLeader, let record = node.record else { return [] }
         return record.members.filter { member in
@@ -84,9 +103,11 @@ extension MembersPolicy {
         }.map(\.id)
     }
 
-    /// The new machines of the file that lack this history, if they are enough to found a cluster.
+    /// Returns the new machines in the cluster file that have not joined this cluster, if there are
+    /// enough of them to bootstrap another one.
     ///
-    /// They cannot ask a member that their own file omits.
+    /// The members have to contact these machines first, because a newcomer cannot probe a member
+    /// that its own cluster file omits.
     package func possibleFounders(_ node: RaftNode, _ file: ClusterFile) -> [NodeID] {
         let newcomers = node.learners.filter {
             contacts[$0]?.standing?.history != node.record?.history

@@ -1,27 +1,33 @@
 package import Raft
 package import RaftAddress
 
-/// A note about each machine that was recently heard, but that this peer does not work with.
+/// Stores a value for each foreign peer that was heard recently, keyed by its id and source
+/// address.
 ///
-/// These are the very machines that prove a founding or a recovery wrong. Their addresses, keys or
-/// timing may be unknown, so they are kept apart from the contacts.
-package struct Sightings<Note: Hashable & Sendable>: Hashable, Sendable {
+/// A foreign peer is a machine that uses this cluster's name but whose messages this peer does not
+/// accept. Such machines are the evidence that bootstrapping or recovering would be wrong. Their
+/// addresses, keys or timing may be unknown, so they are tracked separately from the regular
+/// contacts.
+package struct Sightings<Value: Hashable & Sendable>: Hashable, Sendable {
     struct Sighting: Hashable {
         let id: NodeID
         let source: SocketAddress
-        let since, until: Instant
-        let note: Note
+        let since: Instant
+        let until: Instant
+        let note: Value
     }
 
-    /// The one that was heard last comes last.
+    /// The entries, ordered from the least recently heard to the most recently heard.
     private var all: [Sighting] = []
 
-    /// How many machines are kept, so that forged addresses do not fill the memory.
+    /// The maximum number of entries, so that datagrams with forged addresses cannot exhaust the
+    /// memory.
     private static var capacity: Int { 16 }
 
     package init() {}
 
-    /// The machines that count as heard, the earliest first.
+    /// Returns the entries that have not expired, in the order in which their machines were first
+    /// heard.
     func current(at now: Instant) -> [Sighting] {
         all.isEmpty ? [] : all.filter { now < $0.until }.sorted { $0.since < $1.since }
     }
@@ -30,19 +36,22 @@ package struct Sightings<Note: Hashable & Sendable>: Hashable, Sendable {
         all.first { $0.id == id && $0.source == source && now < $0.until }
     }
 
-    /// The note about a machine; `nil` if it does not count as heard.
-    package func note(on id: NodeID, at source: SocketAddress, _ now: Instant) -> Note? {
+    /// Returns the value that is stored for a machine, or `nil` if the machine has not been heard
+    /// recently.
+    package func note(on id: NodeID, at source: SocketAddress, _ now: Instant) -> Value? {
         sighting(of: id, at: source, now)?.note
     }
 
-    /// Notes that a machine was just heard.
+    /// Stores the value for a machine that was just heard, evicting the least recently heard
+    /// machine if the table is full.
     package mutating func keep(
-        _ note: Note, on id: NodeID, at source: SocketAddress, _ now: Instant
+        _ value: Value, on id: NodeID, at source: SocketAddress, _ now: Instant
     ) {
         let since = sighting(of: id, at: source, now)?.since ?? now
-        all.removeAll { now >= $0.until || $0.id == id && $0.source == source }
+        all.removeAll { now >= $0.until }
+        all.removeAll { $0.id == id && $0.source == source }
         if all.count == Self.capacity { all.removeFirst() }
         let until = now + MembersPolicy.sightingSpan
-        all.append(Sighting(id: id, source: source, since: since, until: until, note: note))
+        all.append(Sighting(id: id, source: source, since: since, until: until, note: value))
     }
 }

@@ -1,17 +1,21 @@
 package import Raft
 
-/// A machine with this cluster's name that a peer hears, but does not work with.
+/// A machine that uses this cluster's name, but whose messages this peer does not accept.
+///
+/// Its address may be unknown to this peer, or it may have different keys or a different timing.
 package struct Stranger: Hashable, Sendable {
-    /// Why the machine matters to the peer that hears it.
+    /// The reason why a foreign peer matters to the peer that hears it.
     package enum Kind: String, Hashable, Sendable {
-        /// It belongs to a cluster, so the peer founds none.
+        /// The machine belongs to an existing cluster, so this peer must not bootstrap a new one.
         case elder
-        /// It has the disk of a missing member, so the peer does not recover.
+        /// The machine has the disk of a member that seemed to be missing, so this peer must not
+        /// start a recovery.
         case member
-        /// It has another history, and may run a second service.
+        /// The machine belongs to a cluster with a different cluster id, which may be running a
+        /// second copy of the service.
         case foreign
 
-        /// What an operator can do about it.
+        /// Advice for the operator on how to resolve the situation.
         package var remedy: String {
             switch self {
             case .elder:
@@ -30,7 +34,7 @@ package struct Stranger: Hashable, Sendable {
     package let kind: Kind
     package let id: NodeID
 
-    /// Where its datagrams come from.
+    /// The address from which the machine's datagrams come.
     package let address: String
 
     package init(_ kind: Kind, id: NodeID, at address: String) {

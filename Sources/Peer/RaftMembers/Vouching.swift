@@ -1,16 +1,23 @@
 package import Raft
 
-/// What follows from `raftctl vouch`.
+/// The effect that `raftctl vouch` has on a peer.
 package enum Vouching: Hashable, Sendable {
-    case settlesDoubt, changesNothing
-    /// The peer goes on without the members that its file lacks.
+    /// The peer may vote, because the operator has ruled out the risk that kept it from voting.
+    case settlesDoubt
+    /// The peer is able to vote and its cluster can elect a leader, so there is nothing to do.
+    case changesNothing
+    /// The peer recovers the cluster without the members that its cluster file omits.
     case recovers
+    /// The request is refused for the given reason.
     case refused(String)
 }
 
 extension MembersPolicy {
-    /// Judges the operator's word that no process has ever run under this id, or that the file is the
-    /// current one; each settles one doubt.
+    /// Decides what to do when the operator vouches for this peer.
+    ///
+    /// The operator vouches either that the cluster file is current (`isForFile`), or that no
+    /// process has ever run under this peer's id. Each statement removes only its own reason for
+    /// not voting.
     package func vouching(isForFile: Bool, _ node: RaftNode, _ file: ClusterFile, at now: Instant)
         -> Vouching
     {
