@@ -2,19 +2,23 @@ internal import RaftAuthentication
 internal import CRaftPage
 internal import RaftJSON
 
-/// The page that shows elections: one HTML file that needs nothing else, neither a network nor a
-/// server.
+/// The web page that visualizes a cluster's elections, as a single self-contained HTML file.
 ///
-/// Its source are the files in `CRaftPage/Source`, which a browser can open as they are. Here they
-/// are put into one, with what is to be shown.
+/// `raftctl serve` uses the page to show a live cluster. `raftsim` writes it to a file together
+/// with recorded runs, which a browser can play without a network or a server.
+///
+/// The sources are the HTML, CSS and JavaScript files in `CRaftPage/Source`, which a browser can
+/// also open directly. This type inlines them into one file, and adds the data to display and a
+/// content security policy.
 package struct Page: Sendable {
-    /// What the page shows, as JSON.
+    /// The JSON that tells the page what to show.
     private let data: String
 
-    /// What it may fetch: nothing, or what comes from where it comes from.
+    /// The `connect-src` value of the content security policy, which lets the page fetch either
+    /// nothing or only from its own origin.
     private let source: String
 
-    /// A page that plays recorded runs.
+    /// Creates a page that plays recorded runs of the simulator.
     ///
     /// - Parameter recordings: The JSON object that the article "Recordings" describes.
     package init(playing recordings: String) { self.init(recordings, fetchingFrom: "'none'") }
@@ -24,25 +28,31 @@ package struct Page: Sendable {
         self.source = source
     }
 
-    /// The page that shows a live cluster: it asks for `events` where it comes from.
+    /// The page that shows a live cluster, using the `events` stream of the server that it was
+    /// loaded from.
     package static let live = Page(#"{"live":"events"}"#, fetchingFrom: "'self'")
 
-    /// The content security policy that the page bears, and that a server may send with it.
+    /// The content security policy that is embedded in the page, and that a server may also send as
+    /// a header.
     ///
-    /// It lets this style and this script pass, by their digests, and nothing else.
+    /// It allows only the page's own style sheet and script, which it identifies by their digests.
     package var policy: String {
         "default-src 'none'; script-src \(Source.scripts.asSource); "
             + "style-src \(Source.style.asSource); img-src data:; connect-src \(source); "
             + "base-uri 'none'; form-action 'none'"
     }
 
-    /// The whole file.
+    /// The complete HTML document.
     package var html: String {
         let lines = Source.frame.split(separator: "\n", omittingEmptySubsequences: false)
         return lines.compactMap(fill).joined(separator: "\n")
     }
 
-    /// A line of the frame with what it refers to in its place; none for what stands elsewhere.
+    /// Replaces a line of the HTML template with the policy, style sheet, data or script that it
+    /// refers to.
+    ///
+    /// All scripts are inlined in place of `start.js`, so the result is `nil` for the other script
+    /// tags. Any other line is returned unchanged.
     private func fill(_ line: Substring) -> String? {
         switch line {
         case #"<meta http-equiv="Content-Security-Policy" content="">"#:
@@ -57,19 +67,20 @@ package struct Page: Sendable {
     }
 }
 
-/// A page in the same style that shows what the server has written, and reloads every 5 s.
+/// A server-rendered web page that has the same style as ``Page`` and reloads itself every 5 s.
 package struct StillPage: Sendable {
-    /// Takes the theme that was chosen on a live page, or else the system's.
+    /// A script that applies the light or dark theme that the user chose on a live page, or else
+    /// the system's theme.
     private static let script = """
         const dark = matchMedia("(prefers-color-scheme: dark)").matches;
         document.documentElement.dataset.theme = dark ? "dark" : "light";
         try { if (localStorage.theme) document.documentElement.dataset.theme = localStorage.theme; } catch {}
         """
 
-    /// The whole file.
+    /// The complete HTML document.
     package let html: String
 
-    /// Makes a page of a title and a body, both in HTML.
+    /// Creates a page from a title and a body, which are inserted as HTML without escaping.
     package init(title: String, body: String) {
         html = """
             <!doctype html>
@@ -86,17 +97,17 @@ package struct StillPage: Sendable {
             """
     }
 
-    /// The content security policy that a server should send with it.
+    /// The content security policy that a server should send with this page.
     package var policy: String {
         "default-src 'none'; script-src \(Self.script.asSource); "
             + "style-src \(Source.style.asSource); img-src data:"
     }
 }
 
-/// The files, as they stand in the page.
+/// The HTML template, style sheet and scripts of the web page, which are compiled into the program.
 private enum Source {
-    static let files = (0..<page_file_count()).map { place in
-        unsafe String(cString: page_file_at(place).text)
+    static let files = (0..<page_file_count()).map { index in
+        unsafe String(cString: page_file_at(index).text)
     }
     static var frame: String { files[0] }
     static let style = "\n" + files[1]
@@ -104,13 +115,16 @@ private enum Source {
 }
 
 extension String {
-    /// What a content security policy calls a style or a script with this text.
+    /// The hash source by which a content security policy allows an inline style or script with
+    /// this text.
     fileprivate var asSource: String {
         "'sha256-\(Base64.text(of: SHA256.digest(of: Array(utf8)).bytes))'"
     }
 
-    /// JSON in which no tag can begin or end: `<` only stands in strings there, where it may be
-    /// escaped.
+    /// This JSON text with every `<` escaped, so that it cannot open or close an HTML tag inside a
+    /// `<script>` element.
+    ///
+    /// In JSON, `<` only occurs inside strings, where escaping it does not change the value.
     fileprivate var withoutTags: String {
         replacing(text: "<", with: "\\u003c")
     }

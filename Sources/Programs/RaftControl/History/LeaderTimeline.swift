@@ -2,55 +2,98 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// The changes of leader that the peers remember, merged.
+/// The history of a cluster's leaders, merged from the leader changes that each peer remembers.
+///
+/// `raftctl history` and the live page show this timeline. No single peer knows the whole history,
+/// because a peer forgets everything when it restarts, and only a leader knows when it started the
+/// service. The timeline is built in three passes:
+///
+/// 1. Every change to a leader creates or refines the `Tenure` of that leader and term.
+/// 2. Every change to "no leader" dates the end of the tenure before it.
+/// 3. Consecutive tenures are compared, to find how long there was no leader and no service.
+///
+/// Some gaps are known only approximately. Suppose that peer 1 leads and freezes at 10.0 s, after a
+/// last heartbeat at 9.9 s, and that peer 2 is elected at 13.0 s. The followers know only the time
+/// of that heartbeat, so the gap is reported as *at most* 3.1 s. When peer 1 wakes up at 60 s, it
+/// records that its tenure has ended only then. Its own record would hide the gap entirely, which
+/// is why the earliest end that any peer remembers is the one that counts.
 struct LeaderTimeline: Equatable {
-    /// How the true length of a gap relates to the known one; the words are those of the JSON.
+    /// Says whether the true length of a gap is at most or at least the reported length.
+    ///
+    /// The raw values appear in the output of `raftctl history --json`.
     enum Bound: String { case atMost, atLeast }
 
-    /// The shortest lower bound that says anything: a leader that wakes up needs a moment to hear
-    /// of a successor that has long been there.
+    /// The shortest "at least" gap that is worth reporting.
+    ///
+    /// A frozen leader that wakes up needs a moment to hear of its successor, even if the successor
+    /// was elected long ago. A shorter gap may be no more than that moment.
     private static let leastBound = Duration.seconds(1)
 
-    /// How long one leader led one term.
+    /// The period during which one peer was the leader of one term.
     struct Tenure: Equatable {
         let leadership: Leadership
-        /// When the leader won, or else when the first peer learned of it.
+        /// When the leader won its election, or when the first peer learned of it if the leader's
+        /// own record is missing.
         var since: Instant
-        /// Whether it began before ``since``, because every peer that remembers it started later, or hung.
+        /// Whether the tenure really began before `since`, because every peer that remembers it was
+        /// started later or was frozen.
         var beganEarlier = false
-        /// When it ended, as far as a peer remembers.
+        /// When the tenure ended.
+        ///
+        /// It is `nil` if no peer remembers an end.
         var until: Instant?
-        /// How exact a gap is that begins at ``until``; `nil` if it is exact.
+        /// Whether the gap that begins at `until` is only an upper or a lower bound.
+        ///
+        /// It is `nil` if the gap is exact.
         var endBound: Bound?
-        /// Whether a follower remembers the end.
+        /// Whether a follower, and not only the leader itself, remembers the end of the tenure.
         var isEndWitnessed = false
-        /// How long each follower was without a leader before this one.
+        /// How long each follower was without a leader before this tenure began.
         var measuredGaps: [MeasuredGap] = []
-        /// Why the leader was elected, in one word.
+        /// A single word that says why the leader was elected.
+        ///
+        /// It is `nil` if no peer knows the cause.
         var cause: String?
-        /// How long there was no leader before; `nil` if no peer remembers.
+        /// How long the cluster had no leader before this tenure.
+        ///
+        /// It is `nil` if no peer remembers.
         var gap: Duration?
+        /// Whether `gap` is only an upper or a lower bound.
+        ///
+        /// It is `nil` if the gap is exact.
         var gapBound: Bound?
-        /// When its guarded command was first started; `nil` if there is none, or if that is not
-        /// known.
+        /// When this leader first started the service.
+        ///
+        /// It is `nil` if the leader has not started a service, or if the time is unknown.
         var commandSince: Instant?
-        /// When the service had ended before this tenure; see ``noteServiceEnd(after:by:)``.
+        /// When the service last stopped before this tenure began.
+        ///
+        /// It is `nil` if that is unknown.
         var serviceEnd: Instant?
+        /// Whether the outage that begins at `serviceEnd` is only an upper or a lower bound.
+        ///
+        /// It is `nil` if the length is exact.
         var serviceBound: Bound?
-        /// The peers that remember it.
+        /// The peers that remember this tenure.
         var witnesses: [NodeID]
-        /// The gaps in the service that the leader remembers.
+        /// The outages of the service during this tenure, as the leader remembers them.
         var outages: [Outage]
-        /// The outage that this leader did not end; `nil` if no peer remembers its beginning.
+        /// The outage that began during or at the end of this tenure, and that this leader did not
+        /// end.
+        ///
+        /// It is `nil` if no peer remembers such an outage beginning.
         var lastOutage: Outage?
-        /// The leader before, if it handed over after its service had failed.
+        /// The previous leader, if it handed over because its service had failed, and `nil`
+        /// otherwise.
         var failedLeader: NodeID?
     }
 
-    /// The tenures, in the order of their terms.
+    /// All known tenures, in the order of their terms.
     private(set) var tenures: [Tenure] = []
 
-    /// Merges the histories of the peers; each begins at the peer's start, with the oldest change.
+    /// Merges the leader changes that the peers remember.
+    ///
+    /// Each peer's list must begin with its oldest change since it was started.
     init(_ histories: [RememberedChanges]) {
         for history in histories {
             for change in history.changes { note(change, in: history) }
@@ -60,6 +103,8 @@ struct LeaderTimeline: Equatable {
         noteGaps()
     }
 
+    /// Adds what one peer remembers about a new leader to that leader's tenure, creating the tenure
+    /// if necessary.
     private mutating func note(_ change: RememberedChanges.Change, in history: RememberedChanges) {
         guard let leader = change.leader else { return }
         let leadership = Leadership(leader: leader, term: change.term)
@@ -71,7 +116,8 @@ struct LeaderTimeline: Equatable {
                     witnesses: [history.peer], outages: change.outages))
             return
         }
-        // The leader's own time is the earliest, even if its reply was slow and says otherwise.
+        // The leader was the first to know of its election, so its own time wins, even if a slow
+        // reply makes that time look later.
         if !tenures[index].witnesses.contains(leader) {
             let earliest = min(tenures[index].since, change.at)
             tenures[index].since = history.peer == leader ? change.at : earliest
@@ -84,10 +130,11 @@ struct LeaderTimeline: Equatable {
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
     }
 
-    /// Takes the ends of tenures from a peer's history.
+    /// Records when tenures ended according to one peer, and the gaps between leaders that this
+    /// peer has measured.
     ///
-    /// A change to no leader ends the tenure before it. But if the same leader comes back next, its
-    /// tenure has not ended.
+    /// A change to no leader ends the preceding tenure, unless the same leader comes back next in
+    /// the same term.
     private mutating func noteEnds(in history: RememberedChanges) {
         var last: Leadership?
         var end: RememberedChanges.Change?
@@ -112,9 +159,11 @@ struct LeaderTimeline: Equatable {
         noteEnd(of: last, end, by: history.peer)
     }
 
-    /// Keeps the earliest end of a tenure.
+    /// Records one peer's view of when a tenure ended, keeping the earliest end that any peer
+    /// remembers.
     ///
-    /// If that is the leader's own and a follower's comes later, the leader did not hang.
+    /// If the leader's own end is the earliest and a follower's comes later, the leader was not
+    /// frozen, so its time is exact.
     private mutating func noteEnd(
         of leadership: Leadership?, _ end: RememberedChanges.Change?, by peer: NodeID
     ) {
@@ -123,7 +172,8 @@ struct LeaderTimeline: Equatable {
         }
         var tenure = tenures[index]
         let isOwn = peer == tenure.leadership.leader
-        if tenure.until.map({ end.at < $0 }) ?? true {
+        let isEarliest = tenure.until.map { end.at < $0 } ?? true
+        if isEarliest {
             tenure.until = end.at
             tenure.endBound = Bound(after: end, of: tenure.leadership, isOwn: isOwn)
         }
@@ -132,17 +182,24 @@ struct LeaderTimeline: Equatable {
         tenures[index] = tenure
     }
 
-    /// When the last leader was lost, as far as the peers remember; `nil` while there is a leader.
+    /// When the last leader was lost, as far as the peers remember.
+    ///
+    /// It is `nil` while there is a leader, or if no peer remembers one.
     var leaderlessSince: Instant? { tenures.last?.until }
 
-    /// When the service ended, if it does not run; `nil` if that is not known.
+    /// When the service stopped, if it is not running now.
+    ///
+    /// It is `nil` if the service is running or the time is unknown.
     private(set) var serviceEnd: Instant?
+    /// Whether the outage that begins at `serviceEnd` is only an upper or a lower bound.
+    ///
+    /// It is `nil` if the length is exact.
     private(set) var serviceBound: Bound?
 
-    /// Fills in the gaps between the tenures.
+    /// Computes how long there was no leader and no service between consecutive tenures.
     ///
-    /// A tenure ends when the next one begins, even if the old leader learned of its successor
-    /// later.
+    /// A tenure ends at the latest when the next one begins, even if the old leader learned of its
+    /// successor later.
     private mutating func noteGaps() {
         for index in tenures.indices.dropFirst() {
             var old = tenures[index - 1]
@@ -173,11 +230,17 @@ struct LeaderTimeline: Equatable {
         tenures[tenures.count - 1] = last
     }
 
-    /// If no peer remembers any start of a command, there may be no command at all.
+    /// Whether any peer remembers a start of the service.
+    ///
+    /// If none does, the cluster may have no service at all.
     var hasCommand: Bool { tenures.contains { $0.commandSince != nil } }
 
-    /// Assumes that the service ends with the leader, unless the leader remembers an earlier end, or
-    /// has started none.
+    /// Determines the final outage of a tenure, and moves the timeline's `serviceEnd` to its
+    /// beginning.
+    ///
+    /// The service is assumed to end with the tenure, and no later than `limit`, unless the leader
+    /// remembers an earlier end. If the leader never started the service, `serviceEnd` stays as it
+    /// is.
     private mutating func noteServiceEnd(after tenure: inout Tenure, by limit: Instant?) {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
@@ -186,62 +249,76 @@ struct LeaderTimeline: Equatable {
         serviceBound = tenure.lastOutage?.bound
     }
 
-    /// How long the service has been down, if there is no leader.
+    /// Returns how long the service has been down in a cluster that currently has no leader.
+    ///
+    /// The result is `nil` if there is a leader, or if it is unknown when the service stopped.
     func serviceGap(at now: Instant) -> Duration? {
         leaderlessSince == nil ? nil : serviceEnd.map { now - $0 }
     }
 }
 
 extension LeaderTimeline.Tenure {
-    /// Dates the end by the best gap that a single follower has measured.
+    /// Corrects the end of this tenure, using the best gap that a single follower has measured
+    /// before the next tenure.
     ///
-    /// The times of two peers are only as comparable as their replies are quick, so a gap from one
-    /// peer's loss to another peer's win would differ from call to call.
+    /// The times of two peers can only be compared to within the delays of their replies. A gap
+    /// from one peer's loss of the leader to another peer's election would therefore differ from
+    /// query to query.
     fileprivate mutating func correctEnd(before next: Self) {
         guard let gap = next.measuredGaps.best(from: leadership, to: next) else {
-            // A follower that was paused dates the old leader's last heartbeat too late.
+            // A follower that was frozen dates the old leader's last heartbeat too late.
             if isEndWitnessed, let end = until, end > next.since { until = nil }
             return
         }
-        // An exact end that is earlier than every follower's bound is the better figure.
+        // An exact end that is earlier than every follower's bound is more accurate, so it stays.
         if gap.bound != nil, endBound == nil { return }
         until = max(since, next.since - gap.length)
         endBound = gap.bound
     }
 
+    /// The outage after which this leader has not restarted the service, or `nil` if there is none.
     fileprivate var openOutage: Outage? { outages.last { $0.until == nil } }
 
-    /// The outages after which this leader has started the service again, or still can.
+    /// The outages after which this leader has restarted the service, or may still do so because it
+    /// still leads.
     var restarts: [Outage] { outages.filter { $0.until != nil || until == nil } }
 
-    /// Whether it is certain that no command was started, which only the leader itself remembers.
+    /// Whether it is certain that this leader never started the service.
+    ///
+    /// Only the leader itself remembers a start, so this requires its own report.
     var hadNoService: Bool {
         commandSince == nil && witnesses.contains(leadership.leader)
     }
 
-    /// How long the service was down until the leader started the command, or until now if the
-    /// leader has not started it yet.
+    /// Returns how long the service was down before this leader started it, or has been down if the
+    /// leader has yet to start it.
+    ///
+    /// The result is `nil` if the beginning or the end of that time is unknown.
     func serviceGap(at now: Instant) -> Duration? {
-        guard let serviceEnd,
-            let end = commandSince ?? (until == nil && hadNoService ? now : nil)
-        else { return nil }
+        let isStartPending = until == nil && hadNoService
+        let pendingEnd = isStartPending ? now : nil
+        guard let serviceEnd, let end = commandSince ?? pendingEnd else { return nil }
         return max(.zero, end - serviceEnd)
     }
 }
 
 extension LeaderTimeline.Bound {
-    /// How exact a gap is that begins with this change to no leader.
+    /// Determines the bound for a gap that begins when a peer records the loss of a leader, and
+    /// returns `nil` if the gap is exact.
+    ///
+    /// `isOwn` says whether that peer is the lost leader itself.
     fileprivate init?(
         after change: RememberedChanges.Change, of leadership: Leadership, isOwn: Bool
     ) {
         if isOwn {
-            // A leader that hangs learns of its end only when it runs again.
+            // A frozen leader learns that it was replaced only when it runs again.
             let reason = change.cause.flatMap(StepDownReason.Kind.init)
             guard reason == .higherTerm || reason == .lostQuorum else { return nil }
             self = .atLeast
         } else {
-            // Without an order from the leader or its guard, a follower knows only the leader's
-            // last sign of life. That includes a refused datagram, which leaves the term unchanged.
+            // Unless the leader or its guard process has ordered an election, a follower knows only
+            // the leader's last sign of life. That also holds after a refused datagram, which
+            // leaves the term unchanged.
             let cause = change.cause.flatMap(ElectionCause.init)
             if cause?.mayFollowTimeoutNow == true, change.term > leadership.term { return nil }
             self = .atMost

@@ -1,29 +1,35 @@
 internal import Raft
 internal import RaftClient
 
-/// The time from one follower's loss of a leader until it knew the next one, by its own clock.
+/// The time that one follower spent without a leader, from losing the old leader to learning of the
+/// next, measured by its own clock.
 struct MeasuredGap: Equatable {
-    /// How much later than the election a follower may learn its result.
+    /// How soon after an election a follower must learn of the new leader for its measurement to be
+    /// used.
     ///
-    /// A follower that takes longer was paused or cut off, and has measured its own absence.
+    /// A follower that takes longer was frozen or cut off, and has measured its own absence.
     fileprivate static let longestDelay = Duration.milliseconds(100)
 
     let peer: NodeID
     let oldLeadership: Leadership
     let since: Instant
     let until: Instant
-    /// `nil` if the gap is exact.
+    /// Whether `length` is only an upper or a lower bound.
+    ///
+    /// It is `nil` if the length is exact.
     let bound: LeaderTimeline.Bound?
 
     var length: Duration { max(.zero, until - since) }
 }
 
 extension [MeasuredGap] {
-    /// The gap to report between two leaders; the order of the peers does not matter.
+    /// Chooses the measurement to report as the gap between two leaders, or returns `nil` if none
+    /// is usable.
     ///
-    /// An exact gap is better than a bound. Next, a voter's gap is better than the new leader's,
-    /// because the leader is the most likely peer to be killed or restarted next, and the figure
-    /// would change then. Among equals the longest wins, because a busy peer notices the loss late.
+    /// An exact gap is better than a bound. Next, another peer's measurement is better than the new
+    /// leader's, because the leader is the most likely peer to be killed or restarted next, which
+    /// would change the figure. Among equals the longest gap wins, because a busy peer notices the
+    /// loss late. The order of the peers does not matter.
     func best(from old: Leadership, to new: LeaderTimeline.Tenure) -> MeasuredGap? {
         func rank(_ gap: MeasuredGap) -> (Int, Int, Duration) {
             (gap.bound == nil ? 1 : 0, gap.peer == new.leadership.leader ? 0 : 1, gap.length)

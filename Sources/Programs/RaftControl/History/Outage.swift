@@ -2,13 +2,22 @@ internal import RaftJSON
 internal import Raft
 internal import RaftWire
 
-/// A time without the service; in a cluster without a command, the leader is the service.
+/// A period during which the service did not run.
+///
+/// In a cluster without a service, it is a period without a leader.
 struct Outage: Equatable {
     let since: Instant
-    /// `nil` if the service has not come back.
+    /// When the service started again.
+    ///
+    /// It is `nil` if the service has not come back.
     var until: Instant?
+    /// Whether the outage's length is only an upper or a lower bound.
+    ///
+    /// It is `nil` if the length is exact.
     var bound: LeaderTimeline.Bound?
-    /// `nil` if the service ended with its leader.
+    /// Why the service stopped while its peer was still the leader.
+    ///
+    /// It is `nil` if the service ended because the leader was lost.
     var cause: ServiceGap.Cause?
 
     func length(at now: Instant) -> Duration { (until ?? now) - since }
@@ -24,7 +33,9 @@ struct Outage: Equatable {
 }
 
 extension LeaderTimeline {
-    /// All known outages, oldest first; one that spans several leaders counts once.
+    /// All known outages of the service, oldest first.
+    ///
+    /// An outage that lasts through several leaders appears only once.
     var outages: [Outage] {
         parts.sorted { $0.since < $1.since }.reduce(into: []) { all, next in
             let leastRun = next.cause == .failed ? ServiceGap.leastRun : .zero
@@ -35,14 +46,15 @@ extension LeaderTimeline {
         }
     }
 
-    /// The outages under each leader and after it, which may overlap.
+    /// The outages during and after each tenure, before overlapping ones are merged.
     private var parts: [Outage] {
         tenures.indices.flatMap { index in
             let old = tenures[index]
             let next = tenures[(index + 1)...].first { !hasCommand || !$0.hadNoService }
             guard var last = old.lastOutage, next?.beganEarlier != true else { return old.restarts }
             last.until = next.map { $0.commandSince ?? $0.since }
-            return old.restarts + (last.until.map { $0 > last.since } ?? true ? [last] : [])
+            let hasDuration = last.until.map { $0 > last.since } ?? true
+            return old.restarts + (hasDuration ? [last] : [])
         }
     }
 }

@@ -2,18 +2,27 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// The changes of leader that one peer remembers.
+/// The leader changes that one peer remembers, oldest first.
+///
+/// `LeaderTimeline` merges these lists from all peers.
 struct RememberedChanges: Equatable {
-    /// A change of leader, on the clock of this machine.
+    /// A leader change, with its times converted to this machine's clock.
     struct Change: Equatable {
         let term: Term
+        /// The new leader, which is `nil` if the peer lost its leader.
         let leader: NodeID?
         let cause: String?
         let at: Instant
+        /// When the new leader first started the service.
+        ///
+        /// It is `nil` unless the reporting peer is that leader and has started the service.
         var commandSince: Instant?
+        /// Whether the leader was already leading when the reporting peer started, so that it was
+        /// elected before `at`.
         var beganEarlier = false
         var gaps: [ServiceGap] = []
 
+        /// The gaps in the service under this leader, converted from offsets to instants.
         var outages: [Outage] {
             gaps.map {
                 Outage(since: at + $0.from, until: $0.until.map { at + $0 }, cause: $0.cause)
@@ -26,10 +35,11 @@ struct RememberedChanges: Equatable {
 }
 
 extension RememberedChanges {
-    /// Reads the pages of a peer's reply; ages count from the arrival of each page.
+    /// Reads the leader changes from the pages of a peer's reply, counting the age of each change
+    /// back from the arrival of its page.
     ///
-    /// If the last page is missing, it is not known whether the last leader that was lost came
-    /// back. So the changes to no leader at the end are left out.
+    /// If the last page is missing, it is unknown whether the leader that was lost last came back.
+    /// Any trailing changes to no leader are then left out.
     init(of peer: NodeID, _ pages: [PeerQuery.Received]) {
         var changes = pages.flatMap { received -> [Change] in
             guard case .leaderChanges(let page) = received.reply else { return [] }

@@ -1,18 +1,21 @@
 internal import Raft
 internal import RaftVerdict
 
-/// The merged metrics of several peers in the Prometheus text format, grouped by metric.
+/// Merges the metrics of several peers into one document in the Prometheus text format, with the
+/// samples grouped by metric.
 struct Exposition {
+    /// The `# HELP` and `# TYPE` lines and the samples of one metric.
     private struct Family {
         let name: String
         var comments: [String] = []
-        /// The series and their values, each series once.
+        /// The sample lines, one for each series (the metric's name with a set of labels).
         var samples: [(series: Substring, line: String)] = []
     }
 
     private var families: [Family] = []
 
-    /// Adds the complete text of one peer.
+    /// Adds all metrics in a text that is in the Prometheus format, such as the complete reply of
+    /// one peer.
     mutating func add(_ text: String) {
         var current = ""
         for line in text.split(separator: "\n") {
@@ -31,26 +34,32 @@ struct Exposition {
         families[index].comments.append(comment)
     }
 
-    /// The newest value of a series counts: a peer sends its counters page by page, and a line may
-    /// move to the next page meanwhile.
+    /// Adds a sample line, replacing any earlier sample of the same series.
+    ///
+    /// A series can appear twice, because a peer sends its metrics page by page, and a line may
+    /// move to the next page between two requests.
     private mutating func add(sample line: Substring, under current: String) {
         let series = line.lastIndex(of: " ").map { line[..<$0] } ?? line
         let name = String(series.prefix { $0 != "{" })
-        let index = index(of: !current.isEmpty && name.hasPrefix(current) ? current : name)
-        if let twin = families[index].samples.firstIndex(where: { $0.series == series }) {
-            families[index].samples[twin].line = String(line)
+        let belongsToCurrent = !current.isEmpty && name.hasPrefix(current)
+        let index = index(of: belongsToCurrent ? current : name)
+        if let duplicate = families[index].samples.firstIndex(where: { $0.series == series }) {
+            families[index].samples[duplicate].line = String(line)
         } else {
             families[index].samples.append((series, String(line)))
         }
     }
 
+    /// Returns the index of the metric family with the given name, after creating the family if
+    /// necessary.
     private mutating func index(of name: String) -> Int {
         if let index = families.firstIndex(where: { $0.name == name }) { return index }
         families.append(Family(name: name))
         return families.count - 1
     }
 
-    /// Adds whether each peer of a cluster has answered.
+    /// Adds the gauge `raft_peer_reachable`, which says whether each peer of a cluster has
+    /// answered.
     mutating func add(reachable: [(peer: NodeID, isReachable: Bool)], of cluster: String) {
         let name = "raft_peer_reachable"
         let samples = reachable.map {
@@ -61,7 +70,7 @@ struct Exposition {
                 + samples.joined())
     }
 
-    /// Adds the verdict on a cluster.
+    /// Adds the gauges `raft_healthy` and `raft_finding`, which report a cluster's health verdict.
     mutating func add(_ verdict: Verdict, of cluster: String) {
         let name = "raft_healthy"
         add(
@@ -78,7 +87,7 @@ struct Exposition {
         }
     }
 
-    /// Adds the outages that single peers know of.
+    /// Adds the gauge `raft_peer_outage`, which reports the outages that individual peers know of.
     mutating func add(peerOutages: [Finding], of cluster: String) {
         for finding in peerOutages {
             for peer in finding.peers {
@@ -92,7 +101,7 @@ struct Exposition {
         }
     }
 
-    /// The merged text; the metrics are in the order in which they were added.
+    /// The merged document, with the metrics in the order in which they were first added.
     var text: String {
         families.flatMap { family in family.comments + family.samples.map(\.line) }
             .map { $0 + "\n" }.joined()

@@ -8,15 +8,25 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-/// One cluster of `raftctl serve`: queries its peers, and answers the requests about it.
+/// The part of `raftctl serve` that is responsible for one cluster.
+///
+/// It connects three parts. `ClusterRequestHandler` knows the HTTP requests that are waiting and
+/// formats their responses, `QueryScheduler` decides when the peers have to be queried, and
+/// `ClusterClient` exchanges the datagrams with the peers.
+///
+/// In every iteration of its loop, `WebServer` calls `startQueries`, then `advance` to wait for
+/// replies, and then `answer`. While there are HTTP clients, the site also follows changes to the
+/// cluster file, the keys and the membership, so the server does not have to be restarted for them.
 final class ClusterSite {
-    /// The results of the queries that have ended in a turn.
+    /// The query results that are available in one iteration of the server's loop, from which the
+    /// start page of `serve --all` is built.
     struct Findings {
         var view: ClusterView?
         var metrics: String?
     }
 
-    /// The shortest time between two searches for peers, and between two readings of the file.
+    /// The minimum time between two searches for peers, and between two reloads of the cluster
+    /// file.
     private static let pause = Duration.seconds(1)
 
     let client: ClusterClient
@@ -24,26 +34,35 @@ final class ClusterSite {
     private var questions: Questions
     private var foundPeersHereAt: Instant?
     private var nextFollowing = Instant.zero
+    /// The earliest time at which all peers may be queried again in order to find a local peer that
+    /// the cluster file omits.
     private var nextSurvey = Instant.zero
     private var nextReading = Instant.zero
 
-    /// The command that names `cluster.json` and the keys, which are read again while clients ask.
+    /// The command context that locates the cluster file and the keys, so that they can be reloaded
+    /// while there are HTTP clients.
+    ///
+    /// If it is `nil`, the files are never reloaded.
     var context: CommandContext?
 
-    /// The last result of a query of the state, and when it came.
+    /// The result of the most recent state query, and the time at which it became available.
     private var lastView: (view: ClusterView, at: Instant)?
 
-    /// Whether something has happened since the last query of the history.
+    /// Whether the leader history has to be queried again, because the cluster has changed or a new
+    /// client is watching.
     private var isHistoryOld = false
 
-    /// Makes a site that waits this long for the peers; it has a name if there are several.
+    /// Creates a site that waits up to `timeout` for the peers to answer a query.
+    ///
+    /// `name` identifies the cluster in URL paths. It is `nil` if the server has only this cluster.
     init(_ client: ClusterClient, named name: String?, hosts: HostNames, timeout: Duration) {
         self.client = client
         service = WebService(client.configuration, named: name, hosts: hosts)
         questions = Questions(freshness: service.freshness, timeout: timeout)
     }
 
-    /// Lends the connections, which all sites share, to this site's service.
+    /// Lends the HTTP connections, which all sites share, to this site's request handler while
+    /// `body` runs.
     private func using<Value>(_ server: inout HTTPServer, _ body: () -> Value) -> Value {
         swap(&server, &service.server)
         defer { swap(&server, &service.server) }
@@ -52,26 +71,30 @@ final class ClusterSite {
 
     // MARK: Peers
 
-    /// When a request to a peer is due, or a query ends.
+    /// The next time at which a request to a peer is due or a query times out.
+    ///
+    /// It is `nil` if there is nothing to wait for.
     var deadline: Instant? {
         let requests = questions.kinds.map { questions.rounds[$0]?.query.deadline }
         return (requests + [questions.deadline]).compactMap(\.self).min()
     }
 
-    /// Begins the queries that the clients need, and these others.
+    /// Starts the queries that this site's HTTP clients need and those in `others`, unless they are
+    /// in progress or have a fresh result.
     func beginQuestions(for server: inout HTTPServer, and others: [Questions.Kind], at now: Instant)
     {
         using(&server) {
             var needs = service.needs + others
             if !needs.isEmpty { readFiles(at: now) }
-            let isAboutHere = needs.contains(.here) || isAskedForReadiness
-            if isAboutHere { findPeersHere(at: now) }
-            // Only the other peers can name a member of this machine that the file omits.
-            if isAboutHere, service.peersHere.isEmpty, now >= nextSurvey {
+            let needsLocalPeers = needs.contains(.here) || isAskedForReadiness
+            if needsLocalPeers { findPeersHere(at: now) }
+            // If the cluster file omits this machine's peer, only the other peers can report its
+            // address.
+            if needsLocalPeers, service.peersHere.isEmpty, now >= nextSurvey {
                 nextSurvey = now + Self.pause
                 needs.append(.state)
             }
-            // The verdict is one of the metrics.
+            // The metrics include the cluster's health verdict, which is computed from the state.
             if needs.contains(.metrics) { needs.append(.state) }
             for kind in needs where questions.isNeeded(kind, at: now) { begin(kind, at: now) }
             if service.watchers.isEmpty { questions.endWatching() }
@@ -80,7 +103,8 @@ final class ClusterSite {
 
     private var isAskedForReadiness: Bool { service.waiting.contains { $0.path == "/ready" } }
 
-    /// Sends the requests that are due, and waits for the peers, the descriptors or the limit.
+    /// Sends the requests that are due, and waits until a peer replies, one of the descriptors
+    /// becomes readable, or `limit` is reached.
     func advance(until limit: Instant?, or descriptors: [CInt] = []) throws(SystemError) {
         let kinds = questions.kinds
         var queries = kinds.compactMap { questions.rounds[$0]?.query }
@@ -89,7 +113,8 @@ final class ClusterSite {
     }
 
     private func begin(_ kind: Questions.Kind, at now: Instant) {
-        // One answer may become too old while the server waits for another, or for a path's trial.
+        // One peer's reply may become stale while the server waits for another peer or for a
+        // connectivity check, so the requests are repeated.
         let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: questions.freshness)
         switch kind {
         case .here:
@@ -106,24 +131,26 @@ final class ClusterSite {
         }
     }
 
-    /// Finds this machine's peers.
+    /// Determines which peers run on this machine, at most once per `refreshInterval`.
     ///
-    /// This is repeated, because names may resolve late, and a machine may get other addresses.
+    /// The search has to be repeated, because host names may resolve late and the machine's
+    /// addresses may change.
     private func findPeersHere(at now: Instant) {
-        guard foundPeersHereAt.map({ now - $0 >= Self.pause }) ?? true else { return }
+        if let lastSearch = foundPeersHereAt, now - lastSearch < Self.pause { return }
         if (try? client.peersHere())?.isEmpty == true {
             try? client.followSignposts()
             if client.configuration != service.configuration { beginAnew() }
         }
         foundPeersHereAt = now
-        // This fails if no file descriptor is available; the last result then stays in use.
+        // This fails if no file descriptor is available. The previous result then stays in use.
         if let found = try? client.peersHere() { service.peersHere = found }
         if service.peersHere.isEmpty { try? client.lookUpNames() }
     }
 
     // MARK: Answers
 
-    /// Answers the requests about this cluster, as far as their queries have ended.
+    /// Answers the HTTP requests about this cluster whose queries have finished, and returns the
+    /// results of those queries.
     func answer(_ server: inout HTTPServer, at now: Instant) -> Findings {
         using(&server) { answer(at: now) }
     }
@@ -133,22 +160,25 @@ final class ClusterSite {
             questions.beginWatching()
             isHistoryOld = true
         }
-        // A fresh result can answer a request that has begun no query.
+        // A request may be answered from a fresh result without starting a query, so the local
+        // peers have to be looked up here too.
         if isAskedForReadiness { findPeersHere(at: now) }
         answerHere(at: now)
         let view = answerState(at: now)
         if let view { lastView = (view, now) }
-        let findings = Findings(view: view, metrics: answerMetrics(at: now))
+        let results = Findings(view: view, metrics: answerMetrics(at: now))
         answerHistory(at: now)
-        if let view = findings.view ?? hereView(at: now) { followMembers(in: view, at: now) }
-        return findings
+        if let view = results.view ?? hereView(at: now) { followMembers(in: view, at: now) }
+        return results
     }
 
     private func hereView(at now: Instant) -> ClusterView? {
         questions.rounds[.here]?.query.view(of: client.configuration, at: now)
     }
 
-    /// Follows changed files; one that cannot be read, or is another cluster's, changes nothing.
+    /// Reloads the cluster file and the keys, and restarts the queries if either has changed.
+    ///
+    /// A file that cannot be read, or that belongs to another cluster, is ignored.
     private func readFiles(at now: Instant) {
         guard let context, now >= nextReading else { return }
         nextReading = now + Self.pause
@@ -158,7 +188,8 @@ final class ClusterSite {
         {
             beginAnew()
         }
-        // Without keys it reads the state of any peer, even while keys are being switched on.
+        // A client without keys stays without them. That way it can read the state of every peer,
+        // even while keys are being introduced.
         if client.isSigning, let keys = try? context.keys(of: client.configuration),
             keys != client.keys, (try? client.use(keys: keys)) != nil
         {
@@ -166,7 +197,8 @@ final class ClusterSite {
         }
     }
 
-    /// Asks the members that the file omits, for as long as they are members.
+    /// Makes the client query the members that the cluster file omits, and forget them once they
+    /// are no longer members.
     private func followMembers(in view: ClusterView, at now: Instant) {
         guard !client.dropFormerMembers(in: view) else { return beginAnew() }
         guard view.hasUnknownMembers, now >= nextFollowing else { return }
@@ -174,7 +206,8 @@ final class ClusterSite {
         if client.followMembers(in: view, until: now + questions.timeout) { beginAnew() }
     }
 
-    /// Ends all queries, because the client has other peers or keys.
+    /// Discards all queries and the list of local peers, because the client's peers or keys have
+    /// changed.
     private func beginAnew() {
         service.configuration = client.configuration
         service.peersHere = []
@@ -183,6 +216,8 @@ final class ClusterSite {
         isHistoryOld = true
     }
 
+    /// Answers the requests for `/leader` and `/health` if the query of this machine's peers has
+    /// got far enough.
     private func answerHere(at now: Instant) {
         guard let round = questions.rounds[.here] else { return }
         let isKnown = service.isKnown(here: round.query, at: now)
@@ -193,6 +228,8 @@ final class ClusterSite {
         }
     }
 
+    /// Sends the leader history to the watching clients when its query has finished, and starts a
+    /// new query if the history is out of date.
     private func answerHistory(at now: Instant) {
         if let query = questions.outcome(of: .history, at: now) {
             questions.end(.history)
@@ -217,6 +254,10 @@ final class ClusterSite {
         begin(.history, at: now)
     }
 
+    /// Answers the requests for `/metrics`, and returns the merged metrics.
+    ///
+    /// The result is `nil` while the metrics, or the state from which the health verdict is
+    /// computed, are still awaited.
     private func answerMetrics(at now: Instant) -> String? {
         guard let round = questions.rounds[.metrics] else { return nil }
         let view = lastView.flatMap { $0.at + questions.freshness >= round.began ? $0.view : nil }
@@ -229,6 +270,8 @@ final class ClusterSite {
         return text
     }
 
+    /// Passes the result of the state query to the request handler and returns it, or returns `nil`
+    /// if there is no result yet.
     private func answerState(at now: Instant) -> ClusterView? {
         guard let round = questions.rounds[.state] else { return nil }
         guard round.isRepeated else {

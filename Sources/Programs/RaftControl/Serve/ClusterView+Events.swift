@@ -5,10 +5,11 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-// The content of the events that the page gets.
+// The data of the server-sent events that the live page receives.
 
 extension ClusterConfiguration {
-    /// The settings that the page needs, under their names in `cluster.json`.
+    /// A JSON object with the settings that the live page needs, under the same keys as in
+    /// `cluster.json`.
     var settings: String {
         JSONWriter.line { json in
             json.write(cluster, "cluster")
@@ -22,7 +23,8 @@ extension ClusterConfiguration {
 }
 
 extension ClusterView {
-    /// The last line of `raftctl check`, its tone, the leader and the lease.
+    /// A JSON object for the live page with the summary line of `raftctl check`, its colour, the
+    /// leader and its term, and whether the leader holds the lease.
     var toldVerdict: String {
         JSONWriter.line { json in
             let leadership = agreement.leadership
@@ -35,24 +37,28 @@ extension ClusterView {
         }
     }
 
-    /// The time that is left of each peer's election timer, in milliseconds, in the order of the
-    /// file.
+    /// A JSON array with the milliseconds that remain on each peer's election timer, in the order
+    /// of the cluster file.
     var timers: String {
         let timers = peers.map { $0.report?.electionTimer.map { "\($0.milliseconds)" } ?? "null" }
         return "[\(timers.joined(separator: ","))]"
     }
 
-    /// The view without values that change all the time: the election timers, and how long a
-    /// command has been in its state or has to wait for its next start.
+    /// This view without the values that change constantly, so that comparing two views reveals
+    /// only real changes.
+    ///
+    /// It omits the election timers, the connectivity checks in progress, how long the service has
+    /// been in its state, and the time until its next start.
     var withoutSpans: ClusterView {
         changingReports {
             $0.command?.since = .zero
             $0.command?.nextTry = nil
-            ($0.electionTimer, $0.untried) = (nil, [])
+            $0.electionTimer = nil
+            $0.untried = []
         }
     }
 
-    /// The view without values that change with every entry of the log.
+    /// This view without the values that change with every new log entry.
     var withoutLog: ClusterView {
         changingReports {
             $0.commitIndex = .zero

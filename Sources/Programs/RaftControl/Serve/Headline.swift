@@ -1,9 +1,11 @@
 internal import RaftJSON
 internal import Raft
 
-/// The head of the live page: where the service runs or why it does not, and what to do.
+/// The summary at the top of the live page, which says where the service runs or why it is down,
+/// and what the operator should do.
 struct Headline: Equatable {
-    /// A finding, and the operator's next step.
+    /// A finding of the health verdict as the page shows it, with its cause and the operator's next
+    /// step.
     struct Remark: Equatable {
         let cause: String
         let remedy: String
@@ -12,21 +14,24 @@ struct Headline: Equatable {
         var text: String { "\(cause): \(remedy)" }
     }
 
-    /// What one machine does for the service, in a word or two.
+    /// A word or two on what one machine is doing for the service, such as "running" or "witness".
     struct Place: Equatable {
         let machine, text: String
         let tone: Tone
     }
 
-    /// One sentence, in which the page replaces `{since}` by a time and `{for}` by a duration.
+    /// The sentence to display, in which the page replaces `{since}` with a time of day and `{for}`
+    /// with a duration.
     var text: String
 
     var tone: Tone
 
-    /// When this state began; `nil` if the text does not say.
+    /// When the state that `text` describes began.
+    ///
+    /// It is `nil` if the text mentions no time.
     var since: Instant?
 
-    /// What is worth knowing, a few words each.
+    /// Short additional details, such as the address at which clients reach the service.
     var facts: [String] = []
 
     var findings: [Remark] = []
@@ -35,7 +40,7 @@ struct Headline: Equatable {
 
     var advice: [String] { facts + findings.map(\.text) }
 
-    /// The content of the event that the page gets.
+    /// Returns the JSON data of the `headline` event that the live page receives.
     func json(at now: Instant) -> String {
         let head = JSONWriter.line { json in
             json.write(text, "text")
@@ -49,23 +54,25 @@ struct Headline: Equatable {
             json.write(finding.remedy, "remedy")
             json.write(finding.tone.rawValue, "tone")
         }
-        let places = JSONWriter.lines(places) { place, json in
-            json.write(place.machine, "machine")
-            json.write(place.text, "text")
-            json.write(place.tone.rawValue, "tone")
+        let statuses = JSONWriter.lines(places) { status, json in
+            json.write(status.machine, "machine")
+            json.write(status.text, "text")
+            json.write(status.tone.rawValue, "tone")
         }
         return #"\#(head.dropLast(2)),"findings":\#(findings.dropLast()),"#
-            + #""places":\#(places.dropLast())}"#
+            + #""places":\#(statuses.dropLast())}"#
     }
 
-    /// Keeps the time of the last headline if the new one differs by less than a second.
+    /// Returns this headline with the start time of the previous one, if their texts are equal and
+    /// their times differ by less than a second.
     ///
-    /// Such a difference only comes from the delay of an answer.
+    /// Such a small difference only reflects the delay of a peer's reply, and is not worth an
+    /// update of the page.
     func steady(after last: Headline?) -> Headline {
         guard let since, let before = last?.since, last?.text == text else { return self }
         var headline = self
-        let span = since < before ? before - since : since - before
-        if span < .seconds(1) { headline.since = before }
+        let difference = since < before ? before - since : since - before
+        if difference < .seconds(1) { headline.since = before }
         return headline
     }
 }

@@ -1,19 +1,21 @@
 internal import RaftHTTP
 internal import RaftConfiguration
 
-/// The names under which `raftctl serve` answers.
+/// The host names that `raftctl serve` accepts in HTTP requests, as a defence against DNS
+/// rebinding.
 ///
-/// The owner of a domain can make its name lead to any address. A page from that domain may then
-/// read everything that is served there (DNS rebinding). So the server answers only to names that
-/// are known to be its own. It always answers to addresses, because no page can come from another
-/// machine under this machine's address.
+/// The owner of a domain can point its name at any address, and a web page from that domain may
+/// then read everything that is served there. The server therefore answers only to names that are
+/// known to be its own. It always answers to IP addresses, because a page from another machine
+/// cannot have this machine's address as its origin.
 struct HostNames {
     private let names: Set<String>
 
     init(_ names: [String]) { self.names = Set(names.map(Self.normalized)) }
 
-    /// Whether to answer a request for this host; a request without one is harmless, because every
-    /// browser sends it.
+    /// Returns whether the server may answer a request with the given `Host` header.
+    ///
+    /// A request without the header is allowed, because every browser sends it.
     func contains(_ host: String?) -> Bool {
         guard let host, !host.isEmpty else { return true }
         return Self.isAddress(host) || names.contains(Self.normalized(host))
@@ -24,7 +26,7 @@ struct HostNames {
         return !address.isName
     }
 
-    /// Removes differences in case and a trailing dot.
+    /// Returns a host name in lower case and without a trailing dot.
     private static func normalized(_ name: String) -> String {
         let name = name.lowercased()
         return name.hasSuffix(".") ? String(name.dropLast()) : name
@@ -32,7 +34,7 @@ struct HostNames {
 }
 
 extension Response {
-    /// The response to a request for an unknown name.
+    /// Returns the response to a request for a host name that the server does not know as its own.
     ///
     /// "An origin server sends 421 to reject a target URI that does not match an origin for which
     /// the server has been configured" (RFC 9110, §15.5.20).

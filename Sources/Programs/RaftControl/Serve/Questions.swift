@@ -1,20 +1,25 @@
 internal import Raft
 internal import RaftClient
 
-/// Decides when to query the peers: once for all clients, and never without a client.
+/// Decides when `raftctl serve` queries the peers of a cluster.
+///
+/// All HTTP clients share one query of each kind, and its result is reused while it is fresh. So
+/// the load on the peers does not grow with the number of clients, and there is none without
+/// clients. While a client watches the event stream, the state query repeats continuously.
 struct Questions {
+    /// What a query asks the peers for.
     enum Kind: Int, CaseIterable {
-        /// The state of this machine's peers, for health checks.
+        /// The state of the peers on this machine, which answers `/leader` and `/health`.
         case here
         /// The state of all peers.
         case state
-        /// Their counters.
+        /// The Prometheus metrics of all peers.
         case metrics
-        /// The changes of leader that they remember.
+        /// The leader changes that the peers remember.
         case history
     }
 
-    /// One query, and when it began.
+    /// A query that is in progress, or that is kept so that its result can be reused.
     struct Round {
         var query: PeerQuery
         let began: Instant
@@ -22,30 +27,35 @@ struct Questions {
         /// When to stop waiting for the peers that have not answered.
         let deadline: Instant
 
-        /// Whether it is repeated, because clients are watching.
+        /// Whether the query polls the peers continuously, because clients are watching the event
+        /// stream.
         let isRepeated: Bool
 
+        /// Whether the query has delivered a result at least once.
         var isHandedOut = false
     }
 
     private(set) var rounds: [Kind: Round] = [:]
 
-    /// How old a result may be to be used again, and the shortest time between two queries.
+    /// How long a result may be reused, which is also the minimum time between two queries of the
+    /// same kind.
     let freshness: Duration
 
-    /// How long to wait for the peers.
+    /// How long a query waits for the peers to answer.
     let timeout: Duration
 
-    /// The queries that are under way, in a fixed order.
+    /// The kinds of the queries that are in progress, in a fixed order.
     ///
-    /// After its result was handed out, a query is over, even if some peers have not answered.
+    /// A query that does not repeat is over once it has delivered its result, even if some peers
+    /// have not answered.
     var kinds: [Kind] {
         Kind.allCases.filter { kind in
             rounds[kind].map { !$0.isHandedOut || $0.isRepeated } ?? false
         }
     }
 
-    /// Whether a new query is needed, because no result is fresh enough.
+    /// Returns whether a new query of this kind has to be started, because none is in progress and
+    /// no result is fresh enough.
     func isNeeded(_ kind: Kind, at now: Instant) -> Bool {
         guard let round = rounds[kind] else { return true }
         return !round.isRepeated && round.isHandedOut && now - round.began > freshness
@@ -60,41 +70,48 @@ struct Questions {
 
     mutating func end(_ kind: Kind) { rounds[kind] = nil }
 
-    /// Prepares for a client that begins to watch: the next query of the state is a repeated one.
+    /// Prepares for a client that starts to watch the event stream, by discarding a one-time state
+    /// query so that a repeating one replaces it.
     ///
-    /// If a repeated query is already under way, it serves the new client too.
+    /// If a repeating query is already in progress, it serves the new client too.
     mutating func beginWatching() {
         if rounds[.state]?.isRepeated != true { end(.state) }
     }
 
-    /// Ends the repeated query after the last client has stopped watching.
+    /// Ends the repeating state query after the last client has stopped watching.
     ///
-    /// If clients wait for its first result, it goes on until they have it.
+    /// If the query has not delivered its first result yet, it continues, because other clients may
+    /// be waiting for that result.
     mutating func endWatching() {
         if let round = rounds[.state], round.isRepeated, round.isHandedOut { end(.state) }
     }
 
     mutating func update(_ kind: Kind, _ query: PeerQuery) { rounds[kind]?.query = query }
 
-    /// The result of a query; `nil` while there is none.
+    /// Returns the query of the given kind if its result is ready, and marks that result as
+    /// delivered.
     ///
-    /// There is a result when every peer has answered or cannot, when the time is up, or when the
-    /// rest does not matter. A result that was handed out before is returned again only while it is
-    /// fresh.
+    /// A result is ready when every peer has answered or is unreachable, when the query has timed
+    /// out, or when the caller passes `isKnown` because the missing replies cannot matter. A result
+    /// that was already delivered is returned again only while it is fresh. In all other cases the
+    /// method returns `nil`.
     mutating func outcome(of kind: Kind, isKnown: Bool = false, at now: Instant) -> PeerQuery? {
-        guard let round = rounds[kind],
-            isKnown || round.query.isFinished || now >= round.deadline,
-            !round.isHandedOut || round.isRepeated || now - round.began <= freshness
-        else { return nil }
+        guard let round = rounds[kind] else { return nil }
+        let isReady = isKnown || round.query.isFinished || now >= round.deadline
+        guard isReady else { return nil }
+        let isStale = round.isHandedOut && !round.isRepeated && now - round.began > freshness
+        guard !isStale else { return nil }
         rounds[kind]?.isHandedOut = true
         return round.query
     }
 
-    /// Notes that a repeated query has handed out its first result: from then on it has no
-    /// deadline.
+    /// Records that a repeating query has delivered its first result, after which its deadline no
+    /// longer applies.
     mutating func noteTold(_ kind: Kind) { rounds[kind]?.isHandedOut = true }
 
-    /// The first deadline of a query that has not handed out a result.
+    /// The earliest deadline among the queries that have not delivered a result yet.
+    ///
+    /// It is `nil` if there are no such queries.
     var deadline: Instant? {
         rounds.values.filter { !$0.isHandedOut }.map(\.deadline).min()
     }

@@ -62,21 +62,24 @@ extension Command {
         return try run(&server, at: address, context)
     }
 
-    /// Serves all clusters that can be asked; the start page names the others.
+    /// Runs `raftctl serve --all`, which serves all of this machine's clusters that it can connect
+    /// to.
+    ///
+    /// The start page lists the remaining clusters as problems.
     static func serveAll(_ services: Services, _ context: CommandContext) throws -> ExitStatus {
         let hosts = try hosts(context, services.all.map(\.configuration))
         var sites: [ClusterSite] = []
         var served: [Services.Service] = []
         var problems: [String] = []
         for service in services.all {
-            var own = context
-            own.configurationPath = service.path
+            var clusterContext = context
+            clusterContext.configurationPath = service.path
             do {
-                let client = try own.connect()
-                try findPeerHere(client, own)
+                let client = try clusterContext.connect()
+                try findPeerHere(client, clusterContext)
                 let site = ClusterSite(
-                    client, named: service.name, hosts: hosts, timeout: own.timeout)
-                site.context = own
+                    client, named: service.name, hosts: hosts, timeout: clusterContext.timeout)
+                site.context = clusterContext
                 sites.append(site)
                 served.append(service)
             } catch {
@@ -92,6 +95,8 @@ extension Command {
         return try run(&server, at: address, context)
     }
 
+    /// Tells the client which peer runs on this machine, either from `--here` or by searching for
+    /// it.
     private static func findPeerHere(_ client: ClusterClient, _ context: CommandContext) throws {
         if let id = try context.id(.here, client) {
             client.expectHere(id)
@@ -101,6 +106,8 @@ extension Command {
         }
     }
 
+    /// Prints the server's URL, tells systemd that the server is ready, and serves until SIGTERM or
+    /// SIGINT arrives.
     private static func run(
         _ server: inout WebServer, at address: SocketAddress, _ context: CommandContext
     ) throws -> ExitStatus {
@@ -113,8 +120,10 @@ extension Command {
         return .done
     }
 
-    /// The socket for clients: the one that the service manager has opened, otherwise one at the
-    /// first address of the given host.
+    /// Returns the socket on which the server accepts HTTP connections.
+    ///
+    /// This is the socket that systemd has passed in, or else a new one that is bound to the first
+    /// address of the host in `--listen`.
     private static func listener(_ context: CommandContext) throws -> TCPListener {
         if let inherited = try TCPListener.inherited() { return inherited }
         let address = try address(context)
@@ -130,7 +139,10 @@ extension Command {
         }
     }
 
-    /// The names under which the server answers.
+    /// Returns the host names that the server accepts in requests.
+    ///
+    /// They are `localhost`, this machine's name, the hosts of the peers, and the names in `--host`
+    /// and `--listen`.
     private static func hosts(
         _ context: CommandContext, _ configurations: [ClusterConfiguration]
     ) throws(UsageError) -> HostNames {

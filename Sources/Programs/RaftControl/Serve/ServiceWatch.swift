@@ -4,22 +4,31 @@ internal import RaftClient
 internal import RaftVerdict
 internal import RaftWire
 
-/// Determines where the service of a cluster runs, or how long it has been down.
+/// Builds the headline of the web page, which says where a cluster's service runs or how long it
+/// has been down.
 ///
-/// The verdict gives the colour, except that a normal failover is not an alarm.
+/// It remembers when it last saw the service, so that it can date an outage. The colour comes from
+/// the cluster's health verdict, except that a normal failover is not shown as an alarm.
 struct ServiceWatch {
-    /// How long the service may take to move to another machine before that is worth a warning.
+    /// How long the service may take to move to another machine before the page shows an alarm.
     private static let patience = Duration.seconds(5)
 
     var machines: Machines
 
-    /// When the service or the last leadership ended, as far as the peers remember.
+    /// When the service last stopped or the last leader was lost, according to the peers' leader
+    /// history.
+    ///
+    /// It is `nil` if the history shows neither, or has not been queried yet.
     var rememberedEnd: Instant?
 
-    /// The name of the service, which outlasts a time without answers; `nil` if there is none.
+    /// The name of the service, which is remembered while no peer answers.
+    ///
+    /// It is `nil` if no peer has reported a service.
     private var serviceName: String?
-    /// When the service was last seen, or a leader if there is no command.
+    /// When the service was last seen running, or when a leader was last seen if the cluster has no
+    /// service.
     private var lastSeen: Instant?
+    /// When the first headline was built, which dates an outage if nothing better is known.
     private var firstLook: Instant?
 
     init(_ machines: Machines) { self.machines = machines }
@@ -32,7 +41,7 @@ struct ServiceWatch {
             view.leaderReport.map { withLeader($0, verdict, at: now) }
             ?? withoutLeader(verdict, at: now)
         if isMoving(verdict, at: now) { headline.tone = .unknown }
-        // A normal failover is no alarm, so nothing below the headline is red either.
+        // A normal failover is not an alarm, so nothing below the headline is red either.
         func tone(_ colour: Colour) -> Tone { colour == .bad ? headline.tone : colour.tone }
         headline.findings = verdict.findings.map { finding in
             let (cause, remedy) = verdict.sentence(for: finding)
@@ -48,12 +57,15 @@ struct ServiceWatch {
         return headline
     }
 
-    /// Whether the service is away only for a failover that is not overdue.
+    /// Returns whether the service is down only because of a failover that is still within
+    /// `failoverGracePeriod`.
     private func isMoving(_ verdict: Verdict, at now: Instant) -> Bool {
         let outages = Set(verdict.detected.filter { $0.severity == .outage }.map(\.code))
-        return !outages.isEmpty && verdict.first(of: [.paused]) == nil
-            && outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
-            && now - (lastSeen ?? rememberedEnd ?? firstLook ?? now) <= Self.patience
+        guard !outages.isEmpty, verdict.first(of: [.paused]) == nil,
+            outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
+        else { return false }
+        let outageStart = lastSeen ?? rememberedEnd ?? firstLook ?? now
+        return now - outageStart <= Self.patience
     }
 
     private mutating func withLeader(_ leader: StateReport, _ verdict: Verdict, at now: Instant)
@@ -100,7 +112,8 @@ struct ServiceWatch {
                 ? Headline(text: "The peers of \(view.cluster) elect a leader", tone: tone)
                 : down(verdict, "no peer wins an election")
         }
-        // Silence proves nothing, so only refusals date the outage.
+        // A silent peer may only be unreachable from here. The outage is certain only if the peers
+        // that refuse datagrams leave too few for a majority.
         let refusing = view.ids(.refused).filter(absent.contains)
         guard view.members.count - refusing.count >= view.quorum else {
             return down(verdict, "start raftd on \(view.enough(of: absent))")
@@ -113,6 +126,8 @@ struct ServiceWatch {
             facts: ["the service is down, unless a majority is only out of this machine's reach"])
     }
 
+    /// Returns a headline that says that the service is down or the cluster has no leader, and for
+    /// how long if that is known.
     private func down(_ verdict: Verdict, _ remedy: String) -> Headline {
         let since = lastSeen ?? rememberedEnd
         let what =

@@ -4,18 +4,30 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftClient
 
-/// The loop of `raftctl serve`, which queries the peers and serves the clients.
+/// The event loop of `raftctl serve`, which queries the peers and answers the HTTP clients on a
+/// single thread.
+///
+/// The server has one `ClusterSite` for each cluster. With `--all`, a `StartPage` handles the paths
+/// that cover all clusters. In each iteration, the server:
+///
+/// 1. lets the sites start the queries that the waiting requests need,
+/// 2. waits for a reply from a peer, activity on a connection, or the next deadline,
+/// 3. accepts connections and reads requests,
+/// 4. lets the sites and the start page answer the requests whose results are ready, and
+/// 5. sends the responses and events.
 struct WebServer: ~Copyable {
     private let listener: TCPListener
     private var sockets: HTTPSockets
     private var server = HTTPServer()
     private let hosts: HostNames
     private let sites: [ClusterSite]
-    /// `nil` if there is only one cluster, whose site has all paths.
+    /// The handler of the paths that cover all clusters.
+    ///
+    /// It is `nil` if the server has only one cluster, whose site then handles all paths.
     private var startPage: StartPage?
 
-    /// Makes a server for one cluster that answers under these names, and waits this long for the
-    /// peers.
+    /// Creates a server for a single cluster, which accepts the given host names and waits up to
+    /// `timeout` for the peers.
     init(
         _ client: ClusterClient, _ listener: consuming TCPListener, hosts: HostNames,
         timeout: Duration, context: CommandContext? = nil
@@ -25,7 +37,8 @@ struct WebServer: ~Copyable {
         try self.init([site], startPage: nil, listener, hosts: hosts)
     }
 
-    /// Makes a server for these clusters, in the order of the start page.
+    /// Creates a server for the given clusters, which must be in the same order as on the start
+    /// page.
     init(
         _ sites: [ClusterSite], startPage: StartPage?, _ listener: consuming TCPListener,
         hosts: HostNames
@@ -39,7 +52,10 @@ struct WebServer: ~Copyable {
         self.sockets = sockets
     }
 
-    /// Serves until `isOver` returns `true`; the descriptor becomes readable when it may be time to stop.
+    /// Serves HTTP clients until `isOver` returns `true`.
+    ///
+    /// The descriptor wakes the loop. It must become readable whenever the result of `isOver` may
+    /// have changed.
     mutating func run(wakingOn descriptor: CInt, until isOver: () -> Bool) throws(SystemError) {
         var hasUnseenRequests = false
         while true {
@@ -55,13 +71,15 @@ struct WebServer: ~Copyable {
             let seen = Set(server.waitingNumbers)
             for number in server.numbers { try sockets.send(to: number, from: &server, at: now) }
             // A second request in the same packet becomes visible only after the first one is
-            // answered.
+            // answered. The next iteration must then handle it without waiting.
             hasUnseenRequests = server.waitingNumbers.contains { !seen.contains($0) }
         }
     }
 
-    /// Sends the queries that are needed, and waits for peers, clients and the descriptor, unless
-    /// there is something to do at once.
+    /// Sends the necessary queries to the peers, and waits for a peer, an HTTP client, the
+    /// descriptor or a deadline.
+    ///
+    /// If `waiting` is false, it only collects the replies that have already arrived.
     private mutating func ask(waiting: Bool, wakingOn descriptor: CInt) throws(SystemError) {
         let now = Instant.now
         let paths = commonRequests.map(\.request.path)
@@ -71,7 +89,8 @@ struct WebServer: ~Copyable {
         }
         let limits =
             [server.deadline, sockets.deadline, waiting ? nil : now] + sites.map(\.deadline)
-        // The first site waits for all of them; the others only take what has come.
+        // The first site waits on the descriptors of all sites. The other sites then only read what
+        // has arrived.
         let others = sites.dropFirst()
         try sites[0].advance(
             until: limits.compactMap(\.self).min(),
@@ -81,8 +100,8 @@ struct WebServer: ~Copyable {
 
     private mutating func answer(at now: Instant) {
         for (index, site) in sites.enumerated() {
-            let findings = site.answer(&server, at: now)
-            startPage?.take(findings, of: index)
+            let results = site.answer(&server, at: now)
+            startPage?.take(results, of: index)
         }
         for (number, request) in commonRequests {
             guard let response = startPage?.response(for: request.path, at: now) else { continue }
@@ -92,7 +111,7 @@ struct WebServer: ~Copyable {
         startPage?.forget(keepingFor: paths)
     }
 
-    /// The requests that are about no single cluster.
+    /// The waiting requests that belong to no single cluster, which the start page answers.
     private var commonRequests: [(number: Int, request: Request)] {
         let hosts = hosts
         let sites = sites

@@ -7,15 +7,15 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension WebService {
-    /// How long an answer stays valid, which is also the shortest time between two queries.
+    /// How long a peer's reply may be reused, which is also the minimum time between two queries.
     ///
-    /// After one heartbeat interval, an answer is out of date.
+    /// A reply is out of date after one heartbeat interval.
     var freshness: Duration { configuration.timing.heartbeatInterval }
 
-    /// Answers the requests about this machine's peers.
+    /// Answers all requests for `/leader` and `/health` from a query of this machine's peers.
     ///
-    /// The responses omit the lease's duration. A lease that a client relies on delays failover
-    /// after a crash, and load balancers poll constantly.
+    /// The responses omit the lease's remaining time. A lease that a client relies on delays the
+    /// failover after a crash, and load balancers poll constantly.
     mutating func answer(here query: PeerQuery, at now: Instant) {
         let leader = leaderHere(query, at: now)
         let text = text(of: leader ?? reportsHere(query, at: now).first, leadsHere: leader != nil)
@@ -26,7 +26,8 @@ extension WebService {
         respond(Response(.serviceUnavailable, .json, text), to: "/health", at: now)
     }
 
-    /// Answers `/health` if a peer of this machine hears a leader, without waiting for the others.
+    /// Answers `/health` with status 200 as soon as one peer on this machine hears a leader,
+    /// without waiting for its other peers.
     mutating func answerIfHealthy(_ query: PeerQuery, at now: Instant) {
         let leader = leaderHere(query, at: now)
         guard let report = leader ?? reportsHere(query, at: now).first(where: \.hearsLeader)
@@ -35,14 +36,15 @@ extension WebService {
         respond(Response(.ok, .json, text), to: "/health", at: now)
     }
 
-    /// Answers `/ready`: whether a rollout may stop the next peer, because this one counts again.
+    /// Answers `/ready`, which tells a rolling restart whether this machine's peer is fully back,
+    /// so that the next peer may be stopped.
     mutating func answerReady(_ view: ClusterView, at now: Instant) {
-        let obstacles = peersHere.map { view.obstacleToReadiness(of: view.peers[$0]) }
-        let isReady = obstacles.contains(nil)
+        let blockers = peersHere.map { view.obstacleToReadiness(of: view.peers[$0]) }
+        let isReady = blockers.contains(nil)
         let text = JSONWriter.line { json in
             json.write(isReady, "ready")
             if !isReady {
-                json.write(obstacles.compactMap(\.self).first ?? Self.noPeerHere, "reason")
+                json.write(blockers.compactMap(\.self).first ?? Self.noPeerHere, "reason")
             }
         }
         respond(Response(isReady ? .ok : .serviceUnavailable, .json, text), to: "/ready", at: now)
@@ -50,7 +52,8 @@ extension WebService {
 
     private static let noPeerHere = "no peer has an address of this machine"
 
-    /// Whether further answers of this machine's peers cannot change the response.
+    /// Returns whether the responses to `/leader` and `/health` are decided, so that further
+    /// replies from this machine's peers cannot change them.
     func isKnown(here query: PeerQuery, at now: Instant) -> Bool {
         leaderHere(query, at: now) != nil
             || peersHere.allSatisfy { index in
@@ -58,7 +61,8 @@ extension WebService {
             }
     }
 
-    /// The report of the peer of this machine that leads and holds the lease, if there is one.
+    /// Returns a fresh report of the peer on this machine that leads and holds the lease, or `nil`
+    /// if there is no such peer.
     private func leaderHere(_ query: PeerQuery, at now: Instant) -> StateReport? {
         reportsHere(query, at: now, notOlderThan: freshness).first { $0.isLeader && $0.holdsLease }
     }
@@ -70,7 +74,10 @@ extension WebService {
         return peersHere.compactMap { view.peers[$0].report }
     }
 
-    /// The leader, as this machine's peer sees it; if no peer answers, the reason.
+    /// Returns the JSON body for `/leader` and `/health`, which describes the leader as this
+    /// machine's peer sees it.
+    ///
+    /// If `report` is `nil`, the body says why there is no report.
     private func text(of report: StateReport?, leadsHere: Bool) -> String {
         JSONWriter.line { json in
             json.write(report?.id.number, "id")
@@ -89,5 +96,6 @@ extension WebService {
 }
 
 extension StateReport {
+    /// Whether the peer knows a leader and still hears from it.
     fileprivate var hearsLeader: Bool { leader.map { !unheard.contains($0) } ?? false }
 }

@@ -5,11 +5,20 @@ internal import RaftConfiguration
 internal import RaftPage
 internal import RaftVerdict
 
-/// The routes of `raftctl serve`: the response for each path, and the query that it needs.
+/// Answers the HTTP requests that `raftctl serve` receives about one cluster.
+///
+/// The handler performs no I/O. It tells its `ClusterSite` which queries the waiting requests need,
+/// and turns the results into responses.
+///
+/// A client that requests `/events`, as the live page does, becomes a *watcher* and receives
+/// server-sent events: `settings` once, `headline`, `verdict`, `state` and `history` when they
+/// change, and `timers` and `answers` about once per heartbeat interval.
 struct WebService {
+    /// The HTTP connections, which `ClusterSite` swaps in for the duration of each call because all
+    /// clusters share them.
     var server = HTTPServer()
 
-    /// The peers of this machine, by their index.
+    /// The indices in `configuration.peers` of the peers that run on this machine.
     var peersHere: [Int] = []
 
     var configuration: ClusterConfiguration {
@@ -18,21 +27,27 @@ struct WebService {
             confirmed = []
         }
     }
-    /// The cluster's name in paths; `nil` if the server has only this cluster.
+    /// The name that identifies the cluster in URL paths.
+    ///
+    /// It is `nil` if the server has only this cluster.
     private let name: String?
     private let hosts: HostNames
-    /// The connections that have asked for this cluster's events, some of which may have ended.
+    /// The numbers of the connections that have requested this cluster's event stream, including
+    /// some that may have closed since.
     private var streams: [Int] = []
     private let page: Response
     private var lastView: ClusterView?
     private var lastVerdict: String?
     private var timersSentAt: Instant?
-    /// For each peer, the request time of its last answer that matches ``lastView``.
+    /// For each peer, the send time of the latest request whose reply matched `lastView`.
+    ///
+    /// The peer was certainly still in the displayed state at that time.
     private var confirmed: [Instant?] = []
-    /// Tells where the guarded command runs, or how long it has been down.
+    /// Builds the page's headline, which says where the service runs or how long it has been down.
     var watch: ServiceWatch
     private var lastHeadline: Headline?
-    /// Clients that watch and have not yet got the state.
+    /// The connections that have opened the event stream but have not received the cluster's state
+    /// yet.
     private var newcomers: [Int] = []
 
     init(_ configuration: ClusterConfiguration, named name: String? = nil, hosts: HostNames) {
@@ -44,10 +59,14 @@ struct WebService {
             .ok, .html, Page.live.html, policy: Page.live.policy + "; frame-ancestors 'none'")
     }
 
-    /// The clients that watch this cluster.
+    /// The numbers of the open connections that receive this cluster's event stream.
     var watchers: [Int] { server.streamingNumbers.filter(streams.contains) }
 
-    /// The path of a request, as a server for only this cluster has it; `nil` if it is about another.
+    /// Returns the path of a request relative to this cluster, or `nil` if the request is not about
+    /// this cluster.
+    ///
+    /// For example, if the server has several clusters, both `/cluster/web/health` and
+    /// `/health/web` become `/health` for the cluster `web`.
     func ownPath(of request: Request) -> String? {
         guard let name else { return request.path }
         let home = "/cluster/\(name)"
@@ -55,7 +74,8 @@ struct WebService {
         return ["/leader", "/health", "/ready"].first { request.path == "\($0)/\(name)" }
     }
 
-    /// The requests about this cluster that wait for a response.
+    /// The requests about this cluster that have not been answered yet, each with its connection
+    /// number and relative path.
     var waiting: [(number: Int, path: String)] {
         server.waiting.compactMap { number, request in
             guard hosts.contains(request.host), let path = ownPath(of: request) else { return nil }
@@ -63,13 +83,16 @@ struct WebService {
         }
     }
 
-    /// The queries that are needed for the clients that wait or watch.
+    /// The kinds of queries that are needed to answer the waiting requests and to feed the event
+    /// streams.
     var needs: [Questions.Kind] {
         var needs = waiting.compactMap { need(for: $0.path) }
         if !watchers.isEmpty { needs.append(.state) }
         return Questions.Kind.allCases.filter(needs.contains)
     }
 
+    /// Returns the kind of query that a request for this path has to wait for, or `nil` if it can
+    /// be answered immediately.
     private func need(for path: String) -> Questions.Kind? {
         switch path {
         case "/leader", "/health": .here
@@ -79,9 +102,10 @@ struct WebService {
         }
     }
 
-    /// Answers the requests that need no query.
+    /// Answers the requests that need no query of the peers, and rejects those for an unknown host
+    /// name.
     ///
-    /// - Returns: Whether a client began to watch.
+    /// - Returns: Whether a client has started to watch the event stream.
     mutating func answerAtOnce(at now: Instant) -> Bool {
         for (number, request) in server.waiting {
             guard let host = request.host, !hosts.contains(host) else { continue }
@@ -99,23 +123,25 @@ struct WebService {
         return hasNewWatcher
     }
 
-    /// Sends the settings to a client that asks for events; a HEAD request gets no events.
+    /// Starts the event stream on a connection, and sends the cluster's settings as the first
+    /// event.
     ///
-    /// The state follows after the next query, because the last one that was sent to others is out
-    /// of date.
+    /// The state follows after the next query, because the state that was last sent to other
+    /// clients is out of date. A HEAD request gets no events.
     ///
-    /// - Returns: Whether the client began to watch.
+    /// - Returns: Whether the stream was started.
     private mutating func beginWatching(_ number: Int, at now: Instant) -> Bool {
         guard server.beginStream(to: number, at: now) else { return false }
         streams = watchers + [number]
-        // Without watching clients, the peers were not queried, so nothing is known of that time.
+        // The peers were not polled while nobody was watching, so the earlier observations are
+        // discarded.
         if watchers.count == 1 { watch = ServiceWatch(watch.machines) }
         newcomers.append(number)
         publish("settings", configuration.settings, to: [number], at: now)
         return true
     }
 
-    /// Answers all requests for a path.
+    /// Sends the same response to all waiting requests for a path.
     mutating func respond(_ response: Response, to path: String, at now: Instant) {
         for request in waiting where request.path == path {
             server.respond(response, to: request.number, at: now)
@@ -126,11 +152,14 @@ struct WebService {
 // MARK: The cluster
 
 extension WebService {
-    /// Answers the requests for the state, and sends the changes to the clients that watch.
+    /// Answers the requests for `/state` and `/ready`, and sends any changes to the clients that
+    /// watch the event stream.
     ///
-    /// `asked` says for each peer when it was asked for its last answer.
+    /// `asked` has an element for each peer, which is the time of the request that its last reply
+    /// belongs to.
     ///
-    /// - Returns: Whether the peers' histories might have changed; new log entries do not count.
+    /// - Returns: Whether the peers' leader history may have changed, which new log entries alone
+    ///   cannot cause.
     mutating func answer(view: ClusterView, asked: [Instant?] = [], at now: Instant) -> Bool {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
         answerReady(view, at: now)
@@ -145,16 +174,17 @@ extension WebService {
             publishTimers(of: view, asked, at: now)
             return false
         }
-        let isRemembered = view.withoutSpans.withoutLog != lastView?.withoutLog
+        let mayHaveNewHistory = view.withoutSpans.withoutLog != lastView?.withoutLog
         publishAnswers(confirmed, at: now)
         lastView = view.withoutSpans
         lastVerdict = view.toldVerdict
         timersSentAt = now
         publish(view, to: watchers, at: now)
-        return isRemembered
+        return mayHaveNewHistory
     }
 
-    /// Sends the headline to new clients, and to all if it has changed.
+    /// Sends the headline to all watching clients if it has changed, and otherwise only to the new
+    /// ones.
     private mutating func publishHeadline(of view: ClusterView, at now: Instant) {
         let headline = watch.headline(for: view, at: now).steady(after: lastHeadline)
         let receivers = headline == lastHeadline ? newcomers : watchers
@@ -162,14 +192,14 @@ extension WebService {
         lastHeadline = headline
     }
 
-    /// Sends the verdict and the state to these clients.
+    /// Sends the `verdict` and `state` events to the given connections.
     private mutating func publish(_ view: ClusterView, to numbers: [Int], at now: Instant) {
         guard !numbers.isEmpty else { return }
         publish("verdict", view.toldVerdict, to: numbers, at: now)
         publish("state", view.json, to: numbers, at: now)
     }
 
-    /// Sends an event to these clients, or to all that watch.
+    /// Sends an event to the given connections, or to all watching clients if `numbers` is `nil`.
     private mutating func publish(
         _ name: String, _ data: String, to numbers: [Int]? = nil, at now: Instant
     ) {
@@ -177,12 +207,14 @@ extension WebService {
         for number in numbers ?? watchers { server.publish(event, to: number, at: now) }
     }
 
-    /// Sends the election timers once per heartbeat, and the verdict if its text has changed.
+    /// Sends the election timers at most once per heartbeat interval, and also the verdict if its
+    /// text has changed.
     ///
-    /// The timers change all the time; everything else is sent only when it changes.
+    /// The timers are sent periodically because they change all the time, whereas the other events
+    /// are sent only after a change.
     private mutating func publishTimers(of view: ClusterView, _ asked: [Instant?], at now: Instant)
     {
-        guard timersSentAt.map({ now - $0 >= freshness }) ?? true else { return }
+        if let lastSent = timersSentAt, now - lastSent < freshness { return }
         timersSentAt = now
         publishAnswers(asked, at: now)
         publish("timers", view.timers, at: now)
@@ -192,28 +224,31 @@ extension WebService {
         publish("verdict", verdict, at: now)
     }
 
-    /// Sends how many milliseconds ago each peer was certainly in the state that the last `state`
-    /// event shows.
+    /// Sends the `answers` event, which says how many milliseconds ago each peer was certainly in
+    /// the state that the last `state` event shows.
     ///
-    /// A frozen leader does not report the end of its lease, so the page has to compute it. Because
-    /// the time counts from the question, the lease never ends later than the first answer of a
-    /// successor.
+    /// A frozen leader does not report the end of its lease, so the page has to compute it. The age
+    /// counts from the request rather than from the reply, so the lease that the page shows never
+    /// ends later than the first reply of a successor.
     private mutating func publishAnswers(_ asked: [Instant?], at now: Instant) {
         guard !asked.isEmpty else { return }
         let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
         publish("answers", "[\(ages.joined(separator: ","))]", at: now)
     }
 
+    /// Answers the requests for `/metrics` with the given text, or with status 503 if `text` is
+    /// `nil`.
     mutating func answer(metrics text: String?, at now: Instant) {
         respond(
             text.map { Response(.ok, .metrics, $0) } ?? Response(.serviceUnavailable),
             to: "/metrics", at: now)
     }
 
-    /// Sends the history to the clients that watch, and the time of this machine, because theirs
-    /// may differ.
+    /// Sends the leader history to the watching clients, together with this machine's time because
+    /// their clocks may differ.
     ///
-    /// `changes` is the array of `raftctl history --json`; `time` is in milliseconds since 1970.
+    /// `changes` is the array that `raftctl history --json` prints, and `time` is in milliseconds
+    /// since 1970.
     mutating func publish(history changes: String, outages: String, time: UInt64, at now: Instant) {
         publish(
             "history", #"{"now":\#(time),"changes":\#(changes),"outages":\#(outages)}"#, at: now)

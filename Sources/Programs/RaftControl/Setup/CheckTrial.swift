@@ -8,34 +8,47 @@ extension Flag {
         "accept a new health check without trying it, for example one for the next version")
 }
 
-/// Decides whether a new health check is tried before anything changes.
+/// Decides whether a setup command runs a new health check as a trial before it changes anything.
 ///
-/// A check with a typo would stop a healthy service on one machine after the other. But a failure
-/// proves something only if the service runs here, and if the check has all that it needs.
+/// A check with a typo would stop a healthy service on one machine after another. However, a failed
+/// trial only proves that the check is wrong if the service runs on this machine and the check has
+/// everything that it needs. In all other cases the trial is skipped.
+///
+/// `Installation.healthCheckTrial` gathers the inputs, and `Installation.runHealthCheck` runs the
+/// check.
 struct CheckTrial {
+    /// Whether to try the health check now.
     enum Decision: Equatable {
-        /// There is no check, or this machine has it already.
+        /// There is nothing to try, because the service has no health check or this machine already
+        /// uses the same check.
         case notNew
+        /// The check is new, and has to pass before anything is changed.
         case run
 
+        /// The check is new, but is accepted without a trial.
+        ///
         /// The reason completes the sentence "The new health check is untried, because".
         case skip(reason: String)
     }
 
-    /// The new service.
+    /// The options of the service that is about to be installed.
     let service: ServiceOptions
 
-    /// The checks of the installed service and of the running peer.
+    /// The health checks that need no trial, because the installed service or the running peer
+    /// already uses them.
     var knownChecks: [String] = []
 
-    /// Whether the operator has given `--untried-check`.
+    /// Whether the operator has skipped the trial with `--untried-check`.
     var isWaived = false
+    /// Whether the service runs on this machine, so that a correct health check would pass here.
     var isServiceRunning = false
 
-    /// The hosts of the floating addresses that this machine has.
+    /// The floating addresses that are currently assigned to this machine, without their prefix
+    /// lengths.
     var presentAddresses: [String] = []
 
-    /// Whether the check is sure to get the real `RAFT_` variables and a peer that answers.
+    /// Whether the health check is certain to get the real `RAFT_` environment variables and a
+    /// local peer that answers `raftctl`.
     var hasPeerEnvironment = false
 
     var decision: Decision {
@@ -46,20 +59,25 @@ struct CheckTrial {
         where address.isNamed(in: check) && !presentAddresses.contains(address.host) {
             return .skip(reason: "this machine does not have \(address.host) yet")
         }
-        if !hasPeerEnvironment, check.contains(text: "RAFT_") || check.contains(text: "raftctl") {
-            return .skip(reason: "it needs the cluster")
-        }
+        let needsCluster = check.contains(text: "RAFT_") || check.contains(text: "raftctl")
+        if needsCluster, !hasPeerEnvironment { return .skip(reason: "it needs the cluster") }
         return .run
     }
 
-    /// The error for a check that has failed, such as with "fails: connection refused".
+    /// Returns the error that rejects a new health check because it has failed its trial.
+    ///
+    /// `failure` continues the words "the new health check", for example with "fails: connection
+    /// refused".
     static func refusal(_ failure: String, remedy: String) -> CommandError {
         CommandError(
             "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "
                 + "pass yet, as a check for the next version, add \(Flag.untriedCheck.name)")
     }
 
-    /// What `update` says if it has left the trial to the leader's `join`.
+    /// Returns the advice that `update` prints when it cannot try a new health check, and leaves
+    /// the trial to `join` on the leader.
+    ///
+    /// The advice explains how to correct or revert the check if the leader rejects it.
     static func adviceForRefusal(cluster: String, oldCheck: String?) -> String {
         let revert = oldCheck.map { "--check-command \($0.inShell)" } ?? "--without check-command"
         return "The leader's join tries it if it can. If that join refuses it, skip the remaining "

@@ -2,28 +2,36 @@ internal import Raft
 internal import RaftConfiguration
 internal import RaftResources
 
-/// The files and the service that are to be installed, after this machine has passed its checks.
+/// The files and the service that a setup command is about to install, after it has verified that
+/// this machine can run them.
 struct CheckedSetup {
-    /// The drop-in that keeps a unit from starting without the lease.
+    /// A systemd drop-in that keeps a unit from starting unless this machine's peer holds the
+    /// leader's lease.
     struct Gate {
         let unit: UnitName
         let text: String
     }
 
     let files: SharedFiles
+    /// The parsed form of the cluster file in `files`.
     let configuration: ClusterConfiguration
 
-    /// This machine's peer.
+    /// The id of this machine's peer.
     let id: NodeID
 
-    /// The part of the service that runs here.
+    /// The service as this machine runs it, which is empty on a witness (a peer that only votes).
     let service: Service
 
-    /// On a witness, the gates are for those units of the service that happen to be installed.
+    /// A gate for each systemd unit of the service.
+    ///
+    /// A witness runs no service, but gets gates for those of the service's units that happen to be
+    /// installed on it.
     let gates: [Gate]
+    /// The current `ExecStart=` line of the peer's unit, whose machine-specific flags the new
+    /// drop-in keeps.
     let line: StartLine
 
-    /// The warnings of `raftd --check`, a sentence each.
+    /// The warnings of `raftd --check`, with one sentence per element.
     var warnings: [String] = []
 
     var units: [UnitName] { gates.map(\.unit) }

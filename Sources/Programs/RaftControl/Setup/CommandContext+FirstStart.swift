@@ -7,30 +7,33 @@ internal import RaftPOSIX
 internal import RaftResources
 internal import RaftWire
 
-/// Catches the signals that would end `init`, so that it can undo its steps first.
+/// Catches the signals that would terminate `raftctl init`, so that the command can undo its
+/// changes before it exits.
 final class Interruptions {
     private let signals: SignalPipe
 
     init() throws { signals = try SignalPipe([.interrupt, .terminate, .hangUp]) }
 
+    /// Throws an error if SIGINT, SIGTERM or SIGHUP has arrived.
     func expectNone() throws {
         if signals.next() != nil { throw CommandError("init was interrupted") }
     }
 }
 
 extension CommandContext {
-    /// Waits until the service runs on this machine, and has passed its check.
+    /// Waits until the service runs on this machine and has passed its health check, and throws an
+    /// error if it fails or the time runs out.
     func awaitService(
-        _ service: Service, units: [UnitName], of id: NodeID, _ machine: Installation,
+        _ service: Service, units: [UnitName], of id: NodeID, _ installation: Installation,
         _ interruptions: Interruptions?
     ) throws {
         let options = service.options
-        let began = WallClock.millisecondsSince1970 / 1_000
+        let startSeconds = WallClock.millisecondsSince1970 / 1_000
         let check = options.checkPlan
         var context = waitingByDefault(
             .seconds(60) + check.grace + (check.interval + check.timeout) * check.failures
         ).restarted
-        context.configurationPath = machine.paths.configuration
+        context.configurationPath = installation.paths.configuration
         let client = try context.connect()
         let goal = options.check == nil ? "start" : "start and pass its health check"
         if !service.words.isEmpty { console.note("waiting for the service to \(goal)") }
@@ -42,7 +45,8 @@ extension CommandContext {
             report = view.report(of: id)
             start = report.map(FirstStart.init) ?? .pending
             try interruptions?.expectNone()
-            // systemd limits a stop and a start by the unit's own times.
+            // systemd has its own timeouts for stopping and starting a unit. While it has a job for
+            // one of the units, the default timeout starts over.
             for unit in units where !arguments.has(.timeout) && context.elapsed > .seconds(10) {
                 if try systemctl("show", "--value", "--property=Job", "\(unit)") != "\n" {
                     context = context.restarted
@@ -50,16 +54,20 @@ extension CommandContext {
             }
         }
         if case .failed(let reason) = start {
-            // Once the service has ended, only the log has the check's output.
-            let log = "journalctl --sync; journalctl -o cat -u \(machine.paths.unit) -S @\(began)"
+            // Once the service has ended, the output of its health check is only in the journal.
+            let log =
+                "journalctl --sync; journalctl -o cat -u \(installation.paths.unit) -S @\(startSeconds)"
             let line = try? shell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
             throw CommandError(line ?? "the service \(reason); see journalctl -e")
         }
         guard start == .pending else { return }
         console.note("the time is up after \(context.timeout.inWords)")
-        // During the grace, the peer logs no failure.
-        if let state = report?.command?.state, state == .running || state == .failingCheck,
-            let failure = try machine.failureOfCheck(
+        // The peer logs no failures during the health check's grace period, so run the check here
+        // to find out why it fails.
+        let state = report?.command?.state
+        let isRunning = state == .running || state == .failingCheck
+        if isRunning,
+            let failure = try installation.failureOfCheck(
                 of: service, id: id, in: context.configuration(), report)
         {
             throw CommandError("the health check \(failure)")

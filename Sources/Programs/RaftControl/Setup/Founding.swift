@@ -6,14 +6,18 @@ internal import RaftJSON
 internal import RaftVerdict
 internal import RaftWire
 
-/// The cluster that `raftctl init` is asked for.
+/// The new cluster that the arguments of `raftctl init` describe.
 struct Founding {
     let name: String
 
     let service: Service
 
-    /// The file for all machines, with which no peer founds a cluster; the ids begin at 1.
+    /// The text of the cluster file that all machines will share.
+    ///
+    /// The peers are numbered from 1. The file sets `"bootstrap": false`, so that no peer can
+    /// create a second cluster with it.
     let configuration: String
+    /// The parsed form of `clusterFileText`.
     let file: ClusterConfiguration
 
     private var machines: [PeerAddress] { file.peers.map(\.address) }
@@ -31,37 +35,48 @@ struct Founding {
         try expectSufficientTimeout(arguments)
     }
 
-    /// Refuses a `--timeout` after which `init` would certainly fail, having stopped the service.
+    /// Rejects a `--timeout` that is so short that `init` would stop the running service and then
+    /// certainly fail.
     ///
     /// The usual cause is `--timeout 120`, which means milliseconds, unlike `--grace 120`.
     private func expectSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
         guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
         else { return }
-        let probation = service.words.isEmpty ? Duration.zero : FirstStart.probation
-        let least = timing.electionTimeout.lowerBound + probation
-        guard timeout < least else { return }
+        let runTime = service.words.isEmpty ? Duration.zero : FirstStart.probation
+        let minimum = timing.electionTimeout.lowerBound + runTime
+        guard timeout < minimum else { return }
         throw arguments.mistake(
-            "--timeout is \(timeout.inWords), but init needs at least \(least.inWords); a number "
+            "--timeout is \(timeout.inWords), but init needs at least \(minimum.inWords); a number "
                 + "alone means milliseconds here, so write a unit, as in --timeout 120s")
     }
 
-    /// The file with which this peer founds a cluster of one; it never reaches `/etc/raft`.
+    /// Returns the text of a temporary cluster file with which the given peer bootstraps a cluster
+    /// of one.
     ///
-    /// It keeps the short timing, because that peer has no other peer to wait for.
+    /// This file is never written to `/etc/raft`. It keeps the short default election timeout,
+    /// because the peer has no other peers to wait for.
     func configuration(ofFounder id: NodeID) -> String {
         let address = "\(machines[Int(id.number) - 1])".quoted
         return #"{ "cluster": "\#(name)", "peers": [{ "id": \#(id), "address": \#(address) }] }"#
     }
 
-    /// When the service moves to the preferred machine; `nil` if it stays.
+    /// Returns a sentence that tells the operator when the service will move to the preferred
+    /// machine.
+    ///
+    /// The result is `nil` if no other machine is preferred, so that the service stays on this one.
     func move(from own: NodeID) -> String? {
         file.peers.first { $0.priority > 1 && $0.id != own }.map {
             "The service moves to \($0.address.host) about 30 s after that machine has joined."
         }
     }
 
-    /// Why another machine may have this cluster already; `nil` if all refuse the port.
+    /// Returns an error message if the other machines' responses to a query suggest that the
+    /// cluster already exists.
+    ///
+    /// The result is `nil` if every machine refused the query (ICMP "port unreachable"), which
+    /// shows that no peer runs there. With `isForced`, machines that do not respond are accepted
+    /// too.
     static func objection(after others: [PeerView], isForced: Bool) -> String? {
         var silent: [String] = []
         for other in others {
@@ -80,7 +95,8 @@ struct Founding {
             + "and ICMP pass, and that the port is free. If you are sure, add --force"
     }
 
-    /// Which pause the service survives, and how long a power cut takes.
+    /// A sentence that tells the operator how long a machine may freeze without the service
+    /// restarting, and how long a failover takes after a power cut.
     var timingInWords: String {
         let pause =
             timing.survivedPause > .zero
@@ -91,7 +107,8 @@ struct Founding {
             + "\(timing.electionTimeout.lowerBound.inWords) after a power cut."
     }
 
-    /// The commands to type next, each on a line.
+    /// Returns the shell commands that the operator runs after `init`, to invite the other machines
+    /// and wait for the cluster.
     func nextSteps(after own: NodeID) -> [String] {
         let others = machines.indices.filter { $0 != Int(own.number) - 1 }.map { machines[$0].host }
         return others.map { "raftctl invite \(name) | ssh \($0) raftctl join" }
@@ -99,34 +116,44 @@ struct Founding {
     }
 }
 
-/// How far the first start of the service has come.
+/// The progress of the service's first start, which `raftctl init` waits for.
 enum FirstStart: Equatable {
     case pending, done
+    /// The start has failed, and the text completes a sentence that begins with "the service".
     case failed(String)
 
-    /// How long the service must have run, so that a command that exits at once does not pass.
+    /// How long the service must have been running for its start to count as successful.
+    ///
+    /// Without this minimum, a command that exits immediately could pass.
     static let probation = Duration.milliseconds(500)
 
+    /// Derives the status from the report of this machine's peer.
+    ///
+    /// In a cluster without a service, the start is done as soon as the peer holds the lease.
     init(_ report: StateReport) {
         guard let command = report.command else {
             self = report.holdsLease ? .done : .pending
             return
         }
-        // With `--check-on all`, a failing check ends no run.
-        let failsCheck = command.failing == .check && command.state == .failingCheck
-        if failsCheck || command.failedCheck || command.exits > 0 || command.state == .cannotStart {
+        // With `--check-on all`, a failing health check does not stop the service, so `failedCheck`
+        // alone would miss it.
+        let isFailingCheck = command.failing == .check && command.state == .failingCheck
+        let hasEnded = command.failedCheck || command.exits > 0
+        if isFailingCheck || hasEnded || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
-            self = .failed(
-                command.failedCheck ? "failed its check" : command.trouble ?? "exited\(status)")
+            let problem = command.trouble ?? "exited\(status)"
+            self = .failed(command.failedCheck ? "failed its check" : problem)
         } else {
-            let runs = command.state == .running && command.waiting == nil && !command.isUnchecked
-            self = runs && command.since >= Self.probation ? .done : .pending
+            let isActive =
+                command.state == .running && command.waiting == nil && !command.isUnchecked
+            self = isActive && command.since >= Self.probation ? .done : .pending
         }
     }
 }
 
 extension ParsedArguments {
-    /// The first operand, as the name of a cluster in `/etc/raft`.
+    /// Returns the first operand, after checking that it is a valid NAME for `/etc/raft/NAME.json`
+    /// and `raftd@NAME`.
     func instanceName() throws(UsageError) -> String {
         guard operands[0].isInstanceName else {
             throw mistake(

@@ -5,20 +5,23 @@ internal import RaftJSON
 internal import RaftPOSIX
 internal import RaftResources
 
-// The checks that come before any change, so that a mistake leaves the machine as it was.
+// These checks run before anything is changed, so that invalid input leaves the machine as it was.
 extension Installation {
-    /// Checks that this machine can take its part of these files.
+    /// Finds this machine's peer in the given cluster file, and verifies that the machine can run
+    /// that peer and its service.
     func check(_ files: SharedFiles) throws -> CheckedSetup {
-        let traces = traces
+        let state = traces
         let file = try ClusterConfiguration(
             json: files.configuration.systemBytes, fileName: paths.configuration)
-        let id = try ownID(in: file, owner: traces.owner)
-        // A peer that the file omits may still lead, and keeps its part until it has left.
-        let priority = file.peer(id)?.priority ?? traces.record?[id]?.priority ?? 0
+        let id = try ownID(in: file, owner: state.owner)
+        // A peer that the cluster file no longer lists may still be the leader, so it keeps its
+        // recorded priority until it has left.
+        let priority = file.peer(id)?.priority ?? state.record?[id]?.priority ?? 0
         return try check(files, file, as: id, running: files.service.part(ofPriority: priority))
     }
 
-    /// Checks that this machine can run a peer with these files.
+    /// Verifies that this machine can run the peer `id` with the given files and service, and
+    /// returns what has to be installed.
     func check(
         _ files: SharedFiles, _ configuration: ClusterConfiguration, as id: NodeID,
         running service: Service
@@ -35,11 +38,14 @@ extension Installation {
         let line = try checkedStartLine()
         let warnings = try preflight(files, service, with: line.program)
         var units = try service.options.units.map { try InstalledUnit($0).name }
-        // With the gates of two clusters, a unit would run only while one machine leads both.
+        // A unit with the gates of two clusters could only run while the same machine leads both
+        // clusters.
         for unit in units {
             guard let other = owner(of: unit, besides: configuration.cluster) else { continue }
             throw CommandError("\(unit) belongs to the cluster \(other) already")
         }
+        // A witness runs no service, but any of the service's units that are installed here get a
+        // gate.
         if service != files.service {
             units = files.service.options.units.compactMap { try? InstalledUnit($0).name }
                 .filter { owner(of: $0, besides: configuration.cluster) == nil }
@@ -53,7 +59,10 @@ extension Installation {
             line: line, warnings: warnings)
     }
 
-    /// The start line, unless it has a misspelt flag, which would pass for one of this machine's own.
+    /// Returns the `ExecStart=` line of the peer's unit, after checking that `raftd` accepts its
+    /// flags.
+    ///
+    /// Without this check, a misspelt service flag would be taken for a machine-specific flag.
     func checkedStartLine() throws -> StartLine {
         let line = try startLine()
         let words = line.own.dropFirst().map { $0.text ?? $0.spelling }
@@ -61,14 +70,15 @@ extension Installation {
         let stray = zip([""] + words, words).first {
             !$0.hasPrefix("-") && !$1.hasPrefix("-") && !$1.hasPrefix("$")
         }
-        guard let mistake = parsed.hasSucceeded ? stray.map({ "\($1) is no flag" }) : parsed.summary
-        else { return line }
+        let problem = parsed.hasSucceeded ? stray.map { "\($1) is no flag" } : parsed.summary
+        guard let problem else { return line }
         throw CommandError(
-            "ExecStart= of \(paths.unit): \(mistake); correct that, and use raftctl update for changes",
+            "ExecStart= of \(paths.unit): \(problem); correct that, and use raftctl update for changes",
             status: .badConfiguration)
     }
 
-    /// Runs `raftd --check` on drafts of the files, and returns its warnings.
+    /// Runs `raftd --check` on temporary copies of the new files, and returns its warnings or
+    /// throws its errors.
     private func preflight(_ files: SharedFiles, _ service: Service, with raftd: String) throws
         -> [String]
     {
@@ -101,7 +111,10 @@ extension Installation {
         return sentences("warnings")
     }
 
-    /// Another cluster that has a gate on the unit; `nil` if there is none.
+    /// Returns the name of another cluster on this machine that already controls the unit through a
+    /// gate.
+    ///
+    /// The result is `nil` if there is no such cluster.
     private func owner(of unit: UnitName, besides cluster: String) -> String? {
         WholeFile.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
             .compactMap { try? ClusterConfiguration.load($0).cluster }
@@ -110,7 +123,10 @@ extension Installation {
 }
 
 extension CheckedSetup {
-    /// Refuses a unit that no lease can hold, unless the cluster has it already.
+    /// Throws an error if one of the service's systemd units is unsuitable for running under the
+    /// leader's lease.
+    ///
+    /// The units in `old` are not checked, because the cluster already has them.
     func expectSuitableUnits(besides old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
             guard let reason = try InstalledUnit(unit).rules.reasonToRefuse(among: units) else {

@@ -3,9 +3,9 @@ internal import RaftConfiguration
 internal import RaftPOSIX
 internal import RaftResources
 
-// Reads the machine for a plan. Nothing here changes it.
+// These methods gather the facts that a plan is computed from. They do not change the machine.
 extension Installation {
-    /// The facts for installing a setup.
+    /// Reads the facts about this machine that are needed to plan the installation of `setup`.
     func facts(for setup: CheckedSetup) throws -> MachineFacts {
         var facts = try facts(cluster: setup.configuration.cluster, units: setup.units)
         if let path = setup.configuration.keyFile { facts.files[path] = try file(at: path) }
@@ -19,10 +19,15 @@ extension Installation {
         return facts
     }
 
-    /// The data directory and the files in it, as far as they exist.
+    /// The paths of the data directory and its entries.
+    ///
+    /// The list is empty if the directory does not exist.
     var dataPaths: [String] { [paths.data, "\(paths.data)/*"].flatMap(WholeFile.paths) }
 
-    /// The facts about a cluster whose service has these units; by default, the gated ones.
+    /// Reads the facts about this machine for a cluster whose service consists of the given systemd
+    /// units.
+    ///
+    /// If `units` is `nil`, they are the units that already have a gate of this cluster.
     func facts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
         var facts = MachineFacts(traces: traces, cluster: cluster)
         facts.gatedUnits = gatedUnits(of: cluster)
@@ -52,10 +57,14 @@ extension Installation {
         return facts
     }
 
-    /// The service that the peer's unit would start now; `nil` if that cannot be read.
+    /// The service that the peer's systemd unit would run if it were started now.
+    ///
+    /// It is `nil` if the unit's `ExecStart=` line cannot be read.
     var configuredService: Service? { (try? Service(startLine()))?.withRealNames }
 
-    /// `nil` if there is no file at the path.
+    /// Reads the text, permissions and owner of a file.
+    ///
+    /// The result is `nil` if the file does not exist or cannot be read.
     func file(at path: String) throws -> MachineFacts.File? {
         guard let content = try? WholeFile.content(of: path, atMost: Invitation.greatestBytes)
         else { return nil }
@@ -64,11 +73,13 @@ extension Installation {
             owner: try shell("stat -L -c %u:%g \(path.inShell)"))
     }
 
+    /// Finds out whether and how `systemctl` can enable and disable a unit.
     private func unitFile(of unit: UnitName) throws -> MachineFacts.UnitFile {
         if ["not-found", "masked"].contains(try property("LoadState", of: "\(unit)")) {
             return .unavailable
         }
-        // The unit of an init script is generated too, but systemctl can enable the script.
+        // The unit of an init script is generated too, but systemctl can enable and disable the
+        // script.
         if try property("UnitFileState", of: "\(unit)") == "generated",
             try !property("SourcePath", of: "\(unit)").directory.hasSuffix("/init.d")
         {
@@ -79,10 +90,11 @@ extension Installation {
         return target == path ? .ordinary : .linked(from: target)
     }
 
-    /// The links that start a unit at a boot.
+    /// Returns the symbolic links that make systemd start a unit at boot.
     ///
-    /// `systemctl disable` removes more: a linked unit itself, the links of its `Also=` units, and its
-    /// aliases, which other units, drop-ins and invitations can name.
+    /// A plan removes these links directly, because `systemctl disable` would remove too much: the
+    /// link to a linked unit file, the links of the units in `Also=`, and the unit's aliases. Other
+    /// units, drop-ins and invitations may refer to those aliases.
     private func bootLinks(of unit: String) throws -> [MachineFacts.BootLink] {
         try ["wants", "requires", "upholds"]
             .flatMap { WholeFile.paths(matching: "/etc/systemd/system/*.\($0)") }
@@ -94,7 +106,8 @@ extension Installation {
             }
     }
 
-    /// The running ones of these units, and of all that stop with them.
+    /// Returns the units that are running, out of the given units and all units that systemd would
+    /// stop together with them.
     private func running(with units: [String]) throws -> [String] {
         var all = units
         var index = 0
@@ -110,20 +123,25 @@ extension Installation {
         }
     }
 
-    /// The drop-in whose `ExecStart=` counts instead of that of `raftctl`, if any.
+    /// Returns the path of a drop-in whose `ExecStart=` overrides the one that `raftctl` writes.
+    ///
+    /// The result is `nil` if there is no such drop-in.
     private func overridingDropIn() throws -> String? {
-        let own = paths.dropIn.split(separator: "/").last ?? ""
+        let ownFileName = paths.dropIn.split(separator: "/").last ?? ""
         return try systemctl("cat", paths.unit).split(separator: "\n")
-            .filter {
-                $0.hasPrefix("# /") && $0.hasSuffix(".conf")
-                    && $0.split(separator: "/").last ?? "" > own
+            .filter { line in
+                let namesDropIn = line.hasPrefix("# /") && line.hasSuffix(".conf")
+                let fileName = line.split(separator: "/").last ?? ""
+                return namesDropIn && fileName > ownFileName
             }
             .map { String($0.dropFirst(2)) }.last { (try? StartLine(unit: text(of: $0))) != nil }
     }
 }
 
 extension Service {
-    /// The service that a `raftd` was started with; `nil` if that process is gone.
+    /// Reads the service from the command line of a running `raftd` process.
+    ///
+    /// Returns `nil` if the process has exited or its command line cannot be parsed.
     init?(_ process: ProcessID) {
         guard let bytes = try? WholeFile.read("/proc/\(process)/cmdline", atMost: .max) else {
             return nil

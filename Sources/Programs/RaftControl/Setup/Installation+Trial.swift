@@ -6,9 +6,13 @@ internal import RaftPOSIX
 internal import RaftResources
 internal import RaftWire
 
-// Runs a health check once in advance, as nearly as possible as the peer would run it.
+// These methods run a new health check in advance, in nearly the same environment as the peer
+// would.
 extension Installation {
-    /// What decides about the trial of a service's check; the report is that of this machine's peer.
+    /// Gathers the facts that decide whether the service's health check is tried before it is
+    /// installed.
+    ///
+    /// `report` is the state of this machine's peer, or `nil` if the peer has not answered.
     func trial(of service: Service, _ report: StateReport?, _ arguments: ParsedArguments) throws
         -> CheckTrial
     {
@@ -31,7 +35,8 @@ extension Installation {
         return trial
     }
 
-    /// The peer's process, if it has the same program or units as this service.
+    /// Returns the process of this machine's peer if that peer runs the same program and systemd
+    /// units as the given service, and `nil` otherwise.
     func peerProcess(running service: ServiceOptions) throws -> ProcessID? {
         guard let process = try process(), let running = Service(process)?.options,
             running.command.first == service.command.first, running.units == service.units
@@ -39,9 +44,10 @@ extension Installation {
         return process
     }
 
-    /// Runs the service's check, and returns how it fails; `nil` if it passes.
+    /// Runs the service's health check, and returns a description of its failure or `nil` if it
+    /// passes.
     ///
-    /// The peer tolerates single failures, so the check gets up to three attempts.
+    /// The peer tolerates isolated failures, so the check gets up to three attempts.
     func failureOfCheck(
         of service: Service, id: NodeID, in file: ClusterConfiguration, _ report: StateReport?
     ) throws -> String? {
@@ -58,10 +64,10 @@ extension Installation {
         let peer = try peerProcess(running: options).map { "\($0)" } ?? ""
         let limit = "\(options.checkPlan.timeout / .seconds(1))"
         let user = service.needsRoot ? "root" : "raft"
-        // The peer's drop-in adds these rights for floating addresses.
-        let rights = options.addresses.isEmpty ? "" : ",+net_admin,+net_raw"
+        // The peer's drop-in grants these capabilities if the service has floating addresses.
+        let capabilities = options.addresses.isEmpty ? "" : ",+net_admin,+net_raw"
         let arguments = [
-            "-c", Self.trialScript, "sh", peer, paths.unit, limit, user, rights, "env",
+            "-c", Self.trialScript, "sh", peer, paths.unit, limit, user, capabilities, "env",
         ]
         var failure: String?
         for _ in 0..<min(3, options.checkPlan.failures) {
@@ -73,10 +79,12 @@ extension Installation {
         return failure
     }
 
-    /// Runs a command with the mounts, the user, the rights and the environment of the peer.
+    /// A shell script that runs a command with the mounts, user, capabilities and environment of
+    /// the peer's process.
     ///
-    /// Without a peer's process, it takes them from the settings of the peer's unit. The output goes
-    /// to a file, because a child of the command could keep a pipe open.
+    /// If no suitable peer is running, the script takes them from the settings of the peer's
+    /// systemd unit. The command's output goes to a file, because a child of the command could keep
+    /// a pipe open.
     private static let trialScript = #"""
         peer=$1 unit=$2 limit=$3 user=$4 added=$5
         shift 5

@@ -8,19 +8,41 @@ internal import RaftResources
 internal import RaftStorage
 internal import RaftWire
 
-/// The files and the unit of one cluster on this machine, which no other `raftctl` changes meanwhile.
+/// Gives a setup command exclusive access to the files and the systemd unit of one cluster on this
+/// machine.
+///
+/// `raftctl init`, `invite`, `join`, `update` and `leave` each begin by creating an `Installation`.
+/// It holds a machine-wide lock for as long as it exists, so that no other `raftctl` changes the
+/// machine between reading it and writing to it. `SetupPaths` lists the files involved.
+///
+/// The commands use it to:
+///
+/// - validate new files and a new service, which yields a `ValidatedSetup`,
+/// - try a new health check (see `HealthCheckTrial`),
+/// - read the machine into `MachineFacts`, from which a `SetupPlan` is computed, and
+/// - write files on behalf of `SetupExecutor`.
+///
+/// See `SetupPlan` for a walk through a whole command.
 final class Installation {
     let paths: SetupPaths
 
-    /// For files that are not installed yet; only root may enter it.
+    /// The directory for temporary files, such as those that are not installed yet.
+    ///
+    /// Only root may enter it. The lock that keeps setup commands from running concurrently is
+    /// taken on this directory.
     static let drafts = "/run/raftctl"
 
-    /// Whether nothing may be left behind, not even ``drafts``.
+    /// Whether the command runs with `--dry-run`, and so must leave nothing behind, not even
+    /// `scratchDirectory`.
     let isDryRun: Bool
 
     private let lock: LocalDirectory?
 
-    /// Waits for any other command that sets up this machine.
+    /// Takes the setup lock, waiting up to 90 s for another setup command on this machine to
+    /// finish.
+    ///
+    /// It throws an error unless the caller is root and the machine runs systemd. `command` names
+    /// the caller in those errors.
     init(_ name: String, for command: String, isDryRun: Bool = false) throws {
         guard ProcessID.isRoot else {
             throw CommandError("\(command) needs root; type it with sudo", status: .forbidden)
@@ -45,6 +67,8 @@ final class Installation {
 
     // MARK: Reading
 
+    /// The files and data of the cluster that currently exist on this machine, read from the disk
+    /// on every access.
     var traces: Traces {
         let record = Storage.examineRecord(paths.data, in: LocalFiles())?.record
         return Traces(
@@ -61,7 +85,7 @@ final class Installation {
         String(systemBytes: try WholeFile.read(path, atMost: Invitation.greatestBytes))
     }
 
-    /// The `ExecStart=` of the peer's unit, after all drop-ins.
+    /// Reads the effective `ExecStart=` line of the peer's systemd unit, with all drop-ins applied.
     func startLine() throws -> StartLine {
         let unit = try SystemProgram("systemctl", ["cat", paths.unit])
         guard unit.hasSucceeded, let line = StartLine(unit: unit.output) else {
@@ -72,23 +96,31 @@ final class Installation {
         return line
     }
 
-    /// The process of the peer; `nil` if it does not run.
+    /// Returns the id of the peer's main process, or `nil` if the peer is not running.
     func process() throws -> ProcessID? { CInt(try property("MainPID")).flatMap(ProcessID.init) }
 
-    /// A property of a unit, by default of the peer's.
+    /// Returns a property of a systemd unit, as `systemctl show` reports it.
+    ///
+    /// If `unit` is `nil`, the property is read from the peer's unit.
     func property(_ name: String, of unit: String? = nil) throws -> String {
         let shown = try systemctl("show", "--value", "--property=\(name)", "--", unit ?? paths.unit)
         return String(shown.split(separator: "\n").last ?? "")
     }
 
-    /// The units that have a gate of this cluster.
+    /// Returns the systemd units that have a gate of the given cluster.
+    ///
+    /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the
+    /// lease.
     func gatedUnits(of cluster: String) -> [UnitName] {
         ((try? WholeFile.names(in: "/etc/systemd/system")) ?? []).sorted()
             .filter { $0.hasSuffix(".service.d") }.compactMap { UnitName(String($0.dropLast(2))) }
             .filter { WholeFile.exists(UnitGate($0, cluster: cluster).dropInPath) }
     }
 
-    /// The id of this machine's peer: the owner of the data directory, or the peer with its address.
+    /// Returns the id of this machine's peer.
+    ///
+    /// If the data directory already belongs to a peer, that `owner` is the answer. Otherwise
+    /// exactly one peer in the cluster file must have an address of this machine.
     func ownID(in file: ClusterConfiguration, owner: NodeID?) throws -> NodeID {
         if let owner { return owner }
         let own = try SocketAddress.ownAddresses()
@@ -112,6 +144,7 @@ final class Installation {
         try write(note.text, to: paths.note, permissions: 0o600)
     }
 
+    /// Writes a file, and creates its directory if necessary.
     func write(
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
     ) throws {
@@ -121,7 +154,7 @@ final class Installation {
 }
 
 extension String {
-    /// The directory of an absolute path.
+    /// The parent directory of this absolute path.
     var directory: String {
         "/" + split(separator: "/").dropLast().joined(separator: "/")
     }

@@ -4,26 +4,35 @@ internal import RaftConfiguration
 internal import RaftJSON
 internal import RaftPOSIX
 
-/// What all machines of a cluster have in common.
+/// The configuration that all machines of a cluster share: the cluster file, the key file and the
+/// service.
 struct SharedFiles: Equatable {
     /// The text of `/etc/raft/NAME.json`.
     var configuration: String
 
-    /// The text of the key file; `nil` if the cluster has no keys.
+    /// The text of the key file.
+    ///
+    /// It is `nil` if the cluster uses no keys.
     var keys: String?
 
     var service: Service
 
+    /// A SHA-256 digest of the files and the service, by which `invite` notices that they have
+    /// changed.
     var digest: String { SHA256.digest(of: Array(JSONWriter.line(write).utf8)).description }
 
-    /// The words of `init` after NAME, for a shell.
+    /// The arguments after NAME with which `raftctl init` would create this configuration, quoted
+    /// for a shell.
+    ///
+    /// Each element is a machine, a flag with its value, or the service's command.
     var phrases: [String] { Layout(configuration).phrases + service.phrases }
 
-    /// What these files remove and add, a line each.
+    /// Describes the settings that were removed or added since `old`, with one line per setting.
     func differences(from old: SharedFiles) -> [String] {
-        let parts = [old, self].map { $0.phrases + Layout($0.configuration).otherSettings }
-        return parts[0].filter { !parts[1].contains($0) }.map { "Removed: \($0)" }
-            + parts[1].filter { !parts[0].contains($0) }.map { "Added: \($0)" }
+        let oldSettings = old.phrases + Layout(old.configuration).otherSettings
+        let newSettings = phrases + Layout(configuration).otherSettings
+        return oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
+            + newSettings.filter { !oldSettings.contains($0) }.map { "Added: \($0)" }
             + (keys == old.keys ? [] : ["Replaced: the key file"])
     }
 
@@ -34,16 +43,23 @@ struct SharedFiles: Equatable {
     }
 }
 
-/// What `raftctl invite` prints and `raftctl join` reads: one line of JSON with a checksum.
+/// Everything that another machine needs to join a cluster or to receive a changed configuration.
+///
+/// `raftctl invite` prints an invitation as one line of JSON with a checksum, and `raftctl join`
+/// reads it on the other machine. It contains the cluster's secret key.
 struct Invitation: Equatable {
-    /// Orders the invitations of one cluster; the times are milliseconds since 1970.
+    /// A pair of timestamps that orders the invitations of one cluster, so that `join` can reject
+    /// an outdated invitation.
     ///
-    /// The files count first, so that a machine that has missed a change cannot undo it.
+    /// The time of the change is compared first, so that a machine that has missed a change cannot
+    /// undo it. Suppose that peer 1 changes the files and invites peer 2 at 10:00, while peer 3 is
+    /// down with files from 9:00. An invitation that peer 3 prints at 11:00 was issued later, but
+    /// its files are older, so peer 2 rejects it.
     struct Age: Comparable {
-        /// When `invite` first saw these files, on whichever machine.
+        /// When `invite` first saw these files on any machine, in milliseconds since 1970.
         var changed: UInt64 = 0
 
-        /// When `invite` printed this invitation.
+        /// When `invite` printed the invitation, in milliseconds since 1970.
         var issued: UInt64 = 0
 
         static func < (one: Age, other: Age) -> Bool {
@@ -51,21 +67,28 @@ struct Invitation: Equatable {
         }
     }
 
-    /// The name of the file and of the unit.
+    /// The NAME in `/etc/raft/NAME.json` and in the systemd unit `raftd@NAME`.
     var name: String
 
     var files: SharedFiles
 
-    /// The cluster's history, after those that it continues; empty if the inviter knows none.
+    /// The ids of the earlier clusters that this cluster continues, followed by its current cluster
+    /// id.
+    ///
+    /// The list is empty if the inviting machine knows no cluster id.
     var histories: [UInt64]
 
     var age: Age
 
-    /// The most bytes: the longest file with an escape for each byte, and the longest command.
+    /// The maximum size of an invitation in bytes.
+    ///
+    /// It leaves room for the largest cluster file with every byte escaped, and for the longest
+    /// command.
     static let greatestBytes = 1 << 24
 
     private static let format: UInt64 = 1
 
+    /// The invitation as one line of JSON, including its checksum.
     var text: String {
         JSONWriter.line { json in
             write(to: &json)
@@ -88,7 +111,9 @@ struct Invitation: Equatable {
 }
 
 extension Invitation {
-    /// Reads an invitation; an error never quotes it, because it has the key.
+    /// Parses an invitation and verifies its checksum.
+    ///
+    /// The errors never quote the input, because it contains the cluster's key.
     init(_ bytes: [UInt8]) throws(CommandError) {
         let remedy = "pipe the output of raftctl invite NAME into raftctl join"
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
@@ -114,15 +139,20 @@ extension Invitation {
         guard json["sha256"]?.text == checksum else { throw damaged }
     }
 
-    /// The object between a greeting and a last line; if it was reformatted, they must lack braces.
+    /// Finds and parses the invitation's JSON object in text that may have other lines around it,
+    /// such as a login greeting.
+    ///
+    /// If the JSON was reformatted, the other lines must not contain braces. The result is `nil` if
+    /// no valid object is found.
     private static func object(in text: [UInt8]) -> JSONValue? {
         let open = UInt8(ascii: "{")
         let close = UInt8(ascii: "}")
-        // Each value and each escape costs memory, and no real invitation has nearly so many.
+        // Every JSON value and every escape takes memory to parse, so reject input that has far
+        // more of them than any real invitation.
         let list = UInt8(ascii: "[")
         let comma = UInt8(ascii: ",")
-        let costs = text.count { $0 == open || $0 == list || $0 == comma || $0 >= 0x7f }
-        guard costs < 1 << 18 else { return nil }
+        let costlyByteCount = text.count { $0 == open || $0 == list || $0 == comma || $0 >= 0x7f }
+        guard costlyByteCount < 1 << 18 else { return nil }
         let starts = text.indices.filter {
             text[$0] == open && text[$0...].starts(with: #"{"invitation":"#.utf8)
         }
@@ -133,7 +163,7 @@ extension Invitation {
 }
 
 extension [UInt8] {
-    /// The text in UTF-8, even if Windows has saved it as UTF-16.
+    /// These bytes as UTF-8, converted from UTF-16 if a Windows tool has saved the text that way.
     fileprivate var inUTF8: [UInt8] {
         guard let zero = prefix(4).firstIndex(of: 0) else { return self }
         let units = (0..<count / 2).map {
@@ -144,13 +174,16 @@ extension [UInt8] {
 }
 
 extension String {
-    /// Whether this can be the NAME of `/etc/raft/NAME.json` and of `raftd@NAME`.
+    /// Whether this string is a valid NAME for `/etc/raft/NAME.json` and the systemd unit
+    /// `raftd@NAME`.
     var isInstanceName: Bool {
         ClusterConfiguration.isName(self) && first != "." && first != "-" && !hasSuffix(".json")
     }
 }
 
 extension JSONValue {
+    /// Converts every element of a JSON array, and returns `nil` if this is not an array or an
+    /// element cannot be converted.
     private func elements<Element>(_ read: (JSONValue) -> Element?) -> [Element]? {
         guard case .list(let values) = self else { return nil }
         let elements = values.compactMap(read)
@@ -161,6 +194,8 @@ extension JSONValue {
 
     var numbers: [UInt64]? { elements(\.number) }
 
-    /// Milliseconds, few enough to count on from.
+    /// This value as a timestamp in milliseconds.
+    ///
+    /// It is `nil` unless the value is a number below 2^62, so that adding to it cannot overflow.
     var time: UInt64? { number.flatMap { $0 < 1 << 62 ? $0 : nil } }
 }

@@ -1,64 +1,87 @@
 internal import Raft
 internal import RaftCommandLine
 
-/// What `raftctl join` or `update` has done on a machine, and what it leaves to the operator.
+/// A summary of what `raftctl join` or `update` changes on this machine, and of what the operator
+/// still has to do.
 struct JoinOutcome {
     let paths: SetupPaths
     let id: NodeID
 
-    /// What sentences call this machine: `db2`, or `peer 2` if the hosts have no names.
+    /// The name of this machine in messages, such as `db2`, or `peer 2` if the cluster file has no
+    /// host names.
     let machine: String
 
-    /// Whether the new file lists this machine's peer.
+    /// Whether the new cluster file lists this machine's peer.
     var isListed = true
 
-    /// Whether the peer ran before; otherwise `join` has started it.
+    /// Whether the peer was already running, in which case the command reloads it.
+    ///
+    /// A peer that was not running is started by `join`, but not by `update`.
     var hasReloaded = false
 
-    /// The changed keys of the file that a reload does not apply.
+    /// The changed keys of the cluster file that take effect only when the peer is restarted.
     var restartKeys: [String] = []
 
-    /// Whether the peer that ran before has other flags or another command than its unit.
+    /// Whether the running peer was started with different service flags or a different command
+    /// than its systemd unit now has.
     var isServiceOutdated = false
 
-    /// Whether the `ExecStart=` of another drop-in counts, and has another service.
+    /// Whether another drop-in overrides the `ExecStart=` line that `raftctl` writes, and runs a
+    /// different service.
     var isOverridden = false
 
-    /// The gates of units that the service no longer has; the running peer may still need them.
+    /// The paths of the gates (drop-ins that block a unit's start) of units that are no longer part
+    /// of the service.
+    ///
+    /// These gates stay in place, because the running peer may still need them.
     var formerGates: [String] = []
 
-    /// The units of the service that this machine has installed, although it is a witness.
+    /// The service's systemd units that are installed on this machine but must not run, because the
+    /// machine is a witness.
     var blockedUnits: [String] = []
 
+    /// Whether the command changes anything on this machine, which `--json` reports as `changed`.
     var isChanged = false
 
-    /// What was removed and added, and the warnings of the check, a sentence each.
-    var differences: [String] = [], doubts: [String] = []
+    /// The settings that the command removes or adds, with one line per setting.
+    var differences: [String] = []
 
-    /// Peers with different values for these keys ignore each other, so their order matters.
+    /// The warnings of `raftd --check`, with one sentence per element.
+    var doubts: [String] = []
+
+    /// The keys of the cluster file that set the timing.
+    ///
+    /// Peers with different timings ignore each other, so after a change the order of the restarts
+    /// matters.
     private static let timingKeys: Set = ["heartbeatMilliseconds", "electionTimeoutMilliseconds"]
 
-    var needsRestart: Bool { hasReloaded && (isServiceOutdated || !restartKeys.isEmpty) }
+    /// Whether the running peer has to be restarted for the new configuration to take full effect.
+    var needsRestart: Bool {
+        guard hasReloaded else { return false }
+        return isServiceOutdated || !restartKeys.isEmpty
+    }
 
-    /// What `join` says.
+    /// The lines that `join` prints after it has set up the machine.
     var sentences: [String] {
-        // A file that omits this machine has no name for it.
+        // If the cluster file omits this machine, there is no name to print for it.
         let name = isListed ? " as \(machine)" : ""
         let done =
             "This machine has \(hasReloaded ? "reloaded" : "started") raftd@\(paths.name)\(name)."
         return [done] + differences + [restart, leaving].compactMap(\.self) + warnings
     }
 
-    /// What `join --dry-run` says after the steps.
+    /// The lines that `join --dry-run` prints after the list of planned steps.
     var forecast: [String] { differences + [restart].compactMap(\.self) + warningsOfChecks }
 
-    /// The warnings that hold even if nothing is changed.
+    /// The warnings that apply even if nothing is changed, so that a dry run prints them too.
     var warningsOfChecks: [String] {
         [overriding].compactMap(\.self) + doubts.map { "Warning: \($0)." }
     }
 
+    /// The line with which `join` ends if the cluster is ready.
     var readiness: String { "The cluster is ready\(needsRestart ? " for that restart" : "")." }
 
+    /// All warnings that the command prints after it has changed the machine.
     var warnings: [String] {
         let gates = formerGates.map {
             "\($0) blocks a unit that is no longer part of the service, so that it cannot run twice. "

@@ -4,22 +4,26 @@ internal import RaftCommandLine
 internal import RaftVerdict
 internal import RaftWire
 
-/// The last lines of `raftctl join`, which tell the normal steps of a rollout from real obstacles.
+/// Composes the last lines of `raftctl join`, which tell the operator what the cluster is still
+/// waiting for.
 ///
-/// Machines join one after the other, so the cluster is incomplete after each `join` but the last.
+/// Machines join one at a time, so it is normal for the cluster to be incomplete after every `join`
+/// but the last. This type distinguishes such normal steps from real problems.
 struct JoinProgress {
     let cluster: String
 
-    /// This machine's peer.
+    /// The id of this machine's peer.
     let own: NodeID
     let members: MembersStatus
 
-    /// How long to keep asking while other machines lack the file.
+    /// How long `join` keeps polling while some machines do not have the new cluster file yet.
     ///
-    /// An obstacle gets more time, because the leader also reports a peer that it has not heard yet.
+    /// It polls for longer if something seems to block the change, because the leader also reports
+    /// a peer that it has simply not heard from yet.
     var gracePeriod: Duration { obstacles.isEmpty ? .milliseconds(500) : .seconds(5) }
 
-    /// What to say while the members are not those of the file.
+    /// The lines to print while the cluster's members still differ from the peers in the cluster
+    /// file.
     var linesAboutMembers: [String] {
         let lines = obstacles.map { reason in
             reason.hasSuffix(MembersStatus.gettingTheLog)
@@ -28,12 +32,17 @@ struct JoinProgress {
         return lines + invitations
     }
 
+    /// The reasons why the membership change is waiting, apart from machines that have not been
+    /// invited yet.
     private var obstacles: [String] {
         let uninvited = members.uninvited(besides: own)
         return members.reasons(ignoring: uninvited.new + uninvited.outdated)
     }
 
-    /// What to say when the members are those of the file; empty if the cluster is ready.
+    /// Returns the lines to print once the members match the cluster file, given the cluster's
+    /// health verdict.
+    ///
+    /// The result is empty if the cluster is ready.
     func lines(about verdict: Verdict) -> [String] {
         var lines: [String] = []
         var isSettling = false
@@ -57,6 +66,8 @@ struct JoinProgress {
 
     private static func stuck(_ reason: String) -> String { "The cluster waits: \(reason)." }
 
+    /// A line that names the machines that still need an invitation and the command for the next
+    /// one, or no line if there are none.
     private var invitations: [String] {
         let uninvited = members.uninvited(besides: own)
         let ids = (uninvited.new + uninvited.outdated).sorted()
@@ -70,7 +81,8 @@ struct JoinProgress {
 }
 
 extension Finding {
-    /// Whether this is a normal state of a cluster that has just been joined.
+    /// Returns whether this finding is normal just after a machine has joined, and will go away
+    /// without the operator.
     fileprivate func endsByItself(in view: ClusterView) -> Bool {
         switch code {
         case .membersChanging, .unchecked, .pathsUntried, .catchingUp, .noVote, .leaderWarming,

@@ -4,19 +4,36 @@ internal import RaftConfiguration
 internal import RaftJSON
 internal import RaftPOSIX
 
-/// `/etc/raft/NAME.json` as `init` and `update` edit it; whatever their words do not name stays.
+/// Applies the arguments of `raftctl init` or `update` to the cluster file, `/etc/raft/NAME.json`.
+///
+/// It edits the file as JSON, so that settings that the arguments do not mention are preserved. It
+/// can also do the reverse, and describe a cluster file as the arguments that would produce it.
+///
+/// A machine keeps its id for good. Suppose that db1, db2 and db3 are peers 1, 2 and 3. The command
+/// `raftctl update web db1 db2 db4` moves db3 to the file's list of former peers, and makes db4
+/// peer 4. If db3 is added again later, it is peer 3 again.
 struct Layout {
     private var json: JSONValue
 
-    /// Whether two different hosts are one machine.
+    /// Decides whether two different host names or addresses refer to the same machine.
     var areOneMachine: (PeerAddress, PeerAddress) -> Bool = { _, _ in false }
 
+    /// The flags of `init` and `update` that change the cluster file.
     static let flags: [Flag] = [.port, .witness, .prefer, .electionTimeout]
     private static let usualPort: UInt16 = 7001
     private static let timeouts = "electionTimeoutMilliseconds"
 
-    /// The removed peers, and a priority before `--prefer`: comments, which version 0.3.0 passes on.
-    private static let (former, unpreferred) = ("_former", "_priority")
+    /// The JSON key that lists the removed peers, so that their ids are not given to other
+    /// machines.
+    ///
+    /// A key that begins with an underscore is a comment, so version 0.3.0 accepts it and passes it
+    /// on.
+    private static let former = "_former"
+
+    /// The JSON key that saves the priority that a peer had before `--prefer` changed it.
+    ///
+    /// Like `formerPeersKey`, it is a comment to version 0.3.0.
+    private static let unpreferred = "_priority"
 
     init(_ text: String) { json = (try? JSONParser.value(of: text.systemBytes)) ?? .null }
 
@@ -25,6 +42,7 @@ struct Layout {
         set { json["peers"] = .list(newValue) }
     }
 
+    /// The shortest election timeout that the cluster file sets, in milliseconds.
     private var timeout: UInt64 {
         json[Self.timeouts]?.numbers?.first
             ?? UInt64(Timing().electionTimeout.lowerBound.milliseconds)
@@ -32,7 +50,10 @@ struct Layout {
 
     // MARK: Editing
 
-    /// The text of the file after these words; `nil` if they change nothing.
+    /// Applies the arguments of `init` or `update`, and returns the new text of the cluster file.
+    ///
+    /// The result is `nil` if the arguments change nothing. `record` is this machine's membership
+    /// record, whose ids are not given to new machines.
     func text(after arguments: ParsedArguments, _ record: MembershipRecord? = nil)
         throws(UsageError) -> String?
     {
@@ -52,6 +73,8 @@ struct Layout {
         return "{\n\(lines.joined(separator: ",\n"))\n}\n"
     }
 
+    /// Applies `--election-timeout`, or sets the recommended timeout if the cluster file is new or
+    /// the flag is being removed.
     private mutating func setTiming(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Timing().heartbeatInterval * 2...Timing.longestPromise
         let given = try arguments.duration(.electionTimeout, in: range, unit: .milliseconds)
@@ -62,7 +85,9 @@ struct Layout {
             [new.lowerBound, new.upperBound].map { .number("\($0.milliseconds)") })
     }
 
-    /// A witness that is not among the machines comes after them.
+    /// Applies the MACHINE operands, `--witness` and `--port` to the list of peers.
+    ///
+    /// A witness that is not among the other machines is added after them.
     private mutating func setMachines(_ arguments: ParsedArguments, _ record: MembershipRecord?)
         throws(UsageError)
     {
@@ -72,11 +97,10 @@ struct Layout {
         let named = try arguments.operands.dropFirst().map(arguments.machine)
         var known = everyPeer(with: record)
         var new = named.isEmpty ? peers : []
-        for (place, machine) in try (named + arguments.values(.witness).map(arguments.machine))
-            .enumerated()
-        {
+        let witnesses = try arguments.values(.witness).map(arguments.machine)
+        for (position, machine) in (named + witnesses).enumerated() {
             guard index(of: machine, in: new) == nil else {
-                if place >= named.count { continue }
+                if position >= named.count { continue }
                 throw arguments.mistake("\(machine.host) is named twice")
             }
             if index(of: machine, in: known) == nil {
@@ -84,8 +108,8 @@ struct Layout {
                 known.append(JSONValue(id: last + 1, address: "\(machine)"))
             }
             var peer = known[index(of: machine, in: known) ?? 0]
-            let model = peers.contains(peer) ? peer : peers.first
-            peer.address = machine.at(model?.address?.port ?? Self.usualPort)
+            let portSource = peers.contains(peer) ? peer : peers.first
+            peer.address = machine.at(portSource?.address?.port ?? Self.usualPort)
             new.append(peer)
         }
         if let port {
@@ -93,11 +117,14 @@ struct Layout {
         }
         guard Set(new) != Set(peers) else { return }
         peers = new
-        let gone = known.filter { !new.map(\.id).contains($0.id) }
-        json[Self.former] = gone.isEmpty ? nil : .list(gone)
+        let removed = known.filter { !new.map(\.id).contains($0.id) }
+        json[Self.former] = removed.isEmpty ? nil : .list(removed)
     }
 
-    /// One entry for each id that was ever used; only the record has a peer that was removed by hand.
+    /// Returns one entry for each peer id that was ever used, from the current peers, the former
+    /// peers and the membership record.
+    ///
+    /// A peer that was removed by editing the cluster file by hand appears only in the record.
     private func everyPeer(with record: MembershipRecord?) -> [JSONValue] {
         let recorded =
             record?.members.map { JSONValue(id: $0.id.number, address: $0.address) } ?? []
@@ -106,20 +133,27 @@ struct Layout {
             .filter { ids.insert($0.id).inserted }
     }
 
+    /// Finds a machine in a list of peers, preferring an entry with the same host to one that
+    /// `isSameMachine` matches.
     private func index(of machine: PeerAddress, in list: [JSONValue]) -> Int? {
         list.firstIndex { $0.address?.at(machine.port) == machine }
             ?? list.firstIndex { $0.address.map { areOneMachine($0, machine) } == true }
     }
 
+    /// Applies `--witness` and `--prefer`, or their removal with `--without`, to the priorities of
+    /// the peers.
     private mutating func setPriorities(_ arguments: ParsedArguments) throws(UsageError) {
         let witnesses = try arguments.values(.witness).map(arguments.machine)
             .map { index(of: $0, in: peers) }
         if arguments.removes(.prefer) { json["preempt"] = nil }
         for (index, peer) in peers.enumerated() {
-            let before = arguments.removes(.prefer) ? peer[Self.unpreferred]?.number : nil
+            let restored = arguments.removes(.prefer) ? peer[Self.unpreferred]?.number : nil
             let promoted: UInt64? = peer.priority == 0 && arguments.removes(.witness) ? 1 : nil
-            guard let new = witnesses.contains(index) ? 0 : before ?? promoted else { continue }
-            (peers[index].priority, peers[index][Self.unpreferred]) = (new, nil)
+            let isWitness = witnesses.contains(index)
+            let priority = isWitness ? 0 : (restored ?? promoted)
+            guard let priority else { continue }
+            peers[index].priority = priority
+            peers[index][Self.unpreferred] = nil
         }
         guard let name = arguments.value(.prefer) else { return }
         guard let index = index(of: try arguments.machine(name), in: peers),
@@ -128,13 +162,22 @@ struct Layout {
         prefer(index)
     }
 
+    /// Turns on preemption, and makes the peer at the given index the only one with the highest
+    /// priority.
+    ///
+    /// Every priority that changes is saved, so that `--without prefer` can restore it.
     private mutating func prefer(_ chosen: Int) {
         json["preempt"] = .bool(true)
-        let rival = peers.indices.filter { $0 != chosen }.map { peers[$0].priority }.max() ?? 0
+        let highestOther =
+            peers.indices.filter { $0 != chosen }.map { peers[$0].priority }.max() ?? 0
         let top = min(
-            max(2, rival + 1, peers[chosen].priority), UInt64(Membership.priorityRange.upperBound))
-        for (index, peer) in peers.enumerated() where (peer.priority == top) != (index == chosen) {
-            peers[index].priority = index == chosen ? top : top - 1
+            max(2, highestOther + 1, peers[chosen].priority),
+            UInt64(Membership.priorityRange.upperBound))
+        for (index, peer) in peers.enumerated() {
+            let isChosen = index == chosen
+            let hasTopPriority = peer.priority == top
+            guard hasTopPriority != isChosen else { continue }
+            peers[index].priority = isChosen ? top : top - 1
             peers[index][Self.unpreferred] =
                 peer[Self.unpreferred] ?? .number("\(max(1, peer.priority))")
         }
@@ -142,7 +185,8 @@ struct Layout {
 
     // MARK: Describing
 
-    /// The machines and flags that `init` would take for this file, for a shell.
+    /// The machines and flags with which `raftctl init` would create this cluster file, quoted for
+    /// a shell.
     var phrases: [String] {
         let highest = peers.filter { $0.priority > 1 && $0.priority == peers.map(\.priority).max() }
         let preferred = json["preempt"] == .bool(true) && highest.count == 1 ? highest : []
@@ -155,7 +199,8 @@ struct Layout {
         ].flatMap(\.self)
     }
 
-    /// The settings that ``phrases`` can miss.
+    /// Descriptions of the settings that `shellArguments` may not cover, such as keys that were
+    /// added by hand.
     var otherSettings: [String] {
         json.members.filter { !["peers", Self.former, Self.timeouts].contains($0.key) }
             .map { "\($0.key.quoted): \($0.value)" }
@@ -163,7 +208,8 @@ struct Layout {
     }
 }
 
-// An entry of "peers"; an equal value keeps its spelling.
+// Accessors for an entry of "peers" in the cluster file. Setting an equal address keeps its
+// spelling.
 extension JSONValue {
     fileprivate init(id: UInt64, address: String) {
         self = .object([])
@@ -172,6 +218,7 @@ extension JSONValue {
     }
 
     fileprivate var id: UInt64? { self["id"]?.number }
+    /// The host of this peer entry, quoted for a shell.
     fileprivate var host: String { address?.host.inShell ?? "" }
 
     fileprivate var address: PeerAddress? {
@@ -197,7 +244,9 @@ extension PeerAddress {
 }
 
 extension ParsedArguments {
-    /// The address of a MACHINE, whose port means nothing.
+    /// Parses a MACHINE argument, which is a host name or an IP address.
+    ///
+    /// The port of the result is only a placeholder.
     fileprivate func machine(_ word: String) throws(UsageError) -> PeerAddress {
         if let address = PeerAddress(host: word, port: 1) { return address }
         throw mistake("a machine is a name or an address without a port, not \(word.printable)")

@@ -1,6 +1,10 @@
 internal import RaftPOSIX
 
-/// Keeps the port silent until the peer starts, so that an `init` on another machine gets no refusal.
+/// Occupies the peer's UDP port while `raftctl init` runs, until the peer starts.
+///
+/// Without `--force`, `init` proceeds only if all other machines refuse datagrams to this port. A
+/// reserved port stays silent instead, so an `init` that runs on another machine at the same time
+/// does not create a second cluster.
 final class PortReservation {
     private var socket: UDPSocket?
 

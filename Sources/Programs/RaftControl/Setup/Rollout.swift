@@ -4,19 +4,35 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftWire
 
-/// The commands that bring a change from this machine to all others, with one stop of the service.
+/// Computes the shell commands with which the operator applies the result of `raftctl update` to
+/// the other machines.
+///
+/// `update` only prints these commands. They are ordered so that the service stops at most once:
+///
+/// 1. Invite every other machine, starting with the leader. This installs the files and reloads the
+///    peers.
+/// 2. If the list of machines has changed, wait for the membership change, or recover from a lost
+///    majority.
+/// 3. Restart the peers for which a reload is not enough. Usually the followers restart one at a
+///    time and the leader last, but a change of the timing needs the order of
+///    `restartsForNewTiming`.
+/// 4. Wait until the cluster is ready, and run `leave` on the removed machines.
+///
+/// If machines are added together with a new timing, the restarts come before the membership
+/// change.
 struct Rollout {
     let name: String
     let own: NodeID
 
-    /// The cluster before the change.
+    /// The state of the cluster before the change.
     let view: ClusterView
+    /// The new cluster file.
     let file: ClusterConfiguration
 
-    /// The peers that need a restart, for another reason than the timing.
+    /// The peers that need a restart for a reason other than a change of the timing.
     var outdated: [NodeID] = []
 
-    /// Whether `update` got `--untried-check`, which each `join` then needs too.
+    /// Whether `update` was run with `--untried-check`, which every `join` then needs too.
     var isCheckWaived = false
 
     private var raftctl: String { "raftctl --cluster \(name)" }
@@ -24,30 +40,38 @@ struct Rollout {
     private var listed: [NodeID] { file.peers.map(\.id) }
     private var running: [NodeID] { view.reports.map(\.id) }
 
-    /// The silent members that the file omits, if there is no majority without them.
+    /// The members that `raftctl recover` has to declare gone, because they neither answer nor
+    /// appear in the new cluster file.
+    ///
+    /// The list is empty if a majority of the members answers, or if this machine's peer does not
+    /// answer.
     var lost: [NodeID] {
         guard view.members.count(where: running.contains) < view.quorum, running.contains(own)
         else { return [] }
         return view.members.filter { !(listed + running).contains($0) }
     }
 
-    /// The other members that stay and do not answer; the cluster is not ready without them.
+    /// The hosts of the other members that stay in the cluster but do not answer.
+    ///
+    /// The cluster cannot become ready without these members, so the commands then wait only for a
+    /// leader.
     var silent: [String] {
         view.members.filter { $0 != own && listed.contains($0) && !running.contains($0) }.map(host)
     }
 
     private var wait: String { "\(raftctl) wait\(silent.isEmpty ? " --ready" : "")" }
 
+    /// The shell commands for the operator, in the order in which they must be run.
     var commands: [String] {
         let leaving = running.filter { !listed.contains($0) }
         let others = (listed + leaving).filter { $0 != own }
-        // Only the leader can try a new check, and it should refuse one before others install it.
+        // Only the leader can try a new health check. It goes first, so that it can reject a bad
+        // check before the other machines install it.
         let invitations = (others.filter(isLeader) + others.filter { !isLeader($0) })
             .map { "raftctl invite \(name) | \(on($0, join))" }
-        let gone = lost.map(host).joined(separator: ",")
-        let members =
-            Set(listed) == Set(view.members)
-            ? [] : ["\(raftctl) \(lost.isEmpty ? "members --wait" : "recover --gone \(gone)")"]
+        let lostHosts = lost.map(host).joined(separator: ",")
+        let subcommand = lost.isEmpty ? "members --wait" : "recover --gone \(lostHosts)"
+        let members = Set(listed) == Set(view.members) ? [] : ["\(raftctl) \(subcommand)"]
         let staying = running.filter(listed.contains)
         let steps =
             if !running.contains(where: hasOldTiming) {
@@ -55,12 +79,12 @@ struct Rollout {
             } else if listed.allSatisfy(view.members.contains) {
                 members + restartsForTiming(staying, of: listed.count)
             } else {
-                // A newcomer starts with the new timing, so it can join only after the restarts.
+                // A new peer starts with the new timing, so it can only join after the restarts.
                 restartsForTiming(running.filter(view.members.contains), of: view.members.count)
                     + members
             }
-        let isAwaited = steps.last?.hasSuffix(wait) == true
-        return invitations + steps + (isAwaited ? [] : [wait])
+        let endsWithWait = steps.last?.hasSuffix(wait) == true
+        return invitations + steps + (endsWithWait ? [] : [wait])
             + leaving.map { on($0, "raftctl leave \(name)") }
     }
 
@@ -68,17 +92,20 @@ struct Rollout {
         view.report(of: id)?.configuration?.hasSameTiming(as: file.digest) == false
     }
 
+    /// Returns the commands that restart the given peers one at a time, with the leader last.
     private func restartsInTurn(_ ids: [NodeID]) -> [String] {
         let followers = ids.filter { !isLeader($0) }.map { "\(restart($0)) && \(wait)" }
         guard let leader = ids.first(where: isLeader) else { return followers }
-        let standIns = temporarySuccessors(of: leader)
-        guard !standIns.isEmpty else { return followers + ["\(restart(leader)) && \(wait)"] }
-        return followers + draining(standIns, during: ["\(restart(leader)) && \(raftctl) wait"])
+        let successors = temporarySuccessors(of: leader)
+        guard !successors.isEmpty else { return followers + ["\(restart(leader)) && \(wait)"] }
+        return followers + draining(successors, during: ["\(restart(leader)) && \(raftctl) wait"])
     }
 
-    /// The peers that could take over from a preferred leader, only to hand back soon afterwards.
+    /// Returns the peers that could take over while a preferred leader restarts, only to hand
+    /// leadership back soon afterwards.
     ///
-    /// That would restart the service twice, so they are drained while the leader restarts.
+    /// That would restart the service twice, so these peers are drained (kept from leading) during
+    /// the leader's restart.
     private func temporarySuccessors(of leader: NodeID) -> [NodeID] {
         guard file.isPreempting, mayLead(leader), let priority = file.peer(leader)?.priority else {
             return []
@@ -91,18 +118,31 @@ struct Rollout {
 
     private func isLeader(_ id: NodeID) -> Bool { id == view.leaderReport?.id }
 
+    /// Returns whether a peer can become the leader, which means that it is neither a witness nor
+    /// drained.
     private func mayLead(_ id: NodeID) -> Bool {
         file.peer(id)?.priority != 0 && view.report(of: id)?.isDrained != true
     }
 
+    /// Surrounds `commands` with the commands that drain and undrain the given peers, so that those
+    /// peers do not lead in between.
     private func draining(_ ids: [NodeID], during commands: [String]) -> [String] {
         ids.map { "\(raftctl) drain \(host($0))" } + commands
             + ids.map { "\(raftctl) undrain \(host($0))" }
     }
 
-    /// The leader's restart completes the majority with the new timing.
+    /// Returns the commands that restart the given peers after a change of the timing, in a cluster
+    /// of `count` members.
     ///
-    /// Peers with different timings ignore each other, so the leader must hand over to none.
+    /// Peers with different timings ignore each other. The leader therefore restarts exactly when
+    /// its restart completes a majority with the new timing. The other peers are drained meanwhile,
+    /// so that the leader does not hand over to a peer with the old timing.
+    ///
+    /// Suppose that peer 1 leads a cluster of five. Peers 2 and 3 restart first, while peers 1, 4
+    /// and 5 are still a majority and keep the service running. Peer 1 restarts next and forms a
+    /// majority with peers 2 and 3, so the service stops only for that restart. Peers 4 and 5
+    /// follow. If peer 1 came last, as in an ordinary rolling restart, it would unexpectedly lose
+    /// its majority as soon as peer 4 restarts.
     private func restartsForTiming(_ ids: [NodeID], of count: Int) -> [String] {
         let eligible = ids.filter(mayLead)
         let leader = eligible.first(where: isLeader) ?? eligible.first
@@ -110,14 +150,17 @@ struct Rollout {
         let due = ids.filter { hasOldTiming($0) || outdated.contains($0) }
         var restarts = due.filter { $0 != leader }.map(restart)
         if let leader, due.contains(leader) {
-            let place = min(restarts.count, max(0, count / 2 - (ids.count - due.count)))
-            restarts.insert("\(restart(leader)) && \(raftctl) wait", at: place)
+            let upToDateCount = ids.count - due.count
+            let position = min(restarts.count, max(0, count / 2 - upToDateCount))
+            restarts.insert("\(restart(leader)) && \(raftctl) wait", at: position)
         }
         return draining(drained, during: restarts)
     }
 
     private func restart(_ id: NodeID) -> String { on(id, "systemctl restart raftd@\(name)") }
 
+    /// Returns a shell command that runs `command` on a peer's machine, using `ssh` unless that is
+    /// this machine.
     private func on(_ id: NodeID, _ command: String) -> String {
         id == own ? command : "ssh \(host(id)) \(command)"
     }

@@ -4,9 +4,15 @@ internal import RaftGuard
 internal import RaftJSON
 internal import RaftResources
 
-/// What the leader runs and holds: the flags of `raftd` about the service, and the command.
+/// The service that the leader runs, expressed as the `raftd` arguments that define it.
+///
+/// These are the flags about the service, such as `--unit`, `--floating-ip` and `--check-command`,
+/// and the command after `--`. The service is not part of the cluster file. It is stored in the
+/// `ExecStart=` line of a drop-in for the peer's unit, and reaches the other machines in
+/// invitations.
 struct Service: Equatable {
-    /// The arguments for `raftd`, in one spelling and order.
+    /// The arguments for `raftd`, in a canonical spelling and order so that two services can be
+    /// compared.
     let words: [String]
 
     let options: ServiceOptions
@@ -16,24 +22,34 @@ struct Service: Equatable {
         "raftd", "", explanation: "", flags: ServiceOptions.flags,
         rest: .init("COMMAND ARG...", ""), sections: [], examples: [])
 
-    /// The service after the words of `init` or `update`: what is given replaces what was there.
+    /// Returns the service that results from applying the arguments of `init` or `update` to this
+    /// one.
+    ///
+    /// A flag that is given replaces its old value, and the other flags are kept. A command
+    /// replaces `--unit`, and vice versa.
     func changed(by given: ParsedArguments) throws(UsageError) -> Service {
         let isCommandGone = given.has(.unit) || given.removals.contains("command")
         let command =
             (given.rest ?? (isCommandGone ? nil : arguments.rest)).map { ["--"] + $0 } ?? []
-        let open = ServiceOptions.flags.filter {
-            !given.has($0) && !given.removes($0) && (given.rest == nil || $0.name != Flag.unit.name)
+        let unmentioned = ServiceOptions.flags.filter { flag in
+            let isReplacedByCommand = given.rest != nil && flag.name == Flag.unit.name
+            return !given.has(flag) && !given.removes(flag) && !isReplacedByCommand
         }
-        // A flag with the value that `init` chooses is chosen anew.
-        let kept = open.filter {
-            arguments.words(for: [$0]) != options.choice(of: $0)
-                && !($0.name == Flag.checkOn.name && given.removes(.checkCommand))
+        // A flag that has the default value of `init` is not kept, so that it gets the default for
+        // the new service.
+        let kept = unmentioned.filter { flag in
+            let hasDefaultValue = arguments.words(for: [flag]) == options.choice(of: flag)
+            let isScopeOfRemovedCheck =
+                flag.name == Flag.checkOn.name && given.removes(.checkCommand)
+            return !hasDefaultValue && !isScopeOfRemovedCheck
         }
-        // A unit has the same name with and without `.service`.
+        // `nginx` and `nginx.service` name the same unit, so keep the old spelling if the units are
+        // unchanged.
         let hasSameUnits =
             given.has(.unit) && given.values(.unit).map { UnitName($0) } == options.units
-        let replacing = ServiceOptions.flags.flatMap {
-            (hasSameUnits && $0.name == Flag.unit.name ? arguments : given).words(for: [$0])
+        let replacing = ServiceOptions.flags.flatMap { flag in
+            let keepsSpelling = hasSameUnits && flag.name == Flag.unit.name
+            return (keepsSpelling ? arguments : given).words(for: [flag])
         }
         let words = arguments.words(for: kept) + replacing + command
         do throws(UsageError) {
@@ -45,14 +61,15 @@ struct Service: Equatable {
                     "the health check names the former address \(old.host); change --check-command too"
                 )
             }
-            return try Service(
-                open.filter { !kept.map(\.name).contains($0.name) }.flatMap(new.choice) + words)
+            let defaulted = unmentioned.filter { !kept.map(\.name).contains($0.name) }
+            return try Service(defaulted.flatMap(new.choice) + words)
         } catch {
             throw given.mistake(error.description)
         }
     }
 
-    /// Each flag with its value, and the command, for a shell.
+    /// The service's arguments, quoted for a shell, with one element for each flag and its value
+    /// and one for the command.
     var phrases: [String] {
         let flags = words.prefix { $0 != "--" }
         let starts = words.indices.filter { $0 <= flags.count && words[$0].hasPrefix("--") }
@@ -61,7 +78,8 @@ struct Service: Equatable {
         }
     }
 
-    /// Reads arguments for `raftd`; flags that are not about the service are an error.
+    /// Parses arguments for `raftd`, and throws an error if they include a flag that is not about
+    /// the service.
     init(_ words: [String]) throws(UsageError) {
         guard case .run(let arguments) = try Self.syntax.parse(words) else {
             throw UsageError("these arguments start no service")
@@ -71,7 +89,10 @@ struct Service: Equatable {
         self.words = arguments.serviceWords
     }
 
-    /// The service in a unit's `ExecStart=`.
+    /// Reads the service from the `ExecStart=` line of a peer's unit.
+    ///
+    /// It throws an error if systemd would expand a specifier or a variable in one of the service's
+    /// arguments.
     init(_ line: StartLine) throws(UsageError) {
         if let word = line.service.first(where: { $0.text == nil }) {
             throw UsageError(
@@ -83,7 +104,9 @@ struct Service: Equatable {
 
     static func == (one: Service, other: Service) -> Bool { one.words == other.words }
 
-    /// The service with the real name of each unit, because `systemctl disable` removes an alias.
+    /// This service with every alias of a systemd unit replaced by the unit's real name.
+    ///
+    /// An alias is not reliable, because `systemctl disable` removes it.
     var withRealNames: Service {
         var words = words
         for index in stride(from: 1, to: words.count, by: 2) {
@@ -97,12 +120,16 @@ struct Service: Equatable {
         return (try? Service(words)) ?? self
     }
 
-    /// What a peer with this priority runs of it: a witness runs nothing.
+    /// Returns the service that a peer with the given priority runs, which is empty for a witness
+    /// (priority 0).
     func part(ofPriority priority: Int) throws(UsageError) -> Service {
         priority == 0 ? try Service([]) : self
     }
 
-    /// Which machines run the health check; `nil` if there is no choice.
+    /// A sentence that tells the operator which machines run the health check.
+    ///
+    /// It is `nil` unless the service consists only of floating addresses and has a health check,
+    /// because only then is there a choice.
     var checkInWords: String? {
         guard let check = options.checkOfAddresses else { return nil }
         guard options.checkScope == .leader else {
@@ -114,10 +141,13 @@ struct Service: Equatable {
             + (named.map { ", because it names \($0.host)." } ?? ".")
     }
 
-    /// Only root may start and kill a unit.
+    /// Whether the peer must run as root, which it needs in order to start and kill systemd units.
     var needsRoot: Bool { !options.units.isEmpty }
 
-    /// The drop-in of `raftd@NAME` that runs it, with the rights that it needs and no others.
+    /// Returns the text of the drop-in that makes `raftd@NAME` run this service, with only the
+    /// privileges that the service needs.
+    ///
+    /// The drop-in keeps the program and the machine-specific flags of `line`.
     func dropIn(startedLike line: StartLine, gates: [UnitGate]) -> String {
         var lines = [
             "# raftctl init or join wrote this file, and join replaces it.", "[Service]",
@@ -133,18 +163,27 @@ struct Service: Equatable {
         return (lines + timeouts).map { $0 + "\n" }.joined()
     }
 
-    /// The unit allows 60 s: 10 s of grace, and 50 s for a clean-up and for hooks that hang.
+    /// The settings that extend systemd's timeouts for the peer's unit if the service has more than
+    /// 10 s to stop.
+    ///
+    /// The unit normally allows 60 s for a stop: a grace period of 10 s, and 50 s for a cleanup and
+    /// for hooks that hang.
     private var timeouts: [String] {
         guard options.plannedGrace > .seconds(10) else { return [] }
         let seconds = options.plannedGrace.components.seconds + 50
-        // At its start, `raftd` stops a unit that runs already.
+        // The start needs more time too, because `raftd` begins by stopping a unit that is already
+        // running.
         return ["TimeoutStopSec=\(seconds)"]
             + (needsRoot ? ["TimeoutStartSec=\(seconds + 30)"] : [])
     }
 }
 
 extension UnitName {
-    /// The only unit that declares this alias, which systemd forgets while that unit is disabled.
+    /// The unit whose file declares this name in `Alias=`, or `nil` unless there is exactly one
+    /// such unit.
+    ///
+    /// The unit files have to be searched, because systemd forgets an alias while its unit is
+    /// disabled.
     fileprivate var disabledOwner: UnitName? {
         // A unit's name may have a backslash, and `\E` would end the literal part of the pattern.
         let name = description.replacing(text: #"\E"#, with: #"\E\\E\Q"#)
@@ -157,9 +196,15 @@ extension UnitName {
 extension ServiceOptions {
     fileprivate var runsProgram: Bool { !command.isEmpty || !units.isEmpty }
 
-    /// The words that `init` adds unless this flag is given: a service that exits moves.
+    /// Returns the arguments that `init` adds for this service if the operator does not give
+    /// `flag`.
+    ///
+    /// By default, a service that exits moves to another machine. If the service consists only of
+    /// floating addresses, every machine runs the health check, unless the check names one of those
+    /// addresses.
     fileprivate func choice(of flag: Flag) -> [String] {
-        if flag.name == Flag.onExit.name, runsProgram || !addresses.isEmpty {
+        let hasService = runsProgram || !addresses.isEmpty
+        if flag.name == Flag.onExit.name, hasService {
             return [flag.name, ExitPolicy.resign.rawValue]
         }
         guard flag.name == Flag.checkOn.name, let check = checkOfAddresses,
@@ -168,11 +213,13 @@ extension ServiceOptions {
         return [flag.name, CheckScope.all.rawValue]
     }
 
-    /// The health check, if the service consists of addresses alone.
+    /// The health check command if the service consists only of floating addresses, and `nil`
+    /// otherwise.
     fileprivate var checkOfAddresses: String? { runsProgram || addresses.isEmpty ? nil : check }
 }
 
 extension ParsedArguments {
+    /// The service's flags and its command, in a canonical spelling and order.
     fileprivate var serviceWords: [String] {
         words(for: ServiceOptions.flags) + (rest.map { ["--"] + $0 } ?? [])
     }

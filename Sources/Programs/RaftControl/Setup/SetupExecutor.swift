@@ -9,24 +9,34 @@ extension Flag {
         "--dry-run", "make the usual checks, print what would be done, and change nothing")
 }
 
-/// Carries out a ``SetupPlan``.
+/// Performs the steps of a `SetupPlan`, and runs the plan's undo if a step fails.
 ///
-/// No other code of `init`, `join`, `update` or `leave` changes the machine.
+/// This is the only code with which `raftctl init`, `join`, `update` and `leave` change the
+/// machine. That is what makes `--dry-run` reliable: the command runs as usual, and only the
+/// executor skips its work.
 struct SetupExecutor {
     let machine: Installation
     let context: CommandContext
 
-    /// For `init`, which undoes itself when it is interrupted.
+    /// Detects the signals that interrupt `init`, which then undoes its changes.
+    ///
+    /// It is `nil` for the other commands.
     var interruptions: Interruptions?
+    /// The peer's UDP port, which `init` occupies until just before the peer starts.
+    ///
+    /// It is `nil` for the other commands.
     var reservation: PortReservation?
 
-    /// For `leave --undo`: what the other peers have said about the members.
+    /// The state of the cluster as the peers have reported it, from which `leave --undo` learns who
+    /// the members are.
+    ///
+    /// It is `nil` for commands other than `leave`, or if the peers could not be queried.
     var view: ClusterView?
 
     private var paths: SetupPaths { machine.paths }
     private var console: Console { context.console }
 
-    /// Runs the steps, and the plan's undo if one fails.
+    /// Performs the steps of a plan in order, and runs the plan's undo if a step fails.
     ///
     /// With `--dry-run`, it changes nothing.
     func run(_ plan: SetupPlan) throws {
@@ -41,7 +51,8 @@ struct SetupExecutor {
                 if step == .commit { undo = .nothing }
                 try perform(step)
             } catch {
-                // A unit that does not come back must not keep the cluster's files in place.
+                // If one of the service's units cannot be restored, the cluster's files must still
+                // be removed, so that error is reported at the end.
                 guard step.bringsBackPlainService else { throw try self.undo(undo, after: error) }
                 failedStart = failedStart ?? error
             }
@@ -49,7 +60,8 @@ struct SetupExecutor {
         if let failedStart { throw CommandError("\(paths.name) is removed, but: \(failedStart)") }
     }
 
-    /// Returns the error to report.
+    /// Undoes a plan after a step has failed with `error`, and returns the error to report to the
+    /// operator.
     private func undo(_ undo: SetupPlan.Undo, after error: any Error) throws -> any Error {
         switch undo {
         case .nothing:
@@ -58,8 +70,9 @@ struct SetupExecutor {
             do {
                 for step in steps { try perform(step) }
                 console.note("the earlier files are restored; a unit that got a gate keeps it")
-            } catch let second {
-                console.note("cannot restore the earlier files: \(second); type the command again")
+            } catch let undoError {
+                console.note(
+                    "cannot restore the earlier files: \(undoError); type the command again")
             }
             return error
         case .undoInit(let kept):
@@ -92,7 +105,8 @@ struct SetupExecutor {
             _ = try? systemctl("reset-failed", paths.unit)
         case .stopPeer: try systemctl("stop", paths.unit)
         case .restartPeer: try restartPeer()
-        // If the peer has just ended, systemd starts it again with the new files.
+        // A failure is harmless. If the peer has just exited, systemd restarts it with the new
+        // files.
         case .reloadPeer: _ = try? machine.process()?.send(.hangUp)
         case .reloadSystemd: try systemctl("daemon-reload")
         case .stop(let unit): try systemctl("stop", unit)
@@ -121,7 +135,10 @@ struct SetupExecutor {
         }
     }
 
-    /// Leaves an unchanged file alone, because it may be the very one that cannot be written.
+    /// Restores a file to its earlier state, or removes it if `file` is `nil`.
+    ///
+    /// An unchanged file is left alone, because it may be the very file that the failed step could
+    /// not write.
     private func restore(_ file: MachineFacts.File?, at path: String) throws {
         guard try machine.file(at: path) != file else { return }
         guard let file else { return try WholeFile.remove(path) }
@@ -140,9 +157,11 @@ struct SetupExecutor {
             "the peer does not start; see journalctl -u \(paths.unit), and then type this again")
     }
 
-    /// Creates a cluster of one in the data directory, with a peer that has no service and no network.
+    /// Creates a cluster of one in the data directory, by briefly running a peer that has no
+    /// service and listens only on the loopback interface.
     ///
-    /// So no file in `/etc/raft` ever allows a bootstrap, however `init` is interrupted.
+    /// That peer gets a temporary cluster file. As a result, no file in `/etc/raft` ever allows a
+    /// bootstrap, no matter where `init` is interrupted.
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
         let file = "\(Installation.drafts)/founder"
         defer { try? WholeFile.remove(file) }
@@ -151,19 +170,21 @@ struct SetupExecutor {
         let arguments =
             ["--config", file, "--data-dir", paths.data, "--id", "\(id)"]
             + ["--listen", "127.0.0.1:0", "--log-level", "error"]
-        var founder = try ChildProcess(SystemProgram.launch(raftd, arguments))
+        var peer = try ChildProcess(SystemProgram.launch(raftd, arguments))
         let deadline = Instant.now + .seconds(60)
         while machine.traces.record == nil {
-            guard try founder.reap() == nil, .now < deadline else {
+            guard try peer.reap() == nil, .now < deadline else {
                 throw CommandError("raftd has founded no cluster in \(paths.data)")
             }
             Poll.pause(for: .milliseconds(10))
         }
-        founder.send(.terminate)
-        _ = try founder.wait()
+        peer.send(.terminate)
+        _ = try peer.wait()
     }
 
-    /// Moves the content of the data directory, which can be a mount point, and says where to.
+    /// Moves the content of the data directory to a backup directory, and prints the new location.
+    ///
+    /// The directory itself is not moved, because it can be a mount point.
     private func setDataAside() throws {
         guard WholeFile.exists(paths.data) else { return }
         let target = "\(paths.data).undone/\(WallClock.millisecondsSince1970)"
@@ -176,6 +197,10 @@ struct SetupExecutor {
 }
 
 extension SetupStep {
+    /// Whether this step helps to turn the service back into an ordinary one that runs without the
+    /// cluster.
+    ///
+    /// The executor continues with the plan if such a step fails.
     fileprivate var bringsBackPlainService: Bool {
         switch self {
         case .start, .enable, .runUndoCommand: true
@@ -187,9 +212,10 @@ extension SetupStep {
 extension CommandContext {
     var isDryRun: Bool { arguments.has(.dryRun) }
 
-    /// The last line of a dry run.
+    /// The last line that a setup command prints with `--dry-run`.
     static let endOfDryRun = "This was a dry run, so nothing has changed."
 
+    /// Prints the steps that a plan would perform, followed by the notice that nothing has changed.
     func reportDryRun(_ plan: SetupPlan, _ paths: SetupPaths) throws -> ExitStatus {
         try console.write(lines: plan.preview(paths) + [Self.endOfDryRun])
         return .done

@@ -1,30 +1,46 @@
 internal import RaftJSON
 
-/// What `init`, `invite` and `join` remember on a machine, in `/etc/raft/NAME.setup`.
+/// The state that the setup commands keep between their runs on one machine, in
+/// `/etc/raft/NAME.setup`.
 ///
-/// It is not in the data directory, which the service can write to, and which a new disk lacks.
+/// The note is not stored in the data directory, because the service can write to that directory,
+/// and because a replaced disk would lose it.
 struct SetupNote: Equatable {
-    /// The command that has begun to change this machine, and has not finished.
+    /// A setup command that has started to change this machine but has not finished.
     enum Unfinished: String {
+        /// The unfinished command is `raftctl init`.
         case founding = "init"
+        /// The unfinished command is `raftctl join`.
         case joining = "join"
     }
 
+    /// The command that is in progress or was interrupted, which is `nil` if the last command
+    /// finished.
     var unfinished: Unfinished?
 
-    /// The histories of the last invitation, for as long as the peer has not heard the cluster.
+    /// The cluster ids from the last invitation.
+    ///
+    /// They identify this machine's cluster until the peer has heard from the cluster and saved a
+    /// membership record.
     var histories: [UInt64] = []
 
-    /// When this machine's files were changed, and when the last invitation that it took was issued.
+    /// When this machine's shared files were last changed, and when the last invitation that it
+    /// accepted was issued.
+    ///
+    /// `join` rejects an invitation with an older version.
     var age = Invitation.Age()
 
-    /// The digest of the files that ``age`` is about.
+    /// The digest of the `SharedFiles` that `version` refers to.
     var digest = ""
 
-    /// The arguments of the service, for the invitations of a witness, whose unit lacks them.
+    /// The `raftd` arguments that define the service.
+    ///
+    /// A witness needs them to issue invitations, because its own systemd unit does not have them.
     var service: [String] = []
 
-    /// The shell commands that restore what an unfinished `init` has found on this machine.
+    /// The shell commands that restore this machine to its state before an unfinished `init`.
+    ///
+    /// The value is `nil` if no `init` is unfinished, or if version 0.3.0 wrote the note.
     var undo: [String]?
 
     var text: String {
@@ -39,9 +55,11 @@ struct SetupNote: Equatable {
         }
     }
 
-    /// Notes this machine's present files, and returns the age of an invitation with them.
+    /// Records this machine's current files, and returns the version for a new invitation that
+    /// contains them.
     ///
-    /// An invitation is never older than one that this machine took, even if its clock is behind.
+    /// The version is never older than that of an invitation that this machine has accepted, even
+    /// if its clock is behind.
     mutating func issue(_ files: SharedFiles, at now: UInt64) -> Invitation.Age {
         if files.digest != digest {
             age.changed = max(now, age.changed + 1)
@@ -53,14 +71,14 @@ struct SetupNote: Equatable {
 }
 
 extension SetupNote {
-    /// The note of a machine that begins to take an invitation.
+    /// Creates the note that marks the start of a `join` with the given invitation.
     init(taking invitation: Invitation) {
         self.init(
             unfinished: .joining, histories: invitation.histories, age: invitation.age,
             digest: invitation.files.digest, service: invitation.files.service.words)
     }
 
-    /// Reads a note; `nil` if the bytes are none.
+    /// Parses the content of a note file, and returns `nil` if it is not a valid note.
     init?(_ bytes: [UInt8]) {
         guard let json = try? JSONParser.value(of: bytes),
             let histories = json["histories"]?.numbers, let digest = json["sha256"]?.text,

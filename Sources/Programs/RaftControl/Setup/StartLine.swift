@@ -2,31 +2,41 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 internal import RaftResources
 
-/// The `ExecStart=` of a peer's unit, split into this machine's own part and the service.
+/// The `ExecStart=` line of a peer's systemd unit, split into the machine-specific arguments and
+/// those that define the service.
 ///
-/// The syntax is that of systemd.syntax(7) and of "Command lines" in systemd.service(5).
+/// The split lets `raftctl` replace the service while it keeps flags such as `--data-dir`. The
+/// syntax is described in systemd.syntax(7), and under "Command lines" in systemd.service(5).
 struct StartLine: Equatable {
+    /// One argument of an `ExecStart=` line.
     struct Word: Equatable {
-        /// The word as the unit has it.
+        /// The argument as it is written in the unit file, including quotes and escapes.
         let spelling: String
 
-        /// The argument; `nil` if systemd inserts something, as for `%i` or `$HOME`.
+        /// The argument as the program receives it.
+        ///
+        /// It is `nil` if systemd expands a part of the argument, such as `%i` or `$HOME`.
         let text: String?
     }
 
-    /// The program and the flags that are not about the service, such as `--data-dir`.
+    /// The program and its machine-specific flags, which are all those that are not about the
+    /// service, such as `--data-dir`.
     private(set) var own: [Word] = []
 
-    /// The flags about the service, and the command.
+    /// The flags that define the service, followed by the service's command.
     private(set) var service: [Word] = []
 
-    /// Reads the last `ExecStart=` of a unit with its drop-ins; `nil` unless that starts `raftd`.
+    /// Parses the last `ExecStart=` line in the text of a unit and its drop-ins.
+    ///
+    /// Returns `nil` unless that line starts `raftd`.
     init?(unit: String) {
         let lines = unit.settings.filter { $0.key == "ExecStart" }
         self.init(Self.words(in: lines.last?.value ?? []))
     }
 
-    /// Splits the command line of a process; `nil` unless that is `raftd`.
+    /// Splits the command line of a running process.
+    ///
+    /// Returns `nil` unless the program is `raftd`.
     init?(arguments: [String]) { self.init(arguments.map { Word(spelling: $0.inUnit, text: $0) }) }
 
     private init?(_ all: [Word]) {
@@ -51,10 +61,13 @@ struct StartLine: Equatable {
         }
     }
 
-    /// The path or the name of `raftd`.
+    /// The path or name by which the line starts `raftd`.
     var program: String { own.first?.text ?? "raftd" }
 
-    /// The value of `ExecStart=` with this machine's own part, and with these arguments as they are.
+    /// Returns a value for `ExecStart=` that keeps the machine-specific arguments, and replaces the
+    /// service with `arguments`.
+    ///
+    /// The new arguments are escaped, so that systemd passes them on unchanged.
     func value(with arguments: [String]) -> String {
         (own.map(\.spelling) + arguments.map(\.inUnit)).joined(separator: " ")
     }
@@ -76,7 +89,8 @@ struct StartLine: Equatable {
 }
 
 extension String {
-    /// The text as one argument in a unit, in which systemd then replaces nothing.
+    /// This string, quoted and escaped as one argument in a systemd unit file, so that systemd
+    /// expands nothing in it.
     var inUnit: String {
         let bytes = systemBytes
         let text = bytes.map { byte in
@@ -91,35 +105,40 @@ extension String {
         return inShell == self ? text : "\"\(text)\""
     }
 
-    /// The settings of a unit, each with its continuation lines.
+    /// The `Key=value` settings in this text of a systemd unit, with comments removed and
+    /// continuation lines joined.
     fileprivate var settings: [(key: String, value: [UInt8])] {
-        var settings = [(key: String, value: [UInt8])]()
-        var begun = [UInt8]()
+        var settings: [(key: String, value: [UInt8])] = []
+        var logicalLine: [UInt8] = []
         for line in systemBytes.split(separator: 0x0a, omittingEmptySubsequences: false) {
             if let first = line.first(where: { !$0.isBlank }), "#;".utf8.contains(first) {
                 continue
             }
-            begun += line
+            logicalLine += line
             guard line.reversed().prefix(while: { $0 == .backslash }).count.isMultiple(of: 2) else {
-                begun[begun.count - 1] = UInt8(ascii: " ")
+                logicalLine[logicalLine.count - 1] = UInt8(ascii: " ")
                 continue
             }
-            if let sign = begun.firstIndex(of: UInt8(ascii: "=")) {
-                let key = String(systemBytes: begun[..<sign].filter { !$0.isBlank })
-                settings.append((key, Array(begun[(sign + 1)...])))
+            if let sign = logicalLine.firstIndex(of: UInt8(ascii: "=")) {
+                let key = String(systemBytes: logicalLine[..<sign].filter { !$0.isBlank })
+                settings.append((key, Array(logicalLine[(sign + 1)...])))
             }
-            begun = []
+            logicalLine = []
         }
         return settings
     }
 }
 
 extension ArraySlice<UInt8> {
-    /// Takes the bytes up to the next blank outside quotation marks, and resolves their escapes.
+    /// Removes one argument from the front of these bytes, and returns it with its quotes and
+    /// escapes resolved.
+    ///
+    /// The argument ends at the first blank outside quotation marks.
     fileprivate mutating func takeWord() -> [UInt8] {
         var word: [UInt8] = []
         var quote = UInt8?.none
-        while let byte = first, quote != nil || !byte.isBlank {
+        while let byte = first {
+            if quote == nil, byte.isBlank { break }
             removeFirst()
             if byte == .backslash {
                 word += takeEscape()
@@ -134,7 +153,10 @@ extension ArraySlice<UInt8> {
         return word
     }
 
-    /// Takes what follows a backslash; like systemd, it leaves an unknown escape as it is.
+    /// Removes the escape sequence that follows a backslash, and returns the bytes that it stands
+    /// for.
+    ///
+    /// Like systemd, it leaves an unknown escape sequence as it is.
     private mutating func takeEscape() -> [UInt8] {
         guard let letter = first else { return [.backslash] }
         if let byte = takeNumber(after: "x", digits: 2) ?? takeNumber(digits: 3, radix: 8) {
@@ -148,6 +170,10 @@ extension ArraySlice<UInt8> {
         return meanings.first { $0.0 == letter }.map { [$0.1] } ?? [.backslash, letter]
     }
 
+    /// Removes `mark` and a fixed number of digits from the front of these bytes, and returns the
+    /// number.
+    ///
+    /// If the bytes do not match, nothing is removed and the result is `nil`.
     private mutating func takeNumber(after mark: String = "", digits: Int, radix: Int = 16)
         -> UInt32?
     {
@@ -161,10 +187,14 @@ extension ArraySlice<UInt8> {
 }
 
 extension [UInt8] {
-    /// The word with one sign for each pair; `nil` if systemd replaces a single `%` or `$` in it.
+    /// Returns this argument with every pair of `scalar`, that is `%%` or `$$`, reduced to a single
+    /// character.
+    ///
+    /// The result is `nil` if the argument has a single `%` or `$` that systemd would expand.
     fileprivate func withoutDoubled(_ scalar: Unicode.Scalar) -> [UInt8]? {
         let sign = UInt8(ascii: scalar)
-        var (word, rest) = ([UInt8](), self[...])
+        var word: [UInt8] = []
+        var rest = self[...]
         while let byte = rest.popFirst() {
             word.append(byte)
             guard byte == sign, let next = rest.first else { continue }

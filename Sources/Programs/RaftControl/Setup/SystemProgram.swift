@@ -2,17 +2,19 @@ internal import Raft
 internal import RaftCommandLine
 internal import RaftPOSIX
 
-/// The outcome of a program that sets up this machine, such as `systemctl`.
+/// A completed run of an external program, such as `systemctl`, that a setup command has started.
 struct SystemProgram {
     let hasSucceeded: Bool
     let output: String
 
-    /// The environment of a unit, so that a check finds the programs that the unit will find.
+    /// The environment that a systemd unit gets, so that a setup command finds the same programs as
+    /// the peer's unit will.
     private static let environment = Environment([
         "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8",
     ])
 
-    /// Runs a program to its end; its standard error counts as output.
+    /// Runs a program and waits for it to exit, collecting both its standard output and its
+    /// standard error in `output`.
     init(_ program: String, _ arguments: [String]) throws {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
@@ -36,19 +38,22 @@ struct SystemProgram {
         return child
     }
 
-    /// A program in the environment of a unit, which ends if this process is interrupted.
+    /// Returns the settings for launching a program in the environment of a systemd unit.
+    ///
+    /// The program is terminated if `raftctl` dies.
     static func launch(_ program: String, _ arguments: [String]) -> Launch {
-        // The shell looks for the program in the unit's PATH, which may be longer than the caller's.
+        // The shell searches for the program in the unit's PATH, which may be longer than the
+        // caller's.
         Launch(
             "/bin/sh", ["-c", #"cd / && exec "$@""#, "sh", program] + arguments,
             environment: environment, diesWithParent: true)
     }
 
-    /// The output on one line.
+    /// The program's output, joined into a single line.
     var summary: String { output.split(separator: "\n").joined(separator: " ") }
 }
 
-/// Runs `systemctl`, which has to succeed, and returns its output.
+/// Runs `systemctl` and returns its output, or throws an error if it fails.
 @discardableResult
 func systemctl(_ arguments: String...) throws -> String {
     let run = try SystemProgram("systemctl", arguments)
@@ -58,7 +63,7 @@ func systemctl(_ arguments: String...) throws -> String {
     return run.output
 }
 
-/// Runs a shell command, which has to succeed, and returns its output on one line.
+/// Runs a shell command and returns its output as a single line, or throws an error if it fails.
 @discardableResult
 func shell(_ command: String) throws -> String {
     let run = try SystemProgram("sh", ["-c", command])

@@ -4,24 +4,35 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftWire
 
-/// The paths and the unit of a cluster on a machine.
+/// The file paths and the systemd unit name that belong to one cluster on a machine.
 struct SetupPaths {
     let name: String
 
     var configuration: String { "\(ClusterConfiguration.systemDirectory)/\(name).json" }
+    /// The key file that `init` creates.
+    ///
+    /// A cluster file that was written by hand may name a different key file.
     var newKey: String { "\(ClusterConfiguration.systemDirectory)/\(name).key" }
+    /// The file that holds the `SetupNote`.
     var note: String { "\(ClusterConfiguration.systemDirectory)/\(name).setup" }
     var data: String { "/var/lib/raft/\(name)" }
     var unit: String { "raftd@\(name).service" }
 
-    /// The name sorts before `override.conf`, so that `systemctl edit` has the last word.
+    /// The drop-in in which `raftctl` sets the service for the peer's unit.
+    ///
+    /// Its name sorts before `override.conf`, so that changes made with `systemctl edit` take
+    /// precedence.
     var dropIn: String { "/etc/systemd/system/\(unit).d/50-raftctl.conf" }
 
-    /// The drop-in that keeps the running peer's user until its restart.
+    /// The temporary drop-in that keeps the running peer's unit under its current user until it is
+    /// restarted.
     var dropInUntilRestart: String { "/run/systemd/system/\(unit).d/60-until-restart.conf" }
 }
 
-/// What a machine has of a cluster, and what `init`, `invite`, `join` and `leave` conclude from that.
+/// The files and data of a cluster that exist on this machine.
+///
+/// From this state, `raftctl init`, `invite`, `join` and `leave` decide whether they may run, and
+/// what advice to print.
 struct Traces {
     let paths: SetupPaths
     var note: SetupNote?
@@ -29,22 +40,32 @@ struct Traces {
     var hasNewKey = false
     var hasDropIn = false
 
-    /// The id of the peer that owns the data directory.
+    /// The id of the peer that the data directory belongs to.
+    ///
+    /// It is `nil` if no peer has used the directory.
     var owner: NodeID?
 
-    /// The members, as the data directory has them.
+    /// The membership record that is saved in the data directory.
+    ///
+    /// It is `nil` if there is none.
     var record: MembershipRecord?
 
     private var name: String { paths.name }
 
     var isFounding: Bool { note?.unfinished == .founding }
 
-    /// This machine's history, after those that it continues; empty if it is bound to none.
+    /// The ids of the earlier clusters that this machine's cluster continues, followed by its
+    /// current cluster id.
+    ///
+    /// They come from the membership record, or else from the invitation that the machine has
+    /// joined with. The list is empty if the machine belongs to no cluster yet.
     var histories: [UInt64] {
-        record.map { $0.ancestors + [$0.history] } ?? (hasDropIn ? note?.histories ?? [] : [])
+        if let record { return record.ancestors + [record.history] }
+        guard hasDropIn, let note else { return [] }
+        return note.histories
     }
 
-    /// Why `init` must not run here; `nil` if it may begin.
+    /// The reason why `raftctl init` must not run on this machine, or `nil` if it may run.
     var objectionToInit: String? {
         guard !hasConfiguration, owner == nil else {
             return "this machine has the cluster \(name) already, in "
@@ -54,7 +75,7 @@ struct Traces {
         return hasNewKey ? "\(paths.newKey) exists already; move it away, or use raftctl join" : nil
     }
 
-    /// Why this machine cannot invite others; `nil` if it can.
+    /// The reason why this machine cannot issue invitations, or `nil` if it can.
     var objectionToInvite: String? {
         if let unfinished = note?.unfinished {
             return "raftctl \(unfinished.rawValue) has not finished on this machine; type it again"
@@ -62,34 +83,45 @@ struct Traces {
         return hasConfiguration ? nil : "there is no \(paths.configuration) on this machine"
     }
 
-    /// Why this machine must not take an invitation; `nil` if it may.
+    /// Returns the reason why this machine must reject an invitation, or `nil` if it may accept it.
+    ///
+    /// An invitation is rejected if it has another cluster id, or is older than what the machine
+    /// already has.
     func objection(to invitation: Invitation) -> String? {
         if let own = histories.last, !invitation.histories.contains(own) {
             return
                 "the invitation is from another history of \(name) than this machine; to give up "
                 + "this machine's data, type raftctl leave \(name), remove \(paths.data), and join again"
         }
-        guard let note, invitation.age < note.age,
+        guard let note, invitation.age < note.age else { return nil }
+        let isSameCluster =
             !histories.isEmpty || note.histories.contains(where: invitation.histories.contains)
-        else { return nil }
+        guard isSameCluster else { return nil }
         return "the invitation is older than what this machine has; invite it again from a machine "
             + "with the latest files"
     }
 
-    /// The members in the data directory; during a change, the old and the new ones.
+    /// The voting members according to the saved membership record.
+    ///
+    /// During a membership change, they include both the old and the new members.
     var voters: [NodeID] { record?.members.filter(\.votes).map(\.id) ?? [] }
 
-    /// The members; another peer knows better if this one has missed its removal.
+    /// Returns the cluster's members, according to the saved membership record or a newer one that
+    /// a peer in `view` reports.
+    ///
+    /// A peer that has missed its own removal still finds itself in its saved record, so the other
+    /// peers may know better.
     func members(_ view: ClusterView?) -> [NodeID] {
-        if let report = view?.newestMembers, let version = report.configuration?.standing?.version,
-            record.map({ $0.version < version && !report.isChanging }) ?? true
-        {
-            return report.members
+        if let report = view?.newestMembers, let version = report.configuration?.standing?.version {
+            guard let record else { return report.members }
+            if record.version < version, !report.isChanging { return report.members }
         }
-        return record == nil && view?.mayBootstrap == true ? view?.members ?? [] : voters
+        if record == nil, let view, view.mayBootstrap { return view.members }
+        return voters
     }
 
-    /// Why `leave --undo` must not run here; `nil` if it may.
+    /// Returns the reason why `raftctl leave --undo` must not run on this machine, or `nil` if it
+    /// may run.
     func objectionToUndo(_ view: ClusterView?, isForced: Bool) -> String? {
         guard let owner, members(view).contains(owner) else { return nil }
         guard members(view) == [owner] else {
@@ -102,15 +134,17 @@ struct Traces {
         }
         guard !isForced, let lost = record?.members.filter({ $0.part == .lost }), !lost.isEmpty
         else { return nil }
-        // A recovery also marks the members that were removed before it, because the lost majority
-        // may have added them again. So these are not always the machines of `recover --gone`.
+        // A recovery also marks the members that were removed before it as lost, because the lost
+        // majority may have added them again. So these are not always the machines that were named
+        // in `recover --gone`.
         let hosts = lost.map { (try? PeerAddress($0.address))?.host ?? "peer \($0.id)" }
         return "\(name) has been through a recovery, so it cannot rule out that a former member "
             + "still has the old cluster and runs the service too. Check \(hosts.listed(with: "and")), "
             + "and add --force if each has left or was wiped"
     }
 
-    /// What the other machines need once this machine's peer has stopped for good.
+    /// Returns the advice that `raftctl leave` prints about what to do on the other machines, now
+    /// that this peer has stopped for good.
     func adviceAfterLeaving(_ view: ClusterView?) -> String {
         let members = members(view)
         guard let owner, members.contains(owner) else {
@@ -121,7 +155,10 @@ struct Traces {
             return
                 "It was the only member, so the cluster has stopped. For the plain service, add --undo."
         }
-        let gone = members.filter { $0 == owner || view != nil && view?.report(of: $0) == nil }
+        let gone = members.filter { member in
+            let isSilent = view != nil && view?.report(of: member) == nil
+            return member == owner || isSilent
+        }
         guard gone != members else {
             return "It still counts as a member, and no other one answers."
         }

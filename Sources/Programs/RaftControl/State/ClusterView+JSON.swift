@@ -6,10 +6,11 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension ClusterView {
-    /// A JSON array with an object for each peer, in the order of the file.
+    /// The output of `raftctl state --json`, which is an array with an object for each peer in the
+    /// order of the cluster file.
     ///
     /// If a peer's `cluster.json` differs from that of most peers, or from this machine's, a field
-    /// says in which part.
+    /// names the part that differs.
     var json: String {
         let digests = reports.compactMap(\.configuration)
         let common = (
@@ -48,7 +49,7 @@ extension StateReport {
         json.write(lastLog.index.number, "lastLogIndex")
         json.write(lastLog.term.number, "lastLogTerm")
         json.write(cause, "cause")
-        // A peer says how long its lease lasts only to a client that asks for it.
+        // A peer reports the remaining time of its lease only to a client that asks for it.
         if lease != nil || !holdsLease { json.write(milliseconds: lease, "lease") }
         json.write(holdsLease, "holdsLease")
         if let electionTimer { json.write(milliseconds: electionTimer, "electionTimer") }
@@ -137,7 +138,8 @@ extension CommandReport {
 }
 
 extension JSONWriter {
-    /// Adds whole milliseconds, or a null if there is no duration.
+    /// Writes a duration as whole, non-negative milliseconds, or writes `null` if the duration is
+    /// `nil`.
     mutating func write(milliseconds span: Duration?, _ key: String) {
         write(span.map { UInt64(max(0, $0.milliseconds)) }, key)
     }
@@ -155,18 +157,22 @@ extension CatchUp {
 }
 
 extension ConfigurationDigest {
-    /// The digests of the two parts of a `cluster.json`, as far as they are known.
+    /// The digests of the two parts of a `cluster.json`, each of which is `nil` if it is unknown.
     typealias Parts = (safety: String?, layout: String?)
 
-    /// The names are those of the JSON.
+    /// A part of `cluster.json` that has its own digest.
+    ///
+    /// The raw values appear in the output of `raftctl state --json`.
     enum Part: String {
-        /// The ids and the timing.
+        /// The peer ids and the timing, on which all peers must agree.
         case safety
-        /// The rest, such as addresses and priorities.
+        /// The remaining settings, such as addresses and priorities.
         case layout
     }
 
-    /// The first part in which the file differs from another one, as far as that is known.
+    /// Returns the first part in which this cluster file differs from another one.
+    ///
+    /// The result is `nil` if all parts that are known in `other` are equal.
     func difference(from other: Parts) -> Part? {
         if let other = other.safety, other != safety { return .safety }
         if let other = other.layout, other != layout { return .layout }
@@ -175,7 +181,9 @@ extension ConfigurationDigest {
 }
 
 extension [String] {
-    /// The most frequent text; if there are several, always the same one.
+    /// The string that occurs most often, or `nil` if the array is empty.
+    ///
+    /// In a tie, the string that sorts first wins, so that the result is stable.
     fileprivate var mostFrequent: String? {
         Dictionary(map { ($0, 1) }, uniquingKeysWith: +)
             .max { ($0.value, $1.key) < ($1.value, $0.key) }?.key

@@ -6,12 +6,15 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension ClusterView {
-    /// The table of the peers, and the verdict below it, a line each.
+    /// Returns the lines that `raftctl state` prints: a table of the peers, followed by the
+    /// cluster's health verdict.
     ///
-    /// To fit into 80 columns if possible, it omits empty columns. A reason that all peers share
-    /// appears once, below the table. With the `width` of a terminal, no line is wider.
+    /// To fit into 80 columns if possible, the table omits empty columns, and an election cause
+    /// that all peers share appears only once, below the table. If `width` is given, no line is
+    /// wider than that.
     func table(_ paint: Paint, width: Int? = nil) -> [String] {
-        // The last column is for reasons that differ.
+        // The last column shows the election causes, and is only needed if they differ between
+        // peers.
         let verdict = verdict
         let columns = StateColumn.all(verdict).dropLast(causes.count > 1 ? 0 : 1).filter {
             column in
@@ -20,7 +23,8 @@ extension ClusterView {
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.row(columns, verdict) })
-        // Only `history` can tell a hand-over after a failure from any other.
+        // Only `raftctl history` can distinguish a hand-over after a failure from any other
+        // hand-over.
         let hint =
             verdict.first(of: [.failedBefore]) == nil ? "" : "; raftctl history has the failures"
         let reason = sharedCause.map { [$0 + hint] } ?? []
@@ -30,11 +34,15 @@ extension ClusterView {
 
     private var causes: Set<String> { Set(reports.compactMap(\.cause)) }
 
-    /// The reason for the last change of leader, if all peers that give one give the same.
+    /// A phrase that explains the last change of leader.
+    ///
+    /// It is `nil` unless all peers that report a cause agree on it, and that cause explains the
+    /// current situation.
     private var sharedCause: String? {
         guard causes.count == 1, let cause = causes.first else { return nil }
         guard agreement.leadership == nil else { return "elected because \(cause.causeInWords)" }
-        // Peers that still name a lost leader give the reason for its election, which is outdated.
+        // Peers that still name a lost leader report the cause of that leader's election, which is
+        // outdated.
         guard reports.allSatisfy({ $0.leader == nil }), cause != ElectionCause.firstStart.rawValue
         else {
             return nil
@@ -47,7 +55,10 @@ extension ClusterView {
 private struct StateColumn: Sendable {
     let title: String
     var isNumber = false
-    /// Whether a peer has something to show here; `nil` for a column that is always there.
+    /// Decides whether a peer's report has a value for this column, which is hidden if no report
+    /// has one.
+    ///
+    /// It is `nil` for a column that is always shown.
     var isTold: (@Sendable (StateReport) -> Bool)?
     let cell: @Sendable (StateReport) -> Table.Cell
 
@@ -99,7 +110,8 @@ extension PeerView {
 }
 
 extension Verdict {
-    /// The cell in the column `COMMAND`, without the details that a finding below the table gives.
+    /// Returns a peer's text for the `COMMAND` column, without the details that a finding below the
+    /// table already gives.
     fileprivate func commandText(of peer: StateReport) -> String {
         guard var command = peer.command else { return "-" }
         let codes = problems.filter { $0.peers.contains(peer.id) }.map(\.code)
@@ -113,10 +125,12 @@ extension Verdict {
 }
 
 extension StoreReport {
-    /// The last entry that the snapshot replaces; `nil` if there is no snapshot.
+    /// The index of the last log entry that the snapshot covers, as text.
+    ///
+    /// It is `nil` if there is no snapshot.
     fileprivate var snapshotText: String? { snapshotIndex > .zero ? "\(snapshotIndex)" : nil }
 
-    /// The number of keys, and their size.
+    /// The number of keys in the store and their total size, such as "3 keys, 120 B".
     var text: String {
         let size = bytes < 10_000 ? "\(bytes) B" : "\(bytes / 1_000) kB"
         return "\(counted(keys, "key")), \(size)"
@@ -124,9 +138,12 @@ extension StoreReport {
 }
 
 extension CommandReport {
-    /// The floating addresses, if this peer's machine has them.
+    /// The service's floating addresses if they are currently assigned to the peer's machine, and
+    /// `nil` otherwise.
     var heldAddresses: String? { holdsAddresses ? addresses?.printable : nil }
 
+    /// A description of the service's state for the `COMMAND` column, including the next start
+    /// attempt and a failed cleanup.
     fileprivate var text: String {
         let next = nextTry.map { ", next try in \($0.inWords)" } ?? ""
         return textOfRun + next + (cleanup.map { "; the clean-up \($0.printable)" } ?? "")
@@ -136,6 +153,7 @@ extension CommandReport {
         let standby = state == .idle ? waiting : nil
         let word = standby?.rawValue ?? state.rawValue
         if let trouble { return trouble == reason?.printable ? "\(word): \(trouble)" : trouble }
-        return standby != nil || state == .running ? "\(word) for \(since.inWords)" : word
+        let showsDuration = standby != nil || state == .running
+        return showsDuration ? "\(word) for \(since.inWords)" : word
     }
 }

@@ -6,18 +6,30 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-/// How far the members are from the peers of this machine's file, as the peers report it.
+/// Compares the cluster's actual members with the peers in this machine's cluster file, and
+/// explains what a membership change is waiting for.
+///
+/// The operator changes the members by changing the cluster file on every machine, after which the
+/// leader carries out the change. `raftctl members` displays this status, and `raftctl join` polls
+/// it.
+///
+/// The actual members come from the newest membership record that any peer reports. A cluster is
+/// called *fixed* while it has no such record, for example because a peer runs an earlier version.
+/// Its members are then simply the peers in the cluster file.
 struct MembersStatus {
     private let file: ClusterConfiguration
     private let reports: [MembersReport]
 
-    /// The newest record; `nil` if the cluster is fixed, or if no peer answers.
+    /// The newest membership record that a peer has reported.
+    ///
+    /// It is `nil` if no peer answers, or if the members are fixed by the cluster file.
     let record: MembershipRecord?
 
-    /// The states of the peers, which show who leads, and where the members are heard.
+    /// The state reports of the peers, which show who leads and at which addresses the members are
+    /// heard.
     var states: [StateReport] = []
 
-    /// The peers that have answered, but not at their addresses in the file.
+    /// The peers that have answered from a different address than the one in the cluster file.
     var moved: [MovedPeer] = []
 
     init(_ file: ClusterConfiguration, _ reports: [MembersReport]) {
@@ -32,55 +44,72 @@ struct MembersStatus {
 
     private func name(_ id: NodeID) -> String { machines.names([id]) }
 
+    /// The ids of the peers in the cluster file, which are to become the members.
     private var wanted: [NodeID] { file.listed.map(\.id).sorted() }
 
-    /// In a fixed cluster, the file is the membership.
+    /// The ids of the current members.
+    ///
+    /// If the peers answer but have no membership record, the cluster file defines the members.
     private var members: [NodeID] { record?.ids ?? (reports.isEmpty ? [] : wanted) }
 
+    /// Whether peers answer but none has a membership record, so that the cluster file alone
+    /// defines the members.
     private var isFixed: Bool { record == nil && !reports.isEmpty }
 
     var answering: [NodeID] { reports.map(\.id) }
 
     var hasSilentPeer: Bool { wanted.contains { report(of: $0) == nil } }
 
-    /// Whether the peers of the file answer, and none has other ids, so that a change needs no operator.
+    /// Whether every peer in the cluster file answers and all peers list the same ids, so that a
+    /// membership change can finish without the operator.
     var isUnanimous: Bool { !hasSilentPeer && reports.allSatisfy(hasSameIDs) }
 
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
 
+    /// Returns whether the reporting peer's cluster file lists the same peer ids as this machine's.
     private func hasSameIDs(_ report: MembersReport) -> Bool {
         report.file.hasSameIDs(as: file.digest)
     }
 
-    /// Whether the members have never changed, so that the cluster may just have been founded.
+    /// Whether the members have never changed, which means that the cluster may have just been
+    /// created.
     var mayBeNew: Bool { record?.version.number == 1 }
 
-    /// What is missing until the committed members are the wanted ones, each with its present disk,
-    /// and no other cluster of this name is heard.
+    /// The reasons why the membership is not settled yet, as phrases for the operator.
+    ///
+    /// The list is empty once the committed members match the cluster file, each has its recorded
+    /// disk, and no other cluster with the same name is heard.
     var waitingFor: [String] { reasons(ignoring: []) }
 
-    /// The other machines that have not taken their invitation yet: new ones that do not answer,
-    /// and those whose file has other ids.
+    /// Returns the other machines that have not accepted their invitation yet.
+    ///
+    /// These are the new peers that do not answer, and the outdated peers whose cluster file lists
+    /// different ids.
     func uninvited(besides own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
         guard let record, report(of: own).map(hasSameIDs) == true else { return ([], []) }
         let new = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
         return (new, reports.filter { !hasSameIDs($0) }.map(\.id))
     }
 
-    /// Like ``waitingFor``, without what is normal while some machines await their invitation.
+    /// Returns the same reasons as `waitingFor`, except for those that are normal while the given
+    /// peers await their invitation.
     func reasons(ignoring uninvited: [NodeID]) -> [String] {
-        // To a new disk, the old one is a stranger; beside a leader, that holds up no recovery.
-        let hearing = reports.filter { report in
-            report.stranger?.kind != .member || !isLeaderHeard || !hasNewDisk(report)
+        // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
+        // that does not hold up the recovery, so such a report is ignored.
+        let relevantReports = reports.filter { report in
+            let hearsOldDisk = report.stranger?.kind == .member && hasNewDisk(report)
+            return !(hearsOldDisk && isLeaderHeard)
         }
         let misplaced = moved.filter { wanted.contains($0.id) }.map {
             "\(name($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
-        let strangers = Stranger.findings(hearing.map { ($0.id, $0.stranger) })
+        let foreignPeers = Stranger.findings(relevantReports.map { ($0.id, $0.stranger) })
         let view = ClusterView(of: states, in: file)
-        return strangers.map(view.verdict.text) + unfinished(ignoring: uninvited) + misplaced
+        return foreignPeers.map(view.verdict.text) + unfinished(ignoring: uninvited) + misplaced
     }
 
+    /// Returns the reasons why the membership change itself is incomplete, or an empty list if it
+    /// is complete.
     private func unfinished(ignoring uninvited: [NodeID]) -> [String] {
         guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
         guard let record else {
@@ -95,12 +124,13 @@ struct MembersStatus {
         }
         let newDisks = reports.filter(hasNewDisk)
         let isCommitted = record.membership().isQuorum { id in
-            guard let standing = report(of: id)?.file.standing else { return false }
-            return standing.history == record.history && !standing.isUnsaved
-                && standing.version?.number == record.version.number
+            guard let header = report(of: id)?.file.standing else { return false }
+            return header.history == record.history && !header.isUnsaved
+                && header.version?.number == record.version.number
         }
-        guard record.ids != wanted || record.phase != .settled || !newDisks.isEmpty || !isCommitted
-        else { return [] }
+        let isComplete =
+            record.ids == wanted && record.phase == .settled && newDisks.isEmpty && isCommitted
+        guard !isComplete else { return [] }
         let absent = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
         var reasons = absent.filter { !uninvited.contains($0) }.map {
             "\(name($0)) does not answer"
@@ -109,7 +139,8 @@ struct MembersStatus {
         reasons += reports.compactMap(\.waitingFor)
             .filter { !isRoutine($0, whileAwaiting: uninvited) }
             .map(machines.replacingIDs).filter { !reasons.contains($0) }
-        // Only one at a time, because the old disks may be the majority.
+        // The operator is asked to stop only one old disk at a time, because the old disks may be
+        // the majority.
         reasons += newDisks.compactMap { oldDisk(of: $0.id) }.prefix(1)
         if !hasMajority, !isLeaderHeard {
             reasons.append(
@@ -122,10 +153,11 @@ struct MembersStatus {
             + (newDisks.isEmpty ? ["the leader has not finished the change"] : [])
     }
 
-    /// The end of the leader's sentence about a new peer that is catching up.
+    /// The words that end the leader's message about a new peer that is still catching up with the
+    /// log.
     static let gettingTheLog = "is getting the log"
 
-    /// Whether the leader's reason to wait is a normal step of every change.
+    /// Returns whether the leader's reason for waiting is a normal step of every membership change.
     private static func isProgress(_ reason: String) -> Bool {
         let steps = [
             gettingTheLog, "has not answered for 2 s yet",
@@ -134,9 +166,11 @@ struct MembersStatus {
         return steps.contains(where: reason.hasSuffix)
     }
 
-    /// Whether the leader's reason to wait goes away by itself, or with the remaining invitations.
+    /// Returns whether the leader's reason for waiting will go away by itself, or once the
+    /// `uninvited` peers have been invited.
     ///
-    /// The leader reports only a sentence. One that is not listed here counts as a real obstacle.
+    /// The leader reports its reason only as text. Any text that is not recognized here counts as a
+    /// real problem.
     private func isRoutine(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool {
         guard !uninvited.isEmpty else { return false }
         return Self.isProgress(reason)
@@ -146,10 +180,15 @@ struct MembersStatus {
             }
     }
 
-    /// Whether ``states`` can change what the members wait for.
-    var needsStates: Bool { record != nil && (!hasMajority || reports.contains(where: hasNewDisk)) }
+    /// Whether the caller should query the peers for `states`, because those reports could change
+    /// the result of `waitingFor`.
+    var needsStates: Bool {
+        guard record != nil else { return false }
+        return !hasMajority || reports.contains(where: hasNewDisk)
+    }
 
-    /// Whether a majority of the members answers this machine, each with its own disk.
+    /// Whether a majority of the members answers this machine, counting only those that have the
+    /// disk named in the membership record.
     private var hasMajority: Bool {
         guard let record else { return false }
         return record.membership().isQuorum {
@@ -157,11 +196,16 @@ struct MembersStatus {
         }
     }
 
+    /// Returns whether a voting member answers with a different disk than the membership record
+    /// names, as it does after its disk was replaced.
     private func hasNewDisk(_ report: MembersReport) -> Bool {
         record?[report.id].map { $0.votes && $0.disk != report.file.standing?.disk } ?? false
     }
 
-    /// Only a leader says what a change waits for, but any peer says that it has refused a reload.
+    /// Whether the peers' reports show that the cluster has a leader.
+    ///
+    /// A reason for waiting normally comes only from a leader. However, any peer reports one if it
+    /// has refused to reload its cluster file, so such reports do not count.
     private var isLeaderHeard: Bool {
         reports.contains { $0.waitingFor != nil && !hasRefused($0) }
             || states.contains { $0.leader.map($0.unheard.contains) == false }
@@ -171,7 +215,10 @@ struct MembersStatus {
         states.contains { $0.id == report.id && $0.refusal != nil }
     }
 
-    /// Where the member still runs under whose id a new disk answers; `nil` if no peer hears it.
+    /// Returns a message that asks the operator to stop a member's old disk, which still runs
+    /// although a new disk answers under the same id.
+    ///
+    /// The result is `nil` if no peer hears the old disk.
     private func oldDisk(of id: NodeID) -> String? {
         states.flatMap(\.moved).first { $0.id == id }.map {
             "the old disk of \(name(id)) still runs at \($0.address); stop it, and the new one gets "
@@ -179,6 +226,7 @@ struct MembersStatus {
         }
     }
 
+    /// Returns messages about the peers whose cluster file lists different ids than this machine's.
     private func otherFiles(ignoring uninvited: [NodeID]) -> [String] {
         guard reports.contains(where: hasSameIDs) else {
             return [
@@ -190,6 +238,7 @@ struct MembersStatus {
         }
     }
 
+    /// Returns a peer's membership status for the `PART` column, such as "member" or "new disk".
     private func part(of id: NodeID) -> String {
         guard let record else { return isFixed ? "member" : "-" }
         guard let member = record[id], member.votes else { return "no member" }
@@ -197,6 +246,8 @@ struct MembersStatus {
         return member.part == .voter ? "member" : member.part.rawValue
     }
 
+    /// Returns the lines that `raftctl members` prints: a table of the peers, followed by the
+    /// members and what a change is waiting for.
     func lines(_ paint: Paint, width: Int? = nil) -> [String] {
         let rows = file.peers.map { peer -> [Table.Cell] in
             let kind: Table.Cell =
@@ -225,6 +276,7 @@ struct MembersStatus {
             + (waits.isEmpty ? remarks + [done] : present + waits).wrapped(to: width)
     }
 
+    /// The output of `raftctl members --json`.
     var json: String {
         JSONWriter.line { json in
             json.write(members.map(\.number), "members")

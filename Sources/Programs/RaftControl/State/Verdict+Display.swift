@@ -5,14 +5,17 @@ internal import RaftClient
 internal import RaftVerdict
 internal import RaftWire
 
-/// A colour on the page; the words are those of the JSON.
+/// The colour in which the web page shows a status.
+///
+/// The raw values appear in the JSON that the page receives.
 enum Tone: String {
     case good, warning, bad
-    /// Nothing to judge, or about to change.
+    /// There is nothing to judge, or the status is about to change.
     case unknown
 }
 
 extension Colour {
+    /// The colour on the web page that corresponds to this terminal colour.
     var tone: Tone {
         switch self {
         case .plain, .faint: .unknown
@@ -24,7 +27,9 @@ extension Colour {
 }
 
 extension Finding.Severity {
-    /// The colour everywhere; red means that the service is away, or may run twice.
+    /// The colour for this severity, both in the terminal and on the web page.
+    ///
+    /// Red is reserved for a service that is down or may be running twice.
     var colour: Colour {
         switch self {
         case .advice: .plain
@@ -39,10 +44,10 @@ extension Finding.Severity {
 extension Verdict {
     var colour: Colour { severity == .advice ? .good : severity.colour }
 
-    /// The findings without mere advice.
+    /// The findings that are more severe than advice.
     var problems: [Finding] { findings.filter { $0.severity > .advice } }
 
-    /// A line for each problem, and then the summary.
+    /// Returns one coloured line for each problem, followed by a line with the summary.
     func lines(_ paint: Paint, prefix: String = "") -> [String] {
         problems.map {
             paint("\($0.severity.mark.rawValue) \(prefix)\(text(of: $0))", $0.severity.colour)
@@ -50,7 +55,7 @@ extension Verdict {
             + [paint(prefix + summary, colour)]
     }
 
-    /// What `raftctl check --json` prints.
+    /// The output of `raftctl check --json`.
     var json: String {
         let list = JSONWriter.lines(findings) { finding, json in
             json.write(finding.code.rawValue, "code")
@@ -61,7 +66,9 @@ extension Verdict {
         return #"{"ok":\#(passesCheck),"findings":\#(list.dropLast())}"#
     }
 
-    /// Why no entry can be committed, if disks are the cause.
+    /// An explanation of why the store cannot commit any entry, if disk problems are the cause.
+    ///
+    /// It is `nil` if the store is not stalled, or is stalled for another reason.
     var stalledStore: String? {
         guard let stall = first(of: [.storeStalled]), let disk = first(of: Finding.Code.ofDisk)
         else { return nil }
@@ -69,8 +76,9 @@ extension Verdict {
     }
 }
 
-// The findings about one peer, as the cells of its row.
+// These methods turn the findings about one peer into cells for its row in a table.
 extension Verdict {
+    /// The short labels of the findings about a peer itself, such as a full disk.
     private static let conditions: [Finding.Code: String] = [
         .unreachable: "unreachable", .logDamaged: "log damaged", .diskReadOnly: "disk read-only",
         .diskUnwritable: "cannot write", .diskHung: "disk hung", .diskFull: "disk full",
@@ -79,37 +87,47 @@ extension Verdict {
         .stateMachineBlocked: "blocked", .stateMachineWarming: "warming",
     ]
 
+    /// The short labels of the findings about a service that fails on a peer.
     private static let failures: [Finding.Code: String] = [
         .serviceFails: "failing", .cleanupFailed: "clean-up failed", .failedBefore: "failed",
         .checkFails: "failing", .stillStopping: "stopping",
         .cannotStart: "cannot start", .networkUnfit: "cannot start",
     ]
 
-    private func cell(_ words: [Finding.Code: String], about id: NodeID) -> Table.Cell? {
-        first(of: Array(words.keys), about: id).map {
-            .init(words[$0.code] ?? "", $0.severity.colour)
+    /// Returns a cell for the first finding about a peer that has a label in `labels`, or `nil` if
+    /// there is no such finding.
+    private func cell(_ labels: [Finding.Code: String], about id: NodeID) -> Table.Cell? {
+        first(of: Array(labels.keys), about: id).map {
+            .init(labels[$0.code] ?? "", $0.severity.colour)
         }
     }
 
-    /// What keeps a peer from counting in full, such as `disk full`.
+    /// Returns a table cell that names what keeps a peer from being a fully working member, such as
+    /// "disk full".
+    ///
+    /// The result is `nil` if nothing does.
     func condition(of id: NodeID) -> Table.Cell? {
-        view.report(of: id) == nil || view.members.contains(id)
-            ? cell(Self.conditions, about: id) : .init("no member", .doubtful)
+        let isNonMember = view.report(of: id) != nil && !view.members.contains(id)
+        return isNonMember ? .init("no member", .doubtful) : cell(Self.conditions, about: id)
     }
 
-    /// What a peer does for the service, in a word or two.
+    /// Returns a table cell that says in a word or two what a peer is doing for the service, such
+    /// as "running" or "witness".
     func activity(of peer: StateReport) -> Table.Cell {
         if let failure = cell(Self.failures, about: peer.id) { return failure }
         if peer.priority == 0 { return .init("witness", .faint) }
         let absence = first(
             of: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)
-        let colour = absence?.severity.colour ?? (peer.id == view.leaderReport?.id ? .good : .faint)
+        let usualColour: Colour = peer.id == view.leaderReport?.id ? .good : .faint
+        let colour = absence?.severity.colour ?? usualColour
         guard let command = peer.command else { return .init(peer.role.rawValue, colour) }
         let isIdle = command.state == .idle || command.state == .backingOff
-        return .init(isIdle ? command.waiting?.rawValue ?? "idle" : command.state.rawValue, colour)
+        let idleText = command.waiting?.rawValue ?? "idle"
+        return .init(isIdle ? idleText : command.state.rawValue, colour)
     }
 
-    /// Both in one cell.
+    /// Returns one table cell that combines a peer's activity and its condition, such as "running,
+    /// disk full".
     func cell(of peer: PeerView) -> Table.Cell {
         let activity = peer.report.map(activity)
         let condition = condition(of: peer.id)

@@ -6,9 +6,13 @@ internal import RaftResources
 internal import RaftVerdict
 internal import RaftWire
 
-// The outcome is computed before any change, so `--dry-run` reports exactly what a real run does.
+// The outcome is computed before any change is made, so `--dry-run` reports exactly what a real run
+// does.
 extension JoinOutcome {
-    /// How the running peer differs from the installed files; only the view shows an edit by hand.
+    /// Describes how the running peer differs from the files that are installed now.
+    ///
+    /// `view` supplies the peer's own report, which is the only way to learn that an edit by hand
+    /// needs a restart.
     init(of id: NodeID, in file: ClusterConfiguration, on facts: MachineFacts, _ view: ClusterView?)
     {
         self.init(
@@ -26,7 +30,9 @@ extension JoinOutcome {
             .subtracting([ServiceOptions.restartKey]).sorted()
     }
 
-    /// The outcome of replacing the `old` files with a setup; the view is from before the change.
+    /// Predicts the outcome of replacing the `old` files with `setup`.
+    ///
+    /// `facts` and `view` describe the machine and the cluster before the change.
     init(
         installing setup: CheckedSetup, over old: SharedFiles?, on facts: MachineFacts,
         _ view: ClusterView?
@@ -51,7 +57,7 @@ extension JoinOutcome {
 }
 
 extension MachineFacts {
-    /// Whether the files and the boot links are those of a setup already.
+    /// Returns whether the files and boot links on this machine already match `setup`.
     fileprivate func hasInstalled(_ setup: CheckedSetup) -> Bool {
         for case .write(let path, let text, _, _) in SetupPlan.writingFiles(of: setup, on: self)
         where files[path]?.text != text {

@@ -1,46 +1,56 @@
 internal import RaftResources
 
-/// What a setup command has read from this machine.
+/// A snapshot of the files, systemd units and processes on this machine that matter to a setup
+/// command.
 ///
-/// A ``SetupPlan`` depends on nothing else.
+/// `Installation` reads the facts. A `SetupPlan` is computed from them without any further access
+/// to the machine, so plans can be tested without root or systemd.
 struct MachineFacts {
-    /// A file as it was found.
+    /// The content and metadata of a file before the command changes it, from which the file can be
+    /// restored.
     struct File: Equatable {
         var text: String
         var permissions: UInt32 = 0o644
 
-        /// The user and the group, as `chown` takes them.
+        /// The user and group that own the file, in the form that `chown` accepts.
         var owner = "0:0"
     }
 
-    /// A symbolic link that starts a unit at boot.
+    /// A symbolic link that makes systemd start a unit at boot.
     struct BootLink {
         let path: String
         let target: String
     }
 
-    /// The peer's process.
+    /// The `raftd` process that is running for this cluster on this machine.
     struct Peer {
-        /// The service that the process was started with; `nil` if it could not be read.
+        /// The service that the process was started with.
+        ///
+        /// It is `nil` if the command line of the process could not be read.
         var service: Service?
         var user = "raft"
     }
 
-    /// What `systemctl enable` and `disable` can do with a unit.
+    /// How a systemd unit is installed, which determines what `systemctl enable` and `disable` do
+    /// with it.
     enum UnitFile: Equatable {
         case ordinary
 
-        /// The unit's file is linked from this path. Disabling the unit removes that link too.
+        /// The unit file is a symbolic link to the given path.
+        ///
+        /// Disabling the unit removes that link too.
         case linked(from: String)
 
-        /// A generator, such as Podman's, writes the unit, so it cannot be enabled or disabled.
+        /// A systemd generator, such as Podman's, writes the unit, so it cannot be enabled or
+        /// disabled.
         case generated
 
         /// The unit is missing or masked.
         case unavailable
     }
 
-    /// An address that the machine has, as `ip address` takes it.
+    /// An IP address that is assigned to an interface of this machine, in the form that `ip
+    /// address` accepts.
     struct Address {
         let withPrefix: String
         let interface: String
@@ -48,57 +58,76 @@ struct MachineFacts {
 
     var traces: Traces
 
-    /// The name in the configuration, which names the gates.
+    /// The cluster's name inside the cluster file, after which the gates are named.
     ///
-    /// It can differ from the file's name.
+    /// It can differ from the NAME in `/etc/raft/NAME.json`.
     var cluster: String
 
-    /// The existing ones of the files that a plan can write, by path.
+    /// The files that a plan may overwrite or remove, keyed by path.
+    ///
+    /// A file that does not exist has no entry.
     var files: [String: File] = [:]
 
-    /// The units that have a gate of this cluster.
+    /// The systemd units that already have one of this cluster's gates.
+    ///
+    /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the
+    /// lease.
     var gatedUnits: [UnitName] = []
     var unitFiles: [UnitName: UnitFile] = [:]
 
-    /// The boot links of the peer and of the units, by unit name.
+    /// The boot links of the peer's unit and of the service's units, keyed by unit name.
     var bootLinks: [String: [BootLink]] = [:]
 
-    /// The service's units that run, and the running units that would stop with them.
+    /// The service's units that are running, and the running units that systemd would stop together
+    /// with them.
     var runningUnits: [String] = []
 
-    /// The service's floating addresses that the machine has already.
+    /// The service's floating addresses that are already assigned to this machine.
     var addresses: [Address] = []
 
-    /// `nil` if the peer does not run.
+    /// The peer's process, which is `nil` if the peer is not running.
     var peer: Peer?
 
-    /// systemd's id for the peer's current run.
+    /// The `InvocationID` that systemd has given to the current run of the peer's unit.
     var invocation = ""
 
-    /// The service that the peer's unit would start now, after all drop-ins.
+    /// The service that the peer's unit would run if it were started now, with all drop-ins
+    /// applied.
+    ///
+    /// It is `nil` if the unit's `ExecStart=` line cannot be read.
     var configuredService: Service?
 
-    /// The drop-in whose `ExecStart=` counts instead of the one that `raftctl` writes.
+    /// The path of a drop-in whose `ExecStart=` overrides the one that `raftctl` writes.
+    ///
+    /// It is `nil` if there is no such drop-in.
     var overridingDropIn: String?
 
-    /// The data directory and its entries, as far as they exist.
+    /// The paths of the data directory and its entries.
+    ///
+    /// The list is empty if the directory does not exist.
     var dataPaths: [String] = []
 
-    /// Whether another cluster's configuration names this cluster's key file.
+    /// Whether another cluster on this machine uses this cluster's key file, which then must not be
+    /// removed.
     var isKeyShared = false
 
     var paths: SetupPaths { traces.paths }
 
-    /// Where the configuration that the running peer started with is kept once it is replaced.
+    /// The path of a copy of the cluster file that the running peer was started with.
+    ///
+    /// The copy is made when the cluster file is first replaced. Later commands compare with it to
+    /// find the changes that need a restart.
     var startingConfigurationPath: String { "\(Installation.drafts)/\(invocation)" }
 
+    /// The path of the marker file that tells the running peer that its service has changed and
+    /// needs a restart.
     var restartMarkPath: String { ServiceOptions.restartMark(of: invocation) }
 
     func gatePath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
 
     func links(of units: [String]) -> [BootLink] { units.flatMap { bootLinks[$0] ?? [] } }
 
-    /// The gates that block units which are not part of the new service.
+    /// Returns the paths of the existing gates whose units are not part of the service in `setup`.
     func formerGates(after setup: CheckedSetup) -> [String] {
         gatedUnits.filter { !setup.units.contains($0) }.map(gatePath)
     }

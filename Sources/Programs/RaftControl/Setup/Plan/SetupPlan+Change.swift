@@ -3,7 +3,8 @@ internal import RaftResources
 
 // The plans of `join` and `update`.
 extension SetupPlan {
-    /// Installs an invitation, and reloads the peer, or starts it if it does not run.
+    /// Returns the plan of `raftctl join`, which installs an invitation and then reloads the peer,
+    /// or starts it if it is not running.
     static func joining(_ invitation: Invitation, _ setup: CheckedSetup, on facts: MachineFacts)
         -> SetupPlan
     {
@@ -16,20 +17,24 @@ extension SetupPlan {
         return restoringFiles(after: steps + [.commit, .writeNote(note)], setup.units, on: facts)
     }
 
-    /// Installs changed files, and reloads the peer if it runs.
+    /// Returns the plan of `raftctl update`, which installs the changed files and reloads the peer
+    /// if it is running.
     static func updating(to setup: CheckedSetup, on facts: MachineFacts) -> SetupPlan {
         var note = facts.traces.note ?? SetupNote()
         note.service = setup.files.service.words
         return restoringFiles(after: changing(to: setup, note, on: facts), setup.units, on: facts)
     }
 
-    /// Replaces outdated gates, for an `update` without options.
+    /// Returns the plan of `raftctl update` without options, which only rewrites the given outdated
+    /// gates.
     static func renewing(_ gates: [CheckedSetup.Gate], on facts: MachineFacts) -> SetupPlan {
         guard !gates.isEmpty else { return SetupPlan(steps: []) }
         let writes = gates.map { SetupStep.write(facts.gatePath(of: $0.unit), text: $0.text) }
         return restoringFiles(after: writes + [.reloadSystemd], gates.map(\.unit), on: facts)
     }
 
+    /// Returns the steps that `join` and `update` share, which write the files, enable the peer's
+    /// unit and reload a running peer.
     private static func changing(to setup: CheckedSetup, _ note: SetupNote, on facts: MachineFacts)
         -> [SetupStep]
     {
@@ -51,8 +56,8 @@ extension SetupPlan {
             steps.append(keepingUser(peer.user, facts.paths))
         }
         steps += writingFiles(of: setup, on: facts)
-        // A new peer has no earlier files to go back to. Once it is enabled it can start, and
-        // without its drop-in it would lead without running the service.
+        // A new peer has no earlier files to go back to. Once its unit is enabled it can start, and
+        // if an undo then removed its drop-in, it would lead without running the service.
         if facts.peer == nil, !facts.traces.hasDropIn { steps.append(.commit) }
         steps += enablingPeer(of: setup, on: facts)
         steps += facts.unitsToBlock(for: setup).map(SetupStep.stop)
@@ -66,10 +71,13 @@ extension SetupPlan {
         return steps + [.reloadPeer]
     }
 
-    /// Keeps the user of the running peer until it stops, by a drop-in that then removes itself.
+    /// Returns a step that writes a temporary drop-in, which keeps the running peer's unit under
+    /// its current user until it stops.
     ///
-    /// Otherwise systemd gives the directories to the new user for `ExecStop=`, and the peer can no
-    /// longer shut a gate or save a vote. The new service never starts as the old user.
+    /// Without the drop-in, systemd would give the peer's directories to the new user when it runs
+    /// `ExecStop=`, and the peer could no longer shut a gate or save a vote. The drop-in removes
+    /// itself after the stop, and makes any start fail until then, so the new service never starts
+    /// as the old user.
     private static func keepingUser(_ user: String, _ paths: SetupPaths) -> SetupStep {
         let text = """
             [Service]
@@ -81,9 +89,11 @@ extension SetupPlan {
         return .write(paths.dropInUntilRestart, text: text)
     }
 
-    /// A plan whose undo restores the files that these steps change, in reverse order.
+    /// Returns a plan that runs `steps`, and after a failure restores the files that they change,
+    /// in reverse order.
     ///
-    /// A new gate of the `units` stays, and no boot link returns: the service may run elsewhere.
+    /// The undo leaves the new gates of `units` in place and does not restore boot links, because
+    /// the service may be running on another machine. See `SetupPlan.Undo` for an example.
     private static func restoringFiles(
         after steps: [SetupStep], _ units: [UnitName], on facts: MachineFacts
     )
@@ -107,14 +117,17 @@ extension SetupPlan {
 }
 
 extension MachineFacts {
-    /// The service that the peer's unit starts once a setup is installed.
+    /// Returns the service that the peer's unit will run once `setup` is installed.
+    ///
+    /// If another drop-in overrides `ExecStart=`, the service stays as it is. The result is `nil`
+    /// if that service cannot be read.
     func service(after setup: CheckedSetup) -> Service? {
         overridingDropIn == nil ? setup.service : configuredService
     }
 
-    /// The units to stop on a witness.
+    /// Returns the service's systemd units that must be stopped because this machine is a witness.
     ///
-    /// Its peer has no unit, so it would leave a copy running.
+    /// A witness's peer manages no units, so it would leave a copy of the service running.
     func unitsToBlock(for setup: CheckedSetup) -> [String] {
         guard !setup.service.needsRoot, peer?.service?.needsRoot != true else { return [] }
         return setup.units.map(\.description)

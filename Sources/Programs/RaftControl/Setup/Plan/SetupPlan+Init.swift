@@ -3,19 +3,23 @@ internal import RaftCommandLine
 internal import RaftResources
 
 extension SetupPlan {
-    /// What the undo of `init` does with the data directory.
+    /// What happens to the data directory when `init` is undone.
     enum DataDisposal {
-        /// For the data of an earlier command, which may have been in use since.
+        /// Moves the data to a backup directory, because an earlier command created it and it may
+        /// have been in use since.
         case setAside
 
-        /// For an `init` that has just failed; it keeps the paths that existed before.
+        /// Deletes the data of an `init` that has just failed, except for the given paths, which
+        /// existed before.
         case delete(keeping: [String])
     }
 
-    /// The plan of `init`.
+    /// Returns the plan of `raftctl init`, which bootstraps a cluster of one and starts the
+    /// service.
     ///
-    /// The note comes first, so that even a power cut can be undone.
-    static func initializing(_ founding: Founding, _ setup: CheckedSetup, on facts: MachineFacts)
+    /// The first step saves the undo commands in the `SetupNote`, so that `init` can be undone even
+    /// after a power cut.
+    static func initializing(_ request: Founding, _ setup: CheckedSetup, on facts: MachineFacts)
         -> SetupPlan
     {
         let service = setup.service
@@ -27,7 +31,7 @@ extension SetupPlan {
             writing(
                 keys: setup.files.keys ?? "", to: facts.paths.newKey, isForRoot: service.needsRoot),
             .bootstrap(
-                configuration: founding.configuration(ofFounder: setup.id), id: setup.id,
+                configuration: request.configuration(ofFounder: setup.id), id: setup.id,
                 raftd: setup.line.program),
         ]
         steps += writingFiles(of: setup, on: facts)
@@ -39,7 +43,10 @@ extension SetupPlan {
         return SetupPlan(steps: steps, undo: .undoInit(keepingData: facts.dataPaths))
     }
 
-    /// Undoes an unfinished `init`, unless other machines have joined its cluster.
+    /// Returns the plan that undoes an unfinished `init`.
+    ///
+    /// If other machines have already joined the cluster, the plan keeps the cluster and fails with
+    /// an error instead.
     static func undoingInit(on facts: MachineFacts, data: DataDisposal) -> SetupPlan {
         guard var note = facts.traces.note, note.unfinished == .founding else {
             return SetupPlan(steps: [])
@@ -55,7 +62,7 @@ extension SetupPlan {
         if let commands = note.undo {
             steps += commands.map(SetupStep.runUndoCommand)
         } else {
-            // Version 0.3.0 saved no commands, but left the units enabled.
+            // Version 0.3.0 saved no undo commands, but it left the units enabled.
             let enabled = facts.gatedUnits.map(\.description).filter {
                 !facts.links(of: [$0]).isEmpty
             }
@@ -69,12 +76,14 @@ extension SetupPlan {
         return SetupPlan(steps: steps + [.remove(paths.note)])
     }
 
-    /// The shell command that starts a unit, even after the peer has used up its start limit.
+    /// Returns a shell command that starts a unit, even if the peer's attempts have used up
+    /// systemd's start limit for it.
     static func startCommand(for unit: String) -> String {
         "systemctl reset-failed \(unit.inShell) 2>/dev/null; systemctl start \(unit.inShell)"
     }
 
-    /// The shell commands that bring back what `init` replaces, disables or stops.
+    /// Returns the shell commands that restore the drop-ins, boot links, addresses and running
+    /// units that `init` is about to replace, remove or stop.
     private static func undoCommands(before setup: CheckedSetup, on facts: MachineFacts) -> [String]
     {
         let gates = (setup.units + facts.gatedUnits).map(facts.gatePath)

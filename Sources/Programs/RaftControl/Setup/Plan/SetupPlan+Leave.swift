@@ -1,17 +1,20 @@
 internal import RaftResources
 
-// A failed `leave` is typed again, so these plans have no undo.
+// After a failed `leave`, the operator runs the command again, so these plans have no undo.
 extension SetupPlan {
-    /// The plan of a plain `leave`.
+    /// Returns the plan of `raftctl leave`, which stops and disables the peer and the service but
+    /// keeps the cluster file, the key and the data.
     static func leaving(on facts: MachineFacts) -> SetupPlan {
         var steps = savingService(on: facts)
         if !facts.gatedUnits.isEmpty { steps.append(.announce("waiting for the service to stop")) }
         return SetupPlan(steps: steps + uninstalling(on: facts, keeping: []))
     }
 
-    /// The plan of `leave --undo`, which enables and starts `units`.
+    /// Returns the plan of `raftctl leave --undo`, which removes the cluster from this machine and
+    /// starts `units` as ordinary systemd services.
     ///
-    /// Only the last member may have any, or the service would run on two machines.
+    /// `units` must be empty unless this peer is the last member, or the service would run on two
+    /// machines.
     static func leavingForPlainService(_ units: [UnitName], on facts: MachineFacts) -> SetupPlan {
         var steps = savingService(on: facts)
         if !units.isEmpty {
@@ -29,7 +32,10 @@ extension SetupPlan {
         return SetupPlan(steps: steps + [.setDataAside, .remove(facts.paths.note)])
     }
 
-    /// Stops and disables the peer and all units but the `kept` ones, and removes the drop-ins.
+    /// Returns the steps that stop and disable the peer and the service's units, and remove their
+    /// drop-ins.
+    ///
+    /// The units in `kept` lose their gates too, but are neither stopped nor disabled.
     static func uninstalling(on facts: MachineFacts, keeping kept: [UnitName]) -> [SetupStep] {
         var steps: [SetupStep] = [.disablePeer]
         for unit in facts.gatedUnits {
@@ -39,6 +45,8 @@ extension SetupPlan {
         return steps + [.removeDropIn(facts.paths.dropIn), .reloadSystemd]
     }
 
+    /// Returns the steps that stop a unit and disable it if possible, without losing the link to a
+    /// linked unit file.
     private static func disabling(_ unit: UnitName, on facts: MachineFacts) -> [SetupStep] {
         let name = unit.description
         return switch facts.unitFiles[unit] ?? .ordinary {
@@ -49,7 +57,11 @@ extension SetupPlan {
         }
     }
 
-    /// Without the drop-ins, only the note tells a later `leave --undo` what the service was.
+    /// Returns the step that saves the service's arguments in the `SetupNote`, or no step if there
+    /// is no service.
+    ///
+    /// Once the drop-ins are gone, a later `leave --undo` can only learn from the note what the
+    /// service was.
     private static func savingService(on facts: MachineFacts) -> [SetupStep] {
         guard let service = facts.configuredService, !service.words.isEmpty else { return [] }
         var note = facts.traces.note ?? SetupNote()

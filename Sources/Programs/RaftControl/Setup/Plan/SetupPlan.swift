@@ -2,26 +2,64 @@ internal import RaftCommandLine
 internal import RaftConfiguration
 internal import RaftResources
 
-/// What `init`, `join`, `update` or `leave` is going to do, computed from ``MachineFacts``.
+/// The steps with which `raftctl init`, `join`, `update` or `leave` changes this machine, and what
+/// to do if one of them fails.
+///
+/// All four commands first read the machine, then compute a plan, and only then change anything.
+/// For example, `raftctl update` works as follows:
+///
+/// 1. **Edit.** `Installation` takes the setup lock and reads the current `SharedFiles`.
+///    `ClusterFileEditor` and `ServiceDefinition` apply the arguments to them in memory.
+/// 2. **Validate.** `Installation.validate` runs `raftd --check` on temporary copies of the new
+///    files, and returns a `ValidatedSetup`.
+/// 3. **Read the facts.** `Installation.facts` records the relevant files, units and processes in
+///    `MachineFacts`.
+/// 4. **Try the health check.** If the check is new and `HealthCheckTrial` decides that a trial is
+///    meaningful here, the check must pass. An error up to this point leaves the machine unchanged.
+/// 5. **Plan.** `updating(to:on:)` is a pure function from the setup and the facts to a list of
+///    `SetupStep` values. `SetupOutcome` predicts whether the peer will need a restart.
+/// 6. **Execute.** `SetupExecutor` performs the steps, which write the files and reload the peer.
+///    With `--dry-run`, the steps are only printed.
+/// 7. **Undo.** If a step fails, the executor restores the files from their copies in the facts.
+///    `Undo` explains why it must do no more than that.
+/// 8. **Roll out.** `update` changes only this machine, and restarts nothing. It prints the
+///    commands from `Rollout`, with which the operator sends an `Invitation` to every other machine
+///    and restarts the peers in a safe order. On each of those machines, `join` goes through stages
+///    2 to 7 with the invitation's files.
 struct SetupPlan: Equatable {
-    /// What happens if a step fails.
+    /// What the executor does when a step of the plan fails.
     ///
-    /// Only `init` may undo itself by removing a gate, starting a unit or deleting data. Suppose that
-    /// a `join` fails on db2 while db1 leads. Starting db2's unit again would run a second copy of
-    /// the service, and deleting its data would let it vote twice in one term.
+    /// Only the undo of `init` may remove a gate, start a unit or delete data. A gate is the
+    /// drop-in that keeps a unit from starting without the leader's lease.
+    ///
+    /// Suppose that peer 1 leads in term 5 and runs nginx, and that `join` fails on peer 2 after it
+    /// has written the gate for nginx. If the undo removed that gate and started nginx, the service
+    /// would run on two machines. If the undo deleted the data directory, peer 2 would forget that
+    /// it has voted for peer 1 in term 5, and could vote for peer 3 in the same term. So a failed
+    /// `join` or `update` only restores files, and nginx on peer 2 stays blocked.
+    ///
+    /// `init` can safely do more, because its cluster has a single member. No other machine can be
+    /// running the service under its lease, or be relying on its vote. As soon as a second member
+    /// has joined, `undoingInit(on:data:)` refuses to undo anything.
     enum Undo: Equatable {
-        /// The command is typed again. Each of its steps can be repeated.
+        /// Nothing is undone.
+        ///
+        /// Every step is safe to repeat, so the operator can run the command again.
         case nothing
+        /// The given steps restore the files that the plan has changed.
         case restoreFiles([SetupStep])
 
-        /// The steps depend on how far `init` came, so they are planned after the failure.
+        /// The machine returns to its state before `init`, and the given paths in the data
+        /// directory are kept.
+        ///
+        /// The necessary steps depend on how far `init` got, so they are planned after the failure.
         case undoInit(keepingData: [String])
     }
 
     var steps: [SetupStep]
     var undo = Undo.nothing
 
-    /// The lines for `--dry-run`.
+    /// Returns the lines with which `--dry-run` describes the steps, without duplicates.
     func preview(_ paths: SetupPaths) -> [String] {
         var seen: Set<String> = []
         return steps.compactMap { $0.preview(paths) }.filter { seen.insert($0).inserted }
@@ -30,14 +68,17 @@ struct SetupPlan: Equatable {
 
 // The parts that `init`, `join` and `update` share.
 extension SetupPlan {
-    /// The user `raft` can read the key file only if the peer runs as that user.
+    /// Returns the step that writes the key file.
+    ///
+    /// The user `raft` may read the file only if the peer runs as that user rather than as root.
     static func writing(keys: String, to path: String, isForRoot: Bool) -> SetupStep {
         .write(
             path, text: keys, permissions: isForRoot ? 0o600 : 0o640,
             group: isForRoot ? nil : "raft")
     }
 
-    /// Writes the configuration, the gates and the peer's drop-in.
+    /// Returns the steps that write the cluster file, the gates of the service's units, and the
+    /// drop-in of the peer's unit.
     static func writingFiles(of setup: CheckedSetup, on facts: MachineFacts) -> [SetupStep] {
         var steps: [SetupStep] = [
             .write(facts.paths.configuration, text: setup.files.configuration)
@@ -45,19 +86,22 @@ extension SetupPlan {
         for gate in setup.gates {
             steps.append(.write(facts.gatePath(of: gate.unit), text: gate.text))
         }
-        // Until its restart, the peer may run a unit that the service no longer has.
+        // Until it is restarted, the peer may still run a unit that is no longer part of the
+        // service, so the drop-in covers the old gates too.
         let gates = Set(facts.gatedUnits + setup.units).map { UnitGate($0, cluster: facts.cluster) }
             .sorted { $0.dropInPath < $1.dropInPath }
         let dropIn = setup.service.dropIn(startedLike: setup.line, gates: gates)
         return steps + [.write(facts.paths.dropIn, text: dropIn)]
     }
 
-    /// Has the peer start at boot instead of the units.
+    /// Returns the steps that make systemd start the peer at boot, instead of the service's units.
     static func enablingPeer(of setup: CheckedSetup, on facts: MachineFacts) -> [SetupStep] {
         let links = facts.links(of: setup.units.map(\.description))
         return [.enablePeer] + links.map { .remove($0.path) } + [.reloadSystemd]
     }
 
+    /// Returns the steps that start the peer, after telling the operator which running units it
+    /// will stop first.
     static func startingPeer(on facts: MachineFacts) -> [SetupStep] {
         facts.runningUnits.isEmpty
             ? [.restartPeer] : [.awaitStop(of: facts.runningUnits), .restartPeer]

@@ -2,23 +2,27 @@ internal import Raft
 internal import RaftCommandLine
 internal import RaftResources
 
-/// One action of a ``SetupPlan``.
+/// One action in the plan of a setup command, which `SetupExecutor` performs or `--dry-run` prints.
 enum SetupStep: Equatable {
     // Files.
     case write(String, text: String, permissions: UInt32 = 0o644, group: String? = nil)
     case remove(String)
 
-    /// Brings a file back to what it was; `nil` removes it.
+    /// Restores the file at a path to its earlier content, permissions and owner.
+    ///
+    /// If the earlier file is `nil`, the path did not exist before, and is removed.
     case restore(String, MachineFacts.File?)
 
-    /// Removes a drop-in, and its directory if that is then empty.
+    /// Removes a systemd drop-in, and also its directory if that becomes empty.
     case removeDropIn(String)
     case writeNote(SetupNote)
 
-    /// Like `writeNote`, but a failure is ignored, so that a machine with a full disk can leave.
+    /// Writes the setup note like `writeNote`, but ignores a failure, so that a machine with a full
+    /// disk can still leave the cluster.
     case writeNoteIfPossible(SetupNote)
 
-    /// Writes the note of a finished `init`, with the history that the new cluster has drawn.
+    /// Marks `init` as finished, by writing a setup note with the service's arguments and the new
+    /// cluster's id.
     case finishInit(service: [String])
 
     // The peer.
@@ -28,34 +32,47 @@ enum SetupStep: Equatable {
     case reloadSystemd
     case stop(String), start(String), enable(String), disable(String), link(String)
 
-    /// Tells the operator that the peer, when it starts, first stops these running units.
+    /// Tells the operator that the peer will first stop these running units when it starts.
     case awaitStop(of: [String])
 
-    /// Runs one of the shell commands that `init` has saved in the note for its undo.
+    /// Runs one of the shell commands that `init` has saved in the setup note in order to undo its
+    /// changes.
     case runUndoCommand(String)
 
     // The data directory.
+
+    /// Creates a cluster of one, by briefly running `raftd` with the given cluster file.
     case bootstrap(configuration: String, id: NodeID, raftd: String)
+    /// Moves the content of the data directory to a backup directory next to it.
     case setDataAside
 
-    /// Deletes what the data directory holds once the peer has stopped, except for these paths.
+    /// Deletes the data directory and its content, except for the given paths.
+    ///
+    /// The content is listed only when the step runs, after the peer has stopped.
     case deleteData(keeping: [String])
 
     // Control.
+
+    /// Frees the UDP port that `init` has reserved for the peer, and fails if `init` was
+    /// interrupted.
     case releasePort
+    /// Waits until the service runs on this machine and has passed its health check.
     case awaitService(Service, units: [UnitName], id: NodeID)
 
-    /// Fails if another machine has joined since the plan was made.
+    /// Fails if another machine has joined the cluster since `leave --undo` was planned.
     case confirmUndoIsAllowed
 
-    /// From here on, a failure is no longer undone.
+    /// Marks the point of no return, after which a failure no longer triggers the plan's undo.
     case commit
+    /// Prints a progress message for the operator.
     case announce(String)
+    /// Fails with the given error message, even in a dry run.
     case refuse(String)
 
-    /// The line for `--dry-run`; `nil` if the step changes nothing.
+    /// Returns the line with which `--dry-run` describes this step, or `nil` if the step changes
+    /// nothing.
     ///
-    /// It never has the text of a file, because that could be the key.
+    /// The line never includes the content of a file, because the file could be the key file.
     func preview(_ paths: SetupPaths) -> String? {
         let action: String? =
             switch self {
