@@ -75,8 +75,8 @@ enum FailureDetector: Hashable, Sendable {
     /// The value exceeds the drift of the leader's own schedule.
     static let patience = Duration.milliseconds(8)
 
-    /// How much later than the latest recent heartbeat the next heartbeat may be before the
-    /// follower probes the leader.
+    /// The margin that is added to the measured jitter when a follower decides whether a heartbeat
+    /// is late.
     static let margin = Duration.milliseconds(4)
 
     /// The most jitter that a follower allows for.

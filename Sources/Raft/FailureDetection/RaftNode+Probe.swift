@@ -43,9 +43,11 @@ extension RaftNode {
     /// that it still leads.
     ///
     /// The reply is ignored if the request was sent before the last contact with the leader.
-    mutating func hearReply(of peer: NodeID, isLeader: Bool, asked: Instant, _ step: inout Step) {
+    mutating func hearReply(
+        of peer: NodeID, isLeader: Bool, asked sendTime: Instant, _ step: inout Step
+    ) {
         guard let follower = role.follower, follower.leader == peer,
-            let lastContact = follower.lastContact, asked >= lastContact
+            let lastContact = follower.lastContact, sendTime >= lastContact
         else { return }
         guard isLeader else { return suspect(.deposed, &step) }
         if case .refused = follower.failureDetector {
@@ -120,25 +122,17 @@ extension RaftNode {
             cause == .refused ? follower.refusal(at: step.now) : .suspecting(cause)
         step.observe(.leaderSuspected(leader, cause))
     }
-
-    /// Returns the time at which this peer should start a pre-vote to replace `leader`.
-    ///
-    /// All followers notice a dead leader at nearly the same moment, and would split the vote if
-    /// they all started at once. Each follower therefore gets its own slot. For example, if peer 1
-    /// of three equal peers dies, peer 2 starts after about 2 ms and peer 3 after about 12 ms.
-    func turn(after leader: NodeID?, _ step: inout Step) -> Instant {
-        let rank = membership.rank(of: id, after: leader)
-        return step.now + Timing.stagger * rank + step.draw(from: Timing.turnJitter) + turnDelay
-    }
 }
 
 extension FailureDetector {
     /// Returns the state after one more probe has been sent, or `nil` if the maximum number of
     /// probes has already gone unanswered.
-    func probing(at now: Instant, pause: Duration, lastPause: Duration) -> FailureDetector? {
+    func probing(at now: Instant, pause interval: Duration, lastPause lastInterval: Duration)
+        -> FailureDetector?
+    {
         let sent = probesSent + 1
         guard sent <= Self.probes else { return nil }
-        return .probing(sent: sent, next: now + (sent == Self.probes ? lastPause : pause))
+        return .probing(sent: sent, next: now + (sent == Self.probes ? lastInterval : interval))
     }
 
     var probesSent: Int {

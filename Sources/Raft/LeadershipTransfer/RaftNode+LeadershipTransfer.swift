@@ -34,8 +34,8 @@ extension RaftNode {
         if let transfer = leader.transfer { return .underWay(to: transfer.target) }
         guard successor(of: leader, target, now) == nil else { return nil }
         let referenceTime = leader.present(at: now)
-        let live = leader.followers.filter { $0.isResponsive(at: referenceTime, timing) }.map(
-            \.peer)
+        let responsive = leader.followers.filter { $0.isResponsive(at: referenceTime, timing) }
+        let live = responsive.map(\.peer)
         let isHeard = target.map(live.contains) ?? !live.isEmpty
         return isHeard ? .unwilling(target) : .noLiveFollower(target)
     }

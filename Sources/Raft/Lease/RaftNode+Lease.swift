@@ -125,7 +125,8 @@ extension RaftNode {
         guard let leader = role.leader, now >= leader.leaseFreeFrom,
             log.last == .zero || log.term(at: commitIndex) == durable.term
         else { return false }
-        return lease(at: now) != nil
-            || answeredByMajority(leader, at: now).map { $0 >= arrival } ?? false
+        if lease(at: now) != nil { return true }
+        guard let roundSendTime = answeredByMajority(leader, at: now) else { return false }
+        return roundSendTime >= arrival
     }
 }

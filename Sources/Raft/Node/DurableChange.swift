@@ -51,7 +51,7 @@ public struct DurableChange: Hashable, Sendable {
     }
 
     /// Creates a change that only saves a new ``promiseDuration``.
-    package init(promiseSpan: Duration) { self.promiseSpan = promiseSpan }
+    package init(promiseSpan duration: Duration) { promiseSpan = duration }
 
     package init(isPaused: Bool) { self.isPaused = isPaused }
 

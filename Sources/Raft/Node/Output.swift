@@ -40,13 +40,15 @@ public struct Output: Hashable, Sendable {
         return promises
     }
 
-    /// The results of a step that may leave the peer only after the step's state is on the disk.
+    /// The replies and committed entries of a step, which may be used only after the step's state
+    /// has been saved to disk.
     public struct Promises: Hashable, Sendable {
         /// The replies to other peers.
         public internal(set) var replies: [Envelope] = []
 
-        /// A snapshot to restore the state machine from before ``committed`` is applied, or `nil`
-        /// if the step installed none.
+        /// A snapshot that the step has installed, or `nil` if there is none.
+        ///
+        /// The state machine must be restored from it before ``committed`` is applied.
         public internal(set) var snapshot: Snapshot?
 
         /// The newly committed entries, in order.

@@ -13,14 +13,9 @@ extension RaftNode {
         }
     }
 
-    private mutating func advanceFollower(_ follower: Follower, _ step: inout Step) {
-        guard step.now < follower.timer.standsAt else {
-            guard isSavingVote || isFlushSlow && isSavingState else { return startPreVote(&step) }
-            // The candidate that gets this peer's vote may still win. And a peer that still saves a
-            // term would save its own vote so long after its voters that they would elect a rival.
-            role.follower?.resetTimer(timing, &step)
-            return
-        }
+    /// Sends the probes and repeats the pre-vote requests that are due before this follower's
+    /// election timer expires.
+    mutating func sendDueProbesAndPreVotes(_ follower: Follower, _ step: inout Step) {
         if let due = follower.failureDetector.deadline, step.now >= due { watchLeader(&step) }
         // Advancing the failure detector may have won the pre-vote, so the role is read again.
         if let preVote = role.follower?.preVote, step.now >= preVote.requests.next {
@@ -35,20 +30,6 @@ extension RaftNode {
         // The leader did not reply during the grace period.
         role.follower?.failureDetector = .suspecting(.refused)
         settlePreVote(&step)
-    }
-
-    /// "If election timeout elapses: start new election" (Figure 2, Candidates).
-    private mutating func advanceCandidate(_ candidate: Candidate, _ step: inout Step) {
-        if step.now < candidate.electionDeadline {
-            if step.now >= candidate.campaign.requests.next { askForVotes(&step) }
-        } else if candidate.campaign.result(in: membership) == .won {
-            // The candidate only has to save its own vote to win.
-            role.candidate?.electionDeadline = step.now + timing.electionTimeout.upperBound
-        } else {
-            loseElection(&step)
-            // If a voter refused, another candidate may have the missing votes, and goes first.
-            if candidate.campaign.refused.isEmpty { startPreVote(&step) }
-        }
     }
 
     /// Sends the leader's heartbeats, probes and retries that are due.

@@ -31,6 +31,18 @@ extension RaftNode {
         }
     }
 
+    /// Counts a vote or a pre-vote, unless the reply is too old or comes from a non-voting peer.
+    mutating func handleRequestVoteReply(
+        _ reply: RequestVote.Reply, from peer: NodeID, _ step: inout Step
+    ) {
+        guard let sendTime = step.asked, membership.contains(peer) else { return }
+        if reply.isPreVote {
+            countPreVote(reply, from: peer, sendTime, &step)
+        } else {
+            countVote(reply, from: peer, sendTime, &step)
+        }
+    }
+
     /// Returns whether the rule "adopt a higher term" applies to `message`.
     ///
     /// There are two exceptions. A pre-vote request and its grant belong to an election that has
@@ -39,73 +51,5 @@ extension RaftNode {
     private func isBindingTerm(of message: Message, _ now: Instant) -> Bool {
         guard case .requestVote(let request) = message else { return !message.grantsPreVote }
         return !request.isPreVote && !isProtected(from: request, at: now)
-    }
-
-    /// "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert to
-    /// follower (§5.1)" (Figure 2, All Servers).
-    private mutating func observe(_ message: Message, from peer: NodeID, _ step: inout Step) {
-        let term = message.term
-        guard term > durable.term else { return }
-        let deposed = leaderDeposed(by: message, from: peer, at: step.now)
-        if let leader = role.leader {
-            step.observe(.leadershipLost(durable.term, leader.loss(to: peer, in: term)))
-        }
-        step.observe(.termAdvanced(term, by: peer))
-        advance(to: term)
-        becomeFollower(&step)
-        if case .requestVote(let request) = message { shortenLease(request.lease, &step) }
-        if let deposed { stand(after: deposed, &step) }
-    }
-
-    /// Returns the leader that loses its office through a message with a higher term, when the
-    /// message names no candidate or new leader.
-    ///
-    /// The result is this peer if it was a healthy leader until now, or the sender if this peer was
-    /// following the sender. In all other cases it is `nil`.
-    private func leaderDeposed(by message: Message, from peer: NodeID, at now: Instant) -> NodeID? {
-        guard message.claimedSender == nil else { return nil }
-        if case .probeReply(let reply) = message, reply.isLeader { return nil }
-        switch role {
-        case .follower(let follower): return follower.leader == peer ? peer : nil
-        case .candidate: return nil
-        case .leader(let leader): return leader.transfer == nil && isLeaderAlive(at: now) ? id : nil
-        }
-    }
-
-    /// Schedules an early pre-vote, because `leader` no longer leads and no successor is known.
-    ///
-    /// If this peer is the former leader, it starts almost at once, because it most likely has
-    /// everything that it needs to be elected again. Any other peer waits for its election slot
-    /// plus one round trip, because the leader may have handed over to a peer that has not been
-    /// heard yet.
-    mutating func stand(after leader: NodeID, _ step: inout Step) {
-        let slot =
-            leader == id
-            ? step.now + step.draw(from: Timing.turnJitter)
-            : turn(after: leader, &step) + Timing.stagger + (role.follower?.roundTrip ?? .zero)
-        role.follower?.failureDetector = .suspecting(.deposed)
-        role.follower?.lost.unheard = nil
-        role.follower?.timer.turn = slot
-    }
-
-    /// Becomes a follower without a leader; a follower's election timer runs on.
-    mutating func becomeFollower(_ step: inout Step) {
-        var follower = Follower(electionDeadline: step.now)
-        switch role {
-        case .follower(let before):
-            follower.timer = ElectionTimer(deadline: before.timer.deadline, turn: before.timer.turn)
-            follower.lost.suspected = before.suspect
-            if timing.isProbing { follower.lost.unheard = before.leader ?? before.lost.unheard }
-            // The distance between the peers hardly changes from term to term.
-            follower.roundTrip = before.roundTrip
-        case .candidate(let before):
-            follower.resetTimer(timing, &step)
-            follower.lost.suspected = before.campaign.silentSuspect
-            follower.roundTrip = before.slowestRoundTrip
-        case .leader:
-            follower.resetTimer(timing, &step)
-            lastAcknowledged = step.now
-        }
-        role = .follower(follower)
     }
 }

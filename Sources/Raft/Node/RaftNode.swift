@@ -66,10 +66,11 @@ public struct RaftNode: Hashable, Sendable {
     /// membership record.
     var isVoteRepeatable = true
 
-    /// The one term in which this drained peer may be elected again and run the service, which is
-    /// the term after the one that it led.
+    /// The term in which this peer may be re-elected although it is drained, in case no other peer
+    /// takes over.
     ///
-    /// It is `nil` unless the peer was drained while it was the leader. See `isLastResort`.
+    /// It is the term after the one that the peer led. It is `nil` unless the peer was drained
+    /// while it was the leader.
     var reclaimedTerm: Term?
 
     /// The current term and vote, which are part of the "Persistent state on all servers" in Figure
@@ -107,8 +108,8 @@ public struct RaftNode: Hashable, Sendable {
     /// role.
     public internal(set) var role: Role
 
-    /// The progress of asking the other peers what this peer may vote for, for example after its
-    /// disk was wiped.
+    /// The state of the probes with which this peer finds out what it may vote for, for example
+    /// after its disk was wiped.
     ///
     /// It is `nil` once the peer needs no more replies.
     var recovery: Recovery?
@@ -139,10 +140,12 @@ public struct RaftNode: Hashable, Sendable {
     /// acknowledged nothing.
     var lastAcknowledged: Instant?
 
-    /// The wait that keeps this peer from voting after a restart, if its previous process may have
-    /// supported a lease under a longer election timeout.
+    /// A waiting period after a restart, during which this peer does not vote.
     ///
-    /// It is `nil` if no such wait is in progress.
+    /// It is `nil` if the peer is not waiting.
+    ///
+    /// The wait is needed if the previous process may have supported a lease under a longer
+    /// election timeout.
     var earlierPromise: EarlierPromise?
 
     /// The identity of this run of the process.
@@ -282,8 +285,8 @@ public struct RaftNode: Hashable, Sendable {
             receive(message, from: peer, nil, &step)
         case .connectionRefused(let peer): handleConnectionRefused(by: peer, &step)
         case .transferRequested(let target): startTransfer(to: target, &step)
-        case .electionCooldown(let span):
-            cooldownUntil = max(cooldownUntil, now + span)
+        case .electionCooldown(let duration):
+            cooldownUntil = max(cooldownUntil, now + duration)
             if now < cooldownUntil { abandonCampaign(&step) }
         case .willingness(let isWilling): setDrained(!isWilling, &step)
         case .firstRunVouched: takeVotingRights(&step)

@@ -55,8 +55,8 @@ public struct DurableState: Hashable, Sendable {
     }
 }
 
-/// The terms and logs that a peer may vote for without contradicting a vote or an acknowledgement
-/// that it has forgotten.
+/// The limits on what a peer may vote for after it has lost its disk, and may have forgotten
+/// earlier votes.
 ///
 /// Suppose that peer 2 votes for peer 1 in term 5, and then loses its disk. If it came back and
 /// voted for peer 3 in the same term, term 5 could have two leaders.

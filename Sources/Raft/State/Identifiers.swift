@@ -88,8 +88,8 @@ extension Sequence<NodeID> {
     }
 }
 
-/// One run of a peer's process, which converts between the times and the sequence numbers of that
-/// run's requests.
+/// The identity of one run of a peer's process, which determines the sequence numbers of its
+/// requests.
 ///
 /// A sequence number is the sender's clock reading plus a random offset, the *epoch*. A reply
 /// repeats the number, so the sender can tell when it sent the request. The clock alone would be

@@ -198,8 +198,10 @@ public struct ReplicationLimits: Hashable, Sendable {
         }
     }
 
-    /// Returns whether `entries` fill more than half of a request, which makes the datagram longer
-    /// than a client's query.
+    /// Returns whether `entries` fill more than half of a request.
+    ///
+    /// Such a request is longer than a client's query, so a network path that drops long datagrams
+    /// may lose it.
     func areLong(_ entries: ArraySlice<LogEntry>) -> Bool {
         entries.reduce(0) { $0 + entryBytes + $1.command.count } * 2 > requestBytes
     }

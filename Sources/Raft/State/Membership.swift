@@ -56,8 +56,8 @@ public struct Membership: Hashable, Sendable {
     }
 
     /// Creates a membership in which every decision needs a quorum from each set of voters.
-    package init(halves: [Half], vacancies: [NodeID], priorities: [NodeID: Int]) {
-        self.halves = halves.map { set in
+    package init(halves voterSets: [Half], vacancies: [NodeID], priorities: [NodeID: Int]) {
+        self.halves = voterSets.map { set in
             Half(set.voters.filter { !vacancies.contains($0) }, quorum: set.quorum)
         }
         self.vacancies = vacancies

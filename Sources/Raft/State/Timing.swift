@@ -1,4 +1,12 @@
 /// The timeouts and intervals of a peer (§5.2, §5.6).
+///
+/// The two main settings are ``heartbeatInterval`` and ``electionTimeout``, and most other
+/// durations are derived from them. With the defaults, a leader sends heartbeats every 102 ms, and
+/// a follower waits between 300 and 600 ms for one. A leader's lease lasts 297 ms, and a new leader
+/// waits at most 303 ms for its predecessor's lease to expire.
+///
+/// All peers of a cluster must use the same timing, because each peer judges the leases of the
+/// other peers by its own minimum election timeout.
 public struct Timing: Hashable, Sendable {
     /// The interval between a leader's heartbeats, which is at least 100 ms.
     public let heartbeatInterval: Duration
@@ -215,9 +223,9 @@ struct RequestSchedule: Hashable, Sendable {
 
     /// Schedules the next attempt for a request that was sent at `now`, and doubles the backoff up
     /// to the given limit.
-    mutating func noteSent(at now: Instant, longestPause: Duration) {
+    mutating func noteSent(at now: Instant, longestPause maxBackoff: Duration) {
         next = now + pause
-        pause = max(pause, min(pause * 2, longestPause))
+        pause = max(pause, min(pause * 2, maxBackoff))
     }
 
     /// The delay before the first retry, which covers a few round trips on a local network.

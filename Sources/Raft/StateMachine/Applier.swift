@@ -53,8 +53,9 @@ public struct Applier: Hashable, Sendable {
         cursor.apply(entry, to: &machine)
     }
 
-    /// Whether the applier is not waiting for further parts of a command that was split over
-    /// several entries.
+    /// Whether every command that the applier has begun to receive is complete.
+    ///
+    /// It is `false` in the middle of a command that was split over several entries.
     public var isBetweenCommands: Bool { cursor.isBetweenCommands }
 
     /// Returns a snapshot of the state machine, to be passed to the node in
@@ -95,7 +96,7 @@ package struct ApplyCursor: Hashable, Sendable {
     /// The approximate size of the entries applied since the last snapshot, in bytes.
     package var bytes = 0
 
-    /// The bytes so far of a command whose last part has not been committed yet.
+    /// The parts received so far of a command whose last part has not been committed yet.
     fileprivate var parts: [UInt8] = []
 
     /// The position of the last entry before `partialCommand` began.

@@ -72,14 +72,4 @@ struct Campaign: Hashable, Sendable {
 
     /// Forgets a voter's grant, so that the voter's next reply counts even if it is a refusal.
     mutating func reopen(_ voter: NodeID) { granted.remove(voter) }
-
-    /// Returns whether the campaign is won, lost or still undecided.
-    ///
-    /// "A candidate wins an election if it receives votes from a majority of the servers in the
-    /// full cluster" (§5.2). It has lost as soon as too few voters remain for a majority.
-    func result(in membership: Membership) -> VoteResult {
-        if membership.isQuorum(where: granted.contains) { return .won }
-        let suspect = silentSuspect
-        return membership.isQuorum { !refused.contains($0) && $0 != suspect } ? .pending : .lost
-    }
 }

@@ -1,0 +1,152 @@
+// The paper relies on random timeouts alone to decide who starts an election, and when. The rules
+// in this file elect a leader sooner and split fewer votes. Safety does not depend on them.
+extension RaftNode {
+    /// Returns the time at which this peer should start a pre-vote to replace `leader`.
+    ///
+    /// All followers notice a dead leader at nearly the same moment, and would split the vote if
+    /// they all started at once. Each follower therefore gets its own slot. For example, if peer 1
+    /// of three equal peers dies, peer 2 starts after about 2 ms and peer 3 after about 12 ms.
+    func turn(after leader: NodeID?, _ step: inout Step) -> Instant {
+        let rank = membership.rank(of: id, after: leader)
+        return step.now + Timing.stagger * rank + step.draw(from: Timing.turnJitter) + turnDelay
+    }
+
+    /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
+    /// too.
+    ///
+    /// If the pre-vote requests of two peers cross, one of the peers withdraws so that they do not
+    /// split the vote. The peer with the older log withdraws. If the logs are equal, the less fit
+    /// peer does, and otherwise the peer with the later election slot.
+    ///
+    /// The peer that yielded tries again if there is no new leader after two round trips, or at
+    /// most an election timeout. It does not yield a second time until there is a new leader or a
+    /// new term.
+    mutating func yield(to request: RequestVote, _ step: inout Step) {
+        guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
+        let delay = (follower.roundTrip ?? .zero) * 2 + Timing.stagger * 2
+        let until = step.now + min(delay, timing.electionTimeout.upperBound)
+        guard follower.preVote != nil || follower.timer.standsAt < until else { return }
+        let lost = lostLeader(of: follower)
+        let hasEarlierSlot =
+            membership.rank(of: id, after: lost)
+            < membership.rank(of: request.candidate, after: lost)
+        let ownRank = claim.rank
+        let otherRank = request.fitness.rank
+        let isPreferred = ownRank == otherRank ? hasEarlierSlot : ownRank < otherRank
+        let staysFirst = request.lastLog == log.last && isPreferred
+        guard follower.preVote == nil || !staysFirst else { return }
+        role.follower?.timer.yieldedUntil = until
+        role.follower?.timer.turn = max(until, follower.timer.turn ?? until)
+        role.follower?.preVote = nil
+    }
+
+    /// Returns the leader that the coming election replaces, or `nil` if it is unknown.
+    ///
+    /// A peer that has restarted assumes that the leader was the candidate that it last voted for.
+    private func lostLeader(of follower: Follower) -> NodeID? {
+        follower.leader ?? follower.lost.suspected
+            ?? (follower.lastContact == nil ? nil : durable.vote)
+    }
+
+    /// Probes the leader or schedules an election, depending on why this peer has refused a vote or
+    /// a pre-vote.
+    ///
+    /// If this peer refused because the leader seems alive, the candidate evidently disagrees, so
+    /// this peer checks on the leader.
+    ///
+    /// If the candidate lacks entries that this peer has, this peer may be the only one that can
+    /// win, so it schedules an election of its own. Even a witness or a drained peer does so, and
+    /// hands over as soon as another peer has caught up.
+    mutating func respond(
+        to refusal: VoteRefusal, of request: RequestVote, _ step: inout Step
+    ) {
+        if case .leaderIsAlive = refusal { verifyLeader(&step) }
+        guard case .logBehind = refusal, request.lastLog < log.last,
+            !isLeaderAlive(at: step.now), let follower = role.follower, follower.preVote == nil
+        else { return }
+        role.follower?.isNeeded = true
+        // After a lost election, keep the random backoff, because fixed slots would split the vote
+        // again.
+        guard mayVoteForItself, failedElections == 0 || follower.timer.turn == nil else { return }
+        let slot = turn(after: request.candidate, &step)
+        role.follower?.timer.turn = min(follower.timer.turn ?? slot, slot)
+    }
+
+    /// Returns the leader that has lost its leadership without a known successor, as shown by a
+    /// message with a higher term.
+    ///
+    /// The result is this peer if it was a healthy leader until now, or the sender if this peer was
+    /// following the sender. It is `nil` in all other cases, and whenever the message comes from a
+    /// candidate or a new leader.
+    func leaderDeposed(by message: Message, from peer: NodeID, at now: Instant) -> NodeID? {
+        guard message.claimedSender == nil else { return nil }
+        if case .probeReply(let reply) = message, reply.isLeader { return nil }
+        switch role {
+        case .follower(let follower): return follower.leader == peer ? peer : nil
+        case .candidate: return nil
+        case .leader(let leader): return leader.transfer == nil && isLeaderAlive(at: now) ? id : nil
+        }
+    }
+
+    /// Schedules an early pre-vote, because `leader` no longer leads and no successor is known.
+    ///
+    /// If this peer is the former leader, it starts almost at once, because it most likely has
+    /// everything that it needs to be elected again. Any other peer waits for its election slot
+    /// plus one round trip, because the leader may have handed over to a peer that has not been
+    /// heard yet.
+    mutating func stand(after leader: NodeID, _ step: inout Step) {
+        let slot =
+            leader == id
+            ? step.now + step.draw(from: Timing.turnJitter)
+            : turn(after: leader, &step) + Timing.stagger + (role.follower?.roundTrip ?? .zero)
+        role.follower?.failureDetector = .suspecting(.deposed)
+        role.follower?.lost.unheard = nil
+        role.follower?.timer.turn = slot
+    }
+
+    /// Whether a follower whose election timer has expired should wait for its disk instead of
+    /// starting an election.
+    ///
+    /// If the peer is still saving a vote, the candidate that gets the vote may yet win. If a slow
+    /// flush is still saving a term, the peer would save its own vote so long after its voters that
+    /// they would elect another candidate in the meantime.
+    var shouldPostponeElectionForDisk: Bool {
+        let isSavingTermSlowly = isFlushSlow && isSavingState
+        return isSavingVote || isSavingTermSlowly
+    }
+
+    /// Stops expecting a vote from the leader that asked for this election, because that leader's
+    /// process has exited.
+    mutating func excludeVoter(_ leader: NodeID, _ step: inout Step) {
+        guard role.candidate?.transfer?.leader == leader else { return }
+        role.candidate?.campaign.suspectedLeader = leader
+        settleElection(&step)
+    }
+
+    /// Returns the range from which a candidate that has just lost draws the delay before its next
+    /// attempt.
+    ///
+    /// The upper bound doubles with each election that this peer has lost in a row.
+    func electionBackoff(for candidate: Candidate, at now: Instant) -> ClosedRange<Duration> {
+        // A long election indicates a slow network, so the backoff is at least as long.
+        let shortest = min(
+            max(Timing.stagger, now - candidate.campaign.requests.started),
+            timing.electionTimeout.lowerBound)
+        let longest = min(
+            shortest * (4 << min(failedElections, 8)), timing.electionTimeout.upperBound)
+        return shortest...longest
+    }
+}
+
+extension Candidate {
+    /// Brings the election deadline forward after a voter has refused, because the vote may be
+    /// split and a silent voter may be dead.
+    ///
+    /// The remaining voters get twice the slowest round-trip time, plus the time that it takes to
+    /// save a vote. This timeout doubles with each failed election, in case those voters are
+    /// farther away.
+    mutating func awaitOthers(_ failedElections: Int, _ now: Instant) {
+        let timeout = (slowestRoundTrip * 2 + Timing.votePatience) * (1 << min(failedElections, 8))
+        electionDeadline = min(electionDeadline, max(now, campaign.requests.started + timeout))
+    }
+}

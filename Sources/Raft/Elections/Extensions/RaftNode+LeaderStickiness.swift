@@ -1,0 +1,48 @@
+// A peer that hears from its leader does not help to replace it (dissertation §4.2.3).
+extension RaftNode {
+    /// Returns whether this peer disregards a vote request because its leader is still alive.
+    ///
+    /// A server that has recently heard from a leader "does not update its term or grant its vote"
+    /// (dissertation §4.2.3). Suppose that peer 1 leads term 4, and only the link between peers 1
+    /// and 3 fails. Without this rule, peer 3 would time out and win term 5 with the vote of peer
+    /// 2. Peer 1 would then hear no leader and win term 6 in the same way, and so on forever. With
+    /// the rule, peer 2 refuses, and peer 1 keeps leading.
+    ///
+    /// Two candidates are exempt. One is the successor that the leader has asked to take over. The
+    /// other is the leader itself, which has evidently stepped down if it campaigns in a later
+    /// term.
+    func isProtected(from request: RequestVote, at now: Instant) -> Bool {
+        let isLeaderItself =
+            role.follower?.leader == request.candidate && request.term > durable.term
+        return !request.isLeadershipTransfer && !isLeaderItself && isLeaderAlive(at: now)
+    }
+
+    /// Returns whether this peer has heard from a leader within the minimum election timeout, and
+    /// does not suspect that the leader has failed.
+    ///
+    /// A refused connection counts as a suspicion only after its grace period has ended. A leader
+    /// considers itself alive if a majority has replied to it within the minimum election timeout.
+    func isLeaderAlive(at now: Instant) -> Bool {
+        switch role {
+        case .follower(let follower):
+            guard let lastContact = follower.lastContact,
+                !follower.failureDetector.isCertain(at: now)
+            else { return false }
+            return now < lastContact + timing.electionTimeout.lowerBound
+        case .candidate: return false
+        case .leader(let leader):
+            return now < quorumContact(of: leader, at: now) + timing.electionTimeout.lowerBound
+        }
+    }
+
+    /// Returns a refusal if granting the vote would disrupt a live leader, or endanger a lease that
+    /// this peer supported before it restarted.
+    ///
+    /// The result is `nil` if the paper's rules should decide. A live leader is no reason to refuse
+    /// a vote that this peer has already granted.
+    func refusalToProtectLeader(from request: RequestVote, at now: Instant) -> VoteRefusal? {
+        if keepsEarlierPromise { return .leaderIsAlive(nil) }
+        guard !hasAlreadyGranted(request), isProtected(from: request, at: now) else { return nil }
+        return .leaderIsAlive(leader)
+    }
+}

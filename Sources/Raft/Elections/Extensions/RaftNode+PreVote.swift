@@ -1,0 +1,107 @@
+// Before a follower starts an election, it asks whether it could win (dissertation §9.6).
+extension RaftNode {
+    /// Asks the other peers whether they would vote for this peer, without changing any term
+    /// (dissertation §9.6).
+    ///
+    /// Suppose that peer 3 is cut off for a minute while peer 1 leads term 4, and that the election
+    /// timeout is at most 600 ms. Under the paper's rules, peer 3 would start an election after
+    /// every timeout, and reach a term above 100. When the network heals, that term would force the
+    /// healthy peer 1 to step down. With a pre-vote, peer 3 never gets a majority, stays in term 4,
+    /// and simply resumes following peer 1.
+    mutating func startPreVote(_ step: inout Step) {
+        guard let follower = role.follower else {
+            preconditionFailure("only a follower asks for pre-votes")
+        }
+        role.follower?.timer.deadline = step.now + step.draw(from: timing.electionTimeout)
+        role.follower?.timer.turn = nil
+        guard isWilling(at: step.now) else { return }
+        let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
+        var campaign = Campaign(
+            at: step.now, cause: follower.failureDetector.suspicion ?? timeoutCause,
+            suspectedLeader: follower.suspect, of: id)
+        campaign.follow(follower.preVote, timeout: timing.electionTimeout.upperBound)
+        role.follower?.preVote = campaign
+        step.observe(.preVoteStarted(durable.term.next, campaign.cause))
+        askForPreVotes(&step)
+    }
+
+    /// Sends a pre-vote request to every peer that has not granted one yet, including those that
+    /// refused, because a refusal may soon change.
+    ///
+    /// During the grace period after a refused connection to the leader, the request goes to all
+    /// peers. A grant may then change too, because a voter that is closer to the leader learns
+    /// sooner that the leader is alive.
+    mutating func askForPreVotes(_ step: inout Step) {
+        guard let follower = role.follower, let campaign = follower.preVote else { return }
+        let mayGrantsChange = follower.failureDetector.awaitsContradiction(at: step.now)
+        role.follower?.preVote?.requests.noteSent(
+            at: step.now, longestPause: timing.heartbeatInterval)
+        var request = RequestVote(
+            term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
+        request.fitness = claim
+        for peer in others where mayGrantsChange || !campaign.granted.contains(peer) {
+            step.send(.requestVote(request), to: peer)
+        }
+        settlePreVote(&step)
+    }
+
+    /// Tells a candidate whether this peer would vote for it in the requested term.
+    ///
+    /// Answering a pre-vote changes neither this peer's term nor its vote (dissertation §9.6).
+    mutating func handlePreVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
+        let refusal = preVoteRefusal(of: request, at: step.now)
+        if let refusal {
+            step.observe(.preVoteRefused(peer, request.term, refusal))
+            respond(to: refusal, of: request, &step)
+        } else if goesFirst(before: request, at: step.now) {
+            return startPreVote(&step)
+        } else {
+            yield(to: request, &step)
+        }
+        let reply = RequestVote.Reply(
+            term: durable.term, isGranted: refusal == nil, isPreVote: true, isLeader: isLeader)
+        step.answer(.requestVoteReply(reply), to: peer)
+    }
+
+    /// Returns the reason to refuse a pre-vote, or `nil` if this peer grants it.
+    private func preVoteRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
+        guard request.term > durable.term else { return .staleTerm(durable.term) }
+        if keepsEarlierPromise { return .leaderIsAlive(nil) }
+        let isLeaderSuspected = role.follower?.failureDetector.suspicion != nil
+        guard !isLeader, isLeaderSuspected || !isProtected(from: request, at: now) else {
+            return .leaderIsAlive(leader)
+        }
+        // The election that this peer has just voted in may still be won, and a new election would
+        // have to wait for the same slow disk.
+        if isSavingVote, let vote = durable.vote { return .alreadyVoted(for: vote) }
+        return refusalByRight(of: request)
+    }
+
+    /// Counts the reply to a pre-vote request that was sent at `sendTime`, if that request belongs
+    /// to the current pre-vote.
+    mutating func countPreVote(
+        _ reply: RequestVote.Reply, from peer: NodeID, _ sendTime: Instant, _ step: inout Step
+    ) {
+        // A leader refuses every pre-vote, but its refusal shows that it is alive.
+        if reply.isLeader, reply.term == durable.term {
+            hearReply(of: peer, isLeader: true, asked: sendTime, &step)
+        }
+        guard let preVote = role.follower?.preVote, sendTime >= preVote.requests.started
+        else { return }
+        if role.follower?.failureDetector.awaitsContradiction(at: step.now) == true {
+            role.follower?.preVote?.reopen(peer)
+        }
+        role.follower?.preVote?.count(reply.isGranted, from: peer, after: step.now - sendTime)
+        settlePreVote(&step)
+    }
+
+    /// Starts the real election if a majority has granted its pre-vote and the leader's grace
+    /// period, if any, has ended.
+    mutating func settlePreVote(_ step: inout Step) {
+        guard let follower = role.follower, let campaign = follower.preVote,
+            campaign.result(in: membership) == .won,
+            !follower.failureDetector.awaitsContradiction(at: step.now)
+        else { return }
+        startElection(campaign.cause, &step)
+    }
+}

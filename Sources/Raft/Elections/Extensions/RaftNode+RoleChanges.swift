@@ -1,0 +1,49 @@
+// A peer that changes its role keeps what it knows about leases, failed leaders and round trips.
+extension RaftNode {
+    /// Returns the state of a new candidate, which inherits the follower's suspected leader and
+    /// round-trip times.
+    ///
+    /// The election may last for `Timing.longestTimeout`, unless a voter refuses. The paper's timer
+    /// exists to resolve split votes (§5.2). As long as no voter refuses, the vote is not split, and
+    /// a new term would only force a slow voter to save another vote.
+    func makeCandidateWithNewTimer(
+        from follower: Follower, cause: ElectionCause, transfer: TimeoutNow?, at now: Instant
+    ) -> Candidate {
+        Candidate(
+            campaign: Campaign(
+                at: now, cause: cause, suspectedLeader: follower.preVote?.silentSuspect, of: id),
+            electionDeadline: now + Timing.longestTimeout,
+            transfer: transfer,
+            leaseFreeFrom: now + timing.leaseWait(after: acknowledgedLease(at: now)),
+            roundTrip: max(follower.roundTrip ?? .zero, follower.preVote?.slowestReply ?? .zero))
+    }
+
+    /// Copies what this peer knows about failed leaders and round-trip times from its current role
+    /// into its new follower state.
+    func carryOverFailureDetection(to follower: inout Follower) {
+        switch role {
+        case .follower(let before):
+            follower.lost.suspected = before.suspect
+            if timing.isProbing { follower.lost.unheard = before.leader ?? before.lost.unheard }
+            // The distance between the peers hardly changes from term to term.
+            follower.roundTrip = before.roundTrip
+        case .candidate(let before):
+            follower.lost.suspected = before.campaign.silentSuspect
+            follower.roundTrip = before.slowestRoundTrip
+        case .leader: break
+        }
+    }
+}
+
+extension Candidate {
+    /// Reads from a granted vote how long an earlier leader's lease may still last, and postpones
+    /// this candidate's own lease until then.
+    ///
+    /// A duplicate of the vote is ignored.
+    mutating func recordEarlierLease(
+        from reply: RequestVote.Reply, of voter: NodeID, at now: Instant, _ timing: Timing
+    ) {
+        guard reply.isGranted, !campaign.granted.contains(voter) else { return }
+        leaseFreeFrom = max(leaseFreeFrom, now + timing.leaseWait(after: reply.lease))
+    }
+}

@@ -1,0 +1,132 @@
+// The box "RequestVote RPC" in Figure 2 of the Raft paper. `RulesForServers.swift` continues with
+// the rest of the election. Calls that go beyond the paper lead into the folder `Extensions`.
+
+/// The RequestVote RPC, which is "invoked by candidates to gather votes (§5.2)" (Figure 2).
+public struct RequestVote: Hashable, Sendable {
+    /// The candidate's term.
+    ///
+    /// In a pre-vote, it is the term that the candidate would start.
+    public let term: Term
+
+    /// The "candidate requesting vote".
+    public let candidate: NodeID
+
+    /// The "index and term of candidate's last log entry (§5.4)".
+    public let lastLog: LogPosition
+
+    /// Whether the candidate only asks if it could win, before it starts an election (dissertation
+    /// §9.6).
+    public let isPreVote: Bool
+
+    /// How well the candidate could run the service, which is reported only in a pre-vote.
+    package var fitness = Fitness()
+
+    /// Whether the leader asked for this election, which gives the candidate "permission to disrupt
+    /// the leader" (dissertation §4.2.3).
+    public let isLeadershipTransfer: Bool
+
+    /// How long an earlier lease may still last according to the leader that handed over, or `nil`
+    /// if no leader has reported that.
+    public let lease: Duration?
+
+    /// Creates a request for a vote or a pre-vote.
+    public init(
+        term: Term, candidate: NodeID, lastLog: LogPosition, isPreVote: Bool = false,
+        isLeadershipTransfer: Bool = false, lease: Duration? = nil
+    ) {
+        self.lease = lease
+        self.term = term
+        self.candidate = candidate
+        self.lastLog = lastLog
+        self.isPreVote = isPreVote
+        self.isLeadershipTransfer = isLeadershipTransfer
+    }
+
+    /// A voter's reply to a request for a vote or a pre-vote.
+    public struct Reply: Hashable, Sendable {
+        /// The voter's "currentTerm, for candidate to update itself".
+        public let term: Term
+
+        /// Whether the "candidate received vote".
+        public let isGranted: Bool
+
+        /// Whether this reply answers a request for a pre-vote.
+        public let isPreVote: Bool
+
+        /// Whether the voter is the leader of its term, which is reported only in a pre-vote.
+        public let isLeader: Bool
+
+        /// How long an earlier leader's lease may still rely on this voter, or `nil` if the voter
+        /// does not report it.
+        public let lease: Duration?
+
+        /// Creates a reply to a request for a vote or a pre-vote.
+        public init(
+            term: Term, isGranted: Bool, isPreVote: Bool = false, lease: Duration? = nil,
+            isLeader: Bool = false
+        ) {
+            self.isLeader = isLeader
+            self.term = term
+            self.isGranted = isGranted
+            self.isPreVote = isPreVote
+            self.lease = lease
+        }
+    }
+}
+
+// MARK: - Receiver implementation
+
+extension RaftNode {
+    /// Grants or refuses a candidate's request for this peer's vote.
+    ///
+    /// Any higher term has been adopted before this call. The reply is held back until the term and
+    /// the vote are on the disk (`Output` shows what would go wrong otherwise).
+    mutating func handleRequestVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
+        let refusal = refusal(of: request, at: step.now)
+        if let refusal {
+            step.observe(.voteRefused(peer, request.term, refusal))
+            respond(to: refusal, of: request, &step)
+        } else {
+            grantVote(to: peer, &step)
+        }
+        let reply = RequestVote.Reply(
+            term: durable.term, isGranted: refusal == nil,
+            lease: refusal == nil ? acknowledgedLease(at: step.now) : nil)
+        step.answer(.requestVoteReply(reply), to: peer)
+    }
+
+    /// Returns the reason to refuse a vote request, or `nil` if this peer grants its vote.
+    private func refusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
+        // "1. Reply false if term < currentTerm (§5.1)"
+        guard request.term >= durable.term else { return .staleTerm(durable.term) }
+        if let refusal = refusalToProtectLeader(from: request, at: now) { return refusal }
+        // "2. If votedFor is null or candidateId, ..."
+        if hasAlreadyGranted(request) { return nil }
+        if let vote = durable.vote { return .alreadyVoted(for: vote) }
+        return refusalByRight(of: request)
+    }
+
+    /// Returns a refusal if the candidate's log is out of date or this peer has no right to vote,
+    /// and `nil` otherwise.
+    ///
+    /// `LogPosition` defines "up-to-date" and gives an example. The voting rights add a restriction
+    /// only in special cases, such as after the loss of a disk.
+    func refusalByRight(of request: RequestVote) -> VoteRefusal? {
+        guard let rights = rightsToVote(in: request.term) else { return .noVotingRights }
+        // "... and candidate's log is at least as up-to-date as receiver's log, ..."
+        let needed = max(log.last, rights.log)
+        return request.lastLog >= needed ? nil : .logBehind(needed)
+    }
+
+    /// Records the vote and resets the election timer, unless the request is a repetition.
+    private mutating func grantVote(to candidate: NodeID, _ step: inout Step) {
+        precondition(role.follower != nil, "only a follower has a vote to give")
+        guard durable.vote == nil else { return }
+        // "... grant vote (§5.2, §5.4)"
+        step.observe(.voteGranted(candidate, durable.term))
+        durable.cast(voteFor: candidate)
+        isVoteRepeatable = true
+        role.follower?.resetTimer(timing, &step)
+        role.follower?.lost.unheard = nil
+    }
+}

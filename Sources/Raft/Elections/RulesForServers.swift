@@ -1,0 +1,167 @@
+// The election rules from the box "Rules for Servers" in Figure 2 of the Raft paper, in the paper's
+// order. Read `RequestVote.swift` first. The rules for leaders are in the folder `Replication`.
+
+// MARK: - All Servers
+
+extension RaftNode {
+    /// Adopts the term of an incoming message if it is higher than this peer's own term.
+    mutating func observe(_ message: Message, from peer: NodeID, _ step: inout Step) {
+        // "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert
+        // to follower (§5.1)"
+        let term = message.term
+        guard term > durable.term else { return }
+        let deposed = leaderDeposed(by: message, from: peer, at: step.now)
+        if let leader = role.leader {
+            step.observe(.leadershipLost(durable.term, leader.loss(to: peer, in: term)))
+        }
+        step.observe(.termAdvanced(term, by: peer))
+        advance(to: term)
+        becomeFollower(&step)
+        if case .requestVote(let request) = message { shortenLease(request.lease, &step) }
+        if let deposed { stand(after: deposed, &step) }
+    }
+
+    /// Makes this peer a follower that knows no leader yet.
+    ///
+    /// If the peer already is a follower, its election timer keeps running.
+    mutating func becomeFollower(_ step: inout Step) {
+        var follower = Follower(electionDeadline: step.now)
+        if let timer = role.follower?.timer {
+            follower.timer = ElectionTimer(deadline: timer.deadline, turn: timer.turn)
+        } else {
+            follower.resetTimer(timing, &step)
+        }
+        carryOverFailureDetection(to: &follower)
+        // A leader's lease also relies on the leader itself, up to the moment that it steps down.
+        if isLeader { lastAcknowledged = step.now }
+        role = .follower(follower)
+    }
+}
+
+// MARK: - Followers (§5.2)
+
+extension RaftNode {
+    /// Tries to start an election if this follower's election timer has expired.
+    mutating func advanceFollower(_ follower: Follower, _ step: inout Step) {
+        // "If election timeout elapses without receiving AppendEntries RPC from current leader or
+        // granting vote to candidate: convert to candidate"
+        if step.now < follower.timer.standsAt {
+            sendDueProbesAndPreVotes(follower, &step)
+        } else if shouldPostponeElectionForDisk {
+            role.follower?.resetTimer(timing, &step)
+        } else {
+            // The pre-vote calls `startElection` once a majority says that this peer could win.
+            startPreVote(&step)
+        }
+    }
+}
+
+// MARK: - Candidates (§5.2)
+
+extension RaftNode {
+    /// Makes this follower a candidate in the next term.
+    ///
+    /// `transfer` is the leader's request to take over, or `nil` in an ordinary election.
+    mutating func startElection(
+        _ cause: ElectionCause, obeying transfer: TimeoutNow? = nil, _ step: inout Step
+    ) {
+        guard let follower = role.follower else {
+            preconditionFailure("only a follower stands for election")
+        }
+        // "On conversion to candidate, start election: Increment currentTerm"
+        advance(to: durable.term.next)
+        // "Vote for self"
+        durable.cast(voteFor: id)
+        step.observe(.electionStarted(durable.term, cause))
+        // "Reset election timer"
+        role = .candidate(
+            makeCandidateWithNewTimer(
+                from: follower, cause: cause, transfer: transfer, at: step.now))
+        // "Send RequestVote RPCs to all other servers"
+        askForVotes(&step)
+        settleElection(&step)
+    }
+
+    /// Sends a vote request to every peer that has not replied yet, and schedules a retry.
+    mutating func askForVotes(_ step: inout Step) {
+        guard let candidate = role.candidate else { return }
+        role.candidate?.campaign.requests.noteSent(
+            at: step.now, longestPause: timing.heartbeatInterval)
+        let request = RequestVote(
+            term: durable.term, candidate: id, lastLog: log.last,
+            isLeadershipTransfer: candidate.transfer != nil, lease: candidate.transfer?.lease)
+        let campaign = candidate.campaign
+        for peer in others
+        where !campaign.granted.contains(peer) && !campaign.refused.contains(peer) {
+            step.send(.requestVote(request), to: peer)
+        }
+    }
+
+    /// Counts the reply to a vote request that was sent at `sendTime`, if that request belongs to
+    /// the current election.
+    mutating func countVote(
+        _ reply: RequestVote.Reply, from peer: NodeID, _ sendTime: Instant, _ step: inout Step
+    ) {
+        guard var candidate = role.candidate, reply.term == durable.term,
+            sendTime >= candidate.campaign.requests.started
+        else { return }
+        candidate.recordEarlierLease(from: reply, of: peer, at: step.now, timing)
+        candidate.campaign.count(reply.isGranted, from: peer, after: step.now - sendTime)
+        if !reply.isGranted { candidate.awaitOthers(failedElections, step.now) }
+        role = .candidate(candidate)
+        settleElection(&step)
+    }
+
+    /// Ends the election if this candidate has won it or can no longer win it.
+    ///
+    /// A candidate that has a majority still waits until its own vote is on its disk.
+    mutating func settleElection(_ step: inout Step) {
+        guard let candidate = role.candidate else { return }
+        // "If votes received from majority of servers: become leader"
+        switch candidate.campaign.result(in: membership) {
+        case .pending: break
+        case .won: if candidate.hasSavedVote { becomeLeader(candidate, &step) }
+        case .lost: loseElection(&step)
+        }
+    }
+
+    // "If AppendEntries RPC received from new leader: convert to follower"
+    // This rule is part of `handleAppendEntries`, in `Replication/RaftNode+AppendEntries.swift`.
+
+    /// Repeats the unanswered vote requests, or gives up on an election that has timed out.
+    mutating func advanceCandidate(_ candidate: Candidate, _ step: inout Step) {
+        if step.now < candidate.electionDeadline {
+            if step.now >= candidate.campaign.requests.next { askForVotes(&step) }
+        } else if candidate.campaign.result(in: membership) == .won {
+            // The candidate has a majority, and is only waiting for its disk to save its own vote.
+            role.candidate?.electionDeadline = step.now + timing.electionTimeout.upperBound
+        } else {
+            // "If election timeout elapses: start new election"
+            loseElection(&step)
+            // If a voter refused, another candidate may have the missing votes, so let it go first.
+            if candidate.campaign.refused.isEmpty { startPreVote(&step) }
+        }
+    }
+
+    /// Makes this candidate a follower again, and schedules a retry after a random backoff.
+    mutating func loseElection(_ step: inout Step) {
+        guard let candidate = role.candidate else { return }
+        step.observe(.electionLost(durable.term))
+        let backoff = electionBackoff(for: candidate, at: step.now)
+        failedElections += 1
+        becomeFollower(&step)
+        role.follower?.timer.turn = step.now + step.draw(from: backoff)
+    }
+}
+
+extension Campaign {
+    /// Returns whether the campaign is won, lost or still undecided.
+    ///
+    /// "A candidate wins an election if it receives votes from a majority of the servers in the
+    /// full cluster" (§5.2). It has lost as soon as too few voters remain for a majority.
+    func result(in membership: Membership) -> VoteResult {
+        if membership.isQuorum(where: granted.contains) { return .won }
+        let suspect = silentSuspect
+        return membership.isQuorum { !refused.contains($0) && $0 != suspect } ? .pending : .lost
+    }
+}
