@@ -1,11 +1,15 @@
 import RaftPOSIX
 import Raft
 
-// Files that are removed, replaced or closed to writing while the peer runs.
+// Detects and handles files that are removed, replaced or made unwritable while the peer runs.
 extension DataDirectory {
-    /// The free bytes of the disk and the written bytes of the log; `nil` while there is no lack.
+    /// The free space on the disk and the used size of the log file, in bytes, if the disk is
+    /// nearly full.
     ///
-    /// A snapshot is no larger than the log, so four times its size leave time for a decision.
+    /// The value is `nil` if there is enough space, or if the free space is unknown. The disk
+    /// counts as nearly full when less than four times the size of the log file is free. A snapshot
+    /// is no larger than the log, so this margin leaves the server time to decide whether to take
+    /// one.
     package var room: (free: Int, log: Int)? {
         guard let logFile, let free = place.directory.freeBytes, free < 4 * logFile.capacity else {
             return nil
@@ -13,9 +17,11 @@ extension DataDirectory {
         return (free, logFile.size)
     }
 
-    /// Finds out whether a change could be saved, and writes lost files anew (``obstacle``).
+    /// Checks that a change could be saved now, and rewrites from memory any files that have been
+    /// lost.
     ///
-    /// While all is well, this only asks the kernel, and neither reads nor writes a file.
+    /// The result is stored in ``saveBlocker``. If nothing is wrong, this method only queries
+    /// metadata, and neither reads nor writes the contents of a file.
     package mutating func inspect() {
         if let denial {
             obstacle = .failed(denial)
@@ -26,15 +32,20 @@ extension DataDirectory {
         try? restoreMemory()
     }
 
-    /// Writes the file `peers` again, and waits for the disk; no promise rests on that file.
+    /// Rewrites and flushes the file `peers`, so that even an idle peer notices when its disk
+    /// hangs.
+    ///
+    /// This file is used because no vote or acknowledged entry depends on it.
     package mutating func probe() {
         guard obstacle == nil, damage == nil, memory != ClusterMemory() else { return }
         try? peersFile.write(memory, flushing: true)
     }
 
-    /// Why the files cannot be opened for writing; `nil` if they can, or if they are missing.
+    /// The error that prevents the files `state` and `log` from being opened for writing.
     ///
-    /// The flags of the mount would not do: after an error, ext4 refuses writes without setting one.
+    /// The value is `nil` if the files can be opened, or if they are missing. Checking the mount
+    /// flags instead would not be enough: after an error, ext4 refuses writes without setting a
+    /// flag.
     private var denial: SystemError? {
         do throws(SystemError) {
             for name in [FileName.state, .log] { _ = try place.directory.open(name.rawValue) }
@@ -44,10 +55,13 @@ extension DataDirectory {
         }
     }
 
-    /// Makes sure that the next start finds everything that was saved, or sets ``obstacle``.
+    /// Rewrites any lost files, so that the next start finds everything that was saved.
     ///
-    /// After a save that has only appended entries, a log in its place is enough, at a third of the
-    /// cost. The loss of another file counts as one that has come just after the save.
+    /// If the files cannot be rewritten, this method sets ``saveBlocker``.
+    ///
+    /// Pass `afterAppending` after a save that has only appended entries. It is then enough to find
+    /// the log file intact, which costs a third of the full check. If another file is missing, it
+    /// is treated as if it had been lost just after the save.
     mutating func restoreFiles(afterAppending: Bool = false) {
         if afterAppending, let logFile,
             (try? isInPlace(.log, logFile.handle, logFile.capacity, logFile.watch)) == true
@@ -66,7 +80,7 @@ extension DataDirectory {
         }
     }
 
-    /// The files whose path leads to nothing, to another file, or to one that was truncated.
+    /// Returns the files that have been removed, replaced by another file, or truncated.
     private func lostFiles() throws(SystemError) -> [FileName] {
         var lost: [FileName] = []
         if try status(of: .identity)?.size != IdentityImage.size(with: record) {
@@ -81,10 +95,12 @@ extension DataDirectory {
         return lost
     }
 
+    /// Returns whether the path of `name` still leads to the open `file`, and that file has not
+    /// been truncated below `size` bytes.
     private func isInPlace(
-        _ name: FileName, _ file: OpenFile, _ size: Int, _ watch: CutWatch
+        _ name: FileName, _ file: OpenFile, _ size: Int, _ detector: CutWatch
     ) throws(SystemError) -> Bool {
-        guard !watch.wasCut, let found = try status(of: name) else { return false }
+        guard !detector.wasCut, let found = try status(of: name) else { return false }
         return try found.id == file.status().id && found.size >= size
     }
 
@@ -92,34 +108,39 @@ extension DataDirectory {
         try place.files.status(of: place.path(of: name))
     }
 
-    /// Makes and locks the directory anew if it is gone, unless that would harm other files.
+    /// Recreates and locks the data directory if it has been deleted, and checks that its path does
+    /// not now hold another peer's files.
     ///
-    /// The files of a directory that was moved or unmounted may be used again, so they must not
-    /// become an old copy.
+    /// A directory that was only moved or unmounted is not recreated. Its files may be used again
+    /// later, and they would be an outdated copy if the peer had saved anything elsewhere in the
+    /// meantime.
     private mutating func reclaimDirectory() throws(StorageError) {
-        var place = self.place
+        var opener = self.place
         let isAtPath = try asking { () throws(SystemError) in
-            try place.files.status(of: place.path)?.id == place.directory.status().id
+            try opener.files.status(of: opener.path)?.id == opener.directory.status().id
         }
         if !isAtPath {
-            guard try place.read(.state) == nil else { throw .moved(directory: place.path) }
-            place = try DirectoryOpener(place.path, of: place.owner, in: place.files)
+            guard try opener.read(.state) == nil else { throw .moved(directory: opener.path) }
+            opener = try DirectoryOpener(opener.path, of: opener.owner, in: opener.files)
             try asking { () throws(SystemError) in
-                try Path(place.path).flushParents(in: place.files)
+                try Path(opener.path).flushParents(in: opener.files)
             }
         }
-        if let found = try place.read(.identity) {
-            let header = FileHeader(kind: .identity, owner: place.owner)
-            _ = try header.version(in: found.bytes[...], of: place.path(of: .identity))
+        if let found = try opener.read(.identity) {
+            let header = FileHeader(kind: .identity, owner: opener.owner)
+            _ = try header.version(in: found.bytes[...], of: opener.path(of: .identity))
         }
-        self.place = place
+        self.place = opener
     }
 
-    /// Writes the stale files from memory, the identity first: after a crash in between, the
-    /// directory counts as damaged, and never as empty.
+    /// Rewrites the stale files from the data in memory.
+    ///
+    /// The file `identity` is written first. If the peer crashes before the other files are
+    /// written, the next start therefore sees a damaged directory, and does not mistake it for a
+    /// new one.
     private mutating func rewriteStaleFiles() throws(SystemError) {
         guard !stale.isEmpty else { return }
-        // A log without a name keeps its room as long as it is open.
+        // A deleted log file keeps its disk space for as long as it is open.
         if let log = logFile?.handle, try !log.status().hasName { try log.truncate(to: 0) }
         if stale.contains(.identity) {
             _ = try replace(.identity, by: IdentityImage(owner: place.owner).encoded(with: record))
@@ -131,19 +152,23 @@ extension DataDirectory {
             stateFile = StateFile(handle: handle, image: image, newest: newest)
         }
         if stale.contains(.log), logFile != nil {
-            if let lackOfRoom = try replaceLog(with: snapshot, log) { throw lackOfRoom }
+            if let spaceError = try replaceLog(with: snapshot, log) { throw spaceError }
             try promiseLog()
         }
         stale = []
     }
 
+    /// Replaces a file atomically with these bytes, and returns the new file once it is on the
+    /// disk.
     func replace(_ name: FileName, by bytes: [UInt8]) throws(SystemError) -> OpenFile {
         let file = try place.directory.make(name.unfinished, of: bytes)
         try place.directory.finish(name)
         return file
     }
 
-    /// Writes the memory of the others anew if its file is gone; no promise rests on it.
+    /// Writes the file `peers` again if it has been removed.
+    ///
+    /// The caller may ignore a failure, because no vote or acknowledged entry depends on this file.
     private mutating func restoreMemory() throws(SystemError) {
         let memory = memory
         guard memory != ClusterMemory(), try status(of: .peers) == nil else { return }

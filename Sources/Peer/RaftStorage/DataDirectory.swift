@@ -1,24 +1,47 @@
 package import RaftPOSIX
 package import Raft
 
-/// The durable state of a peer on this host.
+/// A peer's data directory on the real file system of this machine.
 package typealias Storage = DataDirectory<LocalFiles>
 
 extension Storage {
-    /// Holds the directory's lock, also for a process that gets a copy of the descriptor.
+    /// The file descriptor that holds the lock on the data directory.
+    ///
+    /// A process that inherits a copy of this descriptor holds the lock too.
     package var lockDescriptor: CInt { firstDirectory.lockDescriptor }
 }
 
-/// The durable state of one peer on a disk (see the article "Data files").
+/// The directory in which a peer keeps its term, its vote, its log and its snapshot across
+/// restarts.
+///
+/// The host opens the directory when the peer starts, and restores the server from the properties
+/// of this value. After that, it passes each `DurableChange` to `save(_:)`, which blocks until the
+/// change is on the disk. The directory is locked, so that only one process can use it at a time.
+///
+/// The directory contains four files, which the article "Data files" describes byte by byte:
+///
+/// - `identity` names the peer and its cluster, and holds the membership record.
+/// - `state` holds the term and the vote. It is overwritten in place (`StateFile`).
+/// - `log` holds the snapshot and the entries. New entries are appended to it (`LogFile`).
+/// - `peers` holds what the peer remembers about the other peers (`PeersFile`).
+///
+/// A save can fail in three ways. If the disk has no space for the log, ``isFull`` is set, and the
+/// change can be saved again later. If the directory is temporarily unwritable, for example because
+/// it is read-only, ``saveBlocker`` is set until the problem is fixed. Any other failure leaves the
+/// contents of the files unknown, so every later save fails too.
+///
+/// The contents of all files are also kept in memory. If somebody removes or truncates a file while
+/// the peer runs, the file is written again.
 package struct DataDirectory<Files: FileSystem>: ~Copyable {
     typealias OpenFile = Files.OpenDirectory.OpenFile
 
     package var snapshot: Snapshot? { logFile?.snapshot }
 
-    /// The size of the entries after the snapshot, in bytes, including replaced entries.
+    /// The size in bytes of all entries that were written after the snapshot, including entries
+    /// that have since been replaced.
     package var logBytes: Int { logFile?.batchBytes ?? 0 }
 
-    /// The size of the file `log` with its spare room, in bytes.
+    /// The size of the file `log` in bytes, including the zeros that are preallocated at its end.
     package var logCapacity: Int {
         @_specialize(where Files == LocalFiles) get { logFile?.capacity ?? 0 }
     }
@@ -28,7 +51,10 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// The problems that were found and repaired when the directory was opened.
     package let repairs: [RepairNote]
 
-    /// Why the log cannot be read; the first change of the log sets it aside, and begins a new one.
+    /// The error that made the log unreadable when the directory was opened.
+    ///
+    /// The value is `nil` if the log is intact. The first change to the log renames the damaged
+    /// file to `log.damaged`, starts a new log, and clears this property.
     package private(set) var damage: StorageError?
 
     package var state: DurableState { stateFile.newest.state }
@@ -36,55 +62,83 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     package var isDrained: Bool { stateFile.newest.isDrained }
     package var isPaused: Bool { stateFile.newest.isPaused }
 
-    /// For how long the peer's acknowledgements bind it; `nil` if no span is saved.
+    /// How long the peer promises not to help elect another leader each time it acknowledges the
+    /// current leader.
+    ///
+    /// The value is `nil` if no duration has been saved.
     package var promiseSpan: Duration? { stateFile.newest.promiseSpan }
 
-    /// The random id of this directory; `nil` if it has none.
+    /// The random id of this data directory, which distinguishes it from a replacement disk of the
+    /// same peer.
+    ///
+    /// The value is `nil` if no id has been saved.
     package var disk: UInt64? { stateFile.newest.disk }
 
-    /// The peer's membership record, opaque to the disk; `nil` while its cluster is fixed.
+    /// The encoded membership record, which lists the members of the cluster.
+    ///
+    /// This module does not interpret the bytes. The value is `nil` until the cluster records its
+    /// members.
     package internal(set) var record: [UInt8]?
 
-    /// The peer's memory of the others; empty if the peer never heard a leader.
+    /// What the peer remembers about the other peers, as saved in the file `peers`.
+    ///
+    /// The value is empty if the peer has never heard from a leader.
     package var memory: ClusterMemory { peersFile.newest.memory }
 
-    /// Whether the disk had no room for the log when the last change was saved.
+    /// Whether the last save failed because the disk had no space for the log.
     ///
-    /// The rest of the change is on the disk, and the whole change can be saved again.
+    /// Everything in that change except the log is on the disk, and it is safe to save the whole
+    /// change again.
     package private(set) var isFull = false
 
-    /// Why nothing can be saved at present; the last change can be saved again later.
+    /// The temporary problem that prevents all saves, such as a read-only file system or a moved
+    /// directory.
+    ///
+    /// The value is `nil` if saving is possible. A change that failed for this reason can be saved
+    /// again later.
     package internal(set) var obstacle: StorageError?
 
-    /// The names of the files that were lost and written anew, until the caller clears them.
+    /// The names of the files that were lost while the peer ran and have been written again.
+    ///
+    /// The caller clears the list when it has reported them.
     package var rewritten: [String] = []
 
-    /// The directory, which stays locked while this value lives.
+    /// The open directory with its path and its owner.
+    ///
+    /// The directory stays locked for as long as this value exists.
     var place: DirectoryOpener<Files>
 
-    /// The directory of the start, whose descriptor stays valid even if it has to be made anew.
+    /// The directory that was opened when the peer started.
+    ///
+    /// It is kept so that its descriptor stays valid even if the directory is deleted and has to be
+    /// recreated.
     let firstDirectory: Files.OpenDirectory
 
     var stateFile: StateFile<OpenFile>
 
-    /// The log; `nil` from a start with a damaged log until there is a new one.
+    /// The open file `log`.
+    ///
+    /// The value is `nil` if the log was damaged when the peer started, until a new log is written.
     var logFile: LogFile<OpenFile>?
 
     var peersFile: PeersFile<Files.OpenDirectory>
 
-    /// The files to write anew, because they are lost or a write to them was denied.
+    /// The files that must be rewritten from memory, because they were lost or a write to them was
+    /// denied.
     var stale: Set<FileName> = []
 
+    /// The error of a write that left the contents of the files unknown, which every later save
+    /// throws again.
     private var failure: StorageError?
 
     init(
-        _ place: DirectoryOpener<Files>, _ record: [UInt8]?, state: StateFile<OpenFile>,
+        _ opener: DirectoryOpener<Files>, _ record: [UInt8]?, state: StateFile<OpenFile>,
         log: LogFile<OpenFile>?,
         damage: StorageError?, repairs: [RepairNote]
     ) {
-        peersFile = PeersFile(in: place.directory, of: place.owner)
-        firstDirectory = place.directory
-        self.place = place
+        peersFile = PeersFile(in: opener.directory, of: opener.owner)
+        firstDirectory = opener.directory
+        self.place = opener
         self.record = record
         self.damage = damage
         self.repairs = repairs
@@ -92,10 +146,13 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         logFile = log
     }
 
-    /// Opens the data directory at this path of a file system, and creates it if it is missing.
+    /// Opens and locks the data directory at this path, and creates it if it does not exist.
     ///
-    /// When this returns, everything that was read is certainly on the disk. But if the caller keeps
-    /// a damaged log, nothing is written (``damage``). A directory without an id gets `newDisk`.
+    /// When this method returns, everything that it has read is guaranteed to be on the disk. If
+    /// the directory has no disk id yet, `newDisk` becomes its id.
+    ///
+    /// A damaged log normally throws an error. If `keepingDamagedLog` is true, the directory is
+    /// opened anyway, nothing is written to it, and ``logDamage`` describes the problem.
     package static func open(
         _ path: String, of owner: Owner, in files: Files, keepingDamagedLog: Bool = false,
         newDisk: UInt64? = nil
@@ -106,38 +163,45 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
     }
 
-    /// Saves everything that a step has to save, and returns when the next start would find it.
+    /// Saves a change of the term, the vote, the snapshot or the log, and waits until the next
+    /// start would find it.
     ///
-    /// - Throws: ``StorageError``, and the same error on every later call, unless ``isFull`` or there
-    /// is an ``obstacle``. Only opening the directory again shows what is on the disk.
+    /// - Throws: ``StorageError``. If ``isFull`` or ``saveBlocker`` is set afterwards, the change
+    ///   can be saved again later. Otherwise every later call throws the same error, and only
+    ///   reopening the directory shows what is on the disk.
     @_specialize(where Files == LocalFiles)
     package mutating func save(_ durableChange: DurableChange) throws(StorageError) {
         if let failure { throw failure }
         isFull = false
         if obstacle != nil { inspect() }
         if let obstacle { throw obstacle }
-        let recorded = stateFile.newest
-        let lackOfRoom: SystemError?
+        let previousRevision = stateFile.newest
+        let spaceError: SystemError?
         do throws(SystemError) {
-            lackOfRoom = try write(durableChange)
+            spaceError = try write(durableChange)
         } catch {
             throw note(error)
         }
-        restoreFiles(afterAppending: stale.isEmpty && stateFile.newest == recorded)
+        restoreFiles(afterAppending: stale.isEmpty && stateFile.newest == previousRevision)
         if let obstacle { throw obstacle }
-        isFull = lackOfRoom != nil
-        if let lackOfRoom { throw .failed(lackOfRoom) }
+        isFull = spaceError != nil
+        if let spaceError { throw .failed(spaceError) }
     }
 
-    /// Saves the peer's memory of the others; after a failure, votes can still be saved.
+    /// Saves what the peer remembers about the other peers in the file `peers`.
+    ///
+    /// A failure here does not prevent votes or entries from being saved.
     package mutating func save(_ memory: ClusterMemory) throws(SystemError) {
         try peersFile.write(memory)
     }
 
-    /// Saves the membership record; after a failure, the disk has the old one or the new one.
+    /// Saves the membership record atomically, so that after a failure the disk has either the old
+    /// record or the new one.
     ///
-    /// - Returns: The path of the copy of the log, which is on the disk before the record is; `nil`
-    ///   unless the log is set aside and has entries.
+    /// If `settingLogAside` is true, the log is first copied to a `log.replaced` file. The copy
+    /// reaches the disk before the record does.
+    ///
+    /// - Returns: The path of the copy, or `nil` if no copy was requested or the log is empty.
     @discardableResult
     package mutating func save(
         record: [UInt8], settingLogAside: Bool = false
@@ -150,7 +214,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         return copy
     }
 
-    /// Notes that a write has failed, so that the contents of the files are unknown.
+    /// Records a failed write, after which the contents of the files are unknown, and returns the
+    /// error to throw.
+    ///
+    /// If access was denied or the process ran out of descriptors, the files are rewritten from
+    /// memory later. Any other failure is permanent.
     private mutating func note(_ error: SystemError) -> StorageError {
         let failure = StorageError.failed(error)
         if error.isDenial || error.isOutOfDescriptors {
@@ -162,30 +230,40 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         return failure
     }
 
-    /// Returns `nil`, or why the disk has no room for the log.
+    /// Writes a change to the files `state` and `log`, in that order.
+    ///
+    /// - Returns: The error if the disk has no space for the log, or `nil` if everything was
+    ///   written.
     private mutating func write(
         _ durableChange: DurableChange
     ) throws(SystemError) -> SystemError? {
         let state = durableChange.state ?? state
         let isDrained = durableChange.isDrained ?? isDrained
-        let span = durableChange.promiseSpan
+        let promiseDuration = durableChange.promiseSpan
         let isPaused = durableChange.isPaused
         let isRepair = damage != nil && durableChange.log != nil
-        if state != self.state || isDrained != self.isDrained || span != nil || isRepair
+        let changesStateFile =
+            state != self.state || isDrained != self.isDrained || promiseDuration != nil
             || isPaused != nil
-        {
+        if changesStateFile || isRepair {
             try stateFile.write(
-                state, isDrained: isDrained, promiseSpan: span, isPaused: isPaused, log: extent)
+                state, isDrained: isDrained, promiseSpan: promiseDuration, isPaused: isPaused,
+                log: extent)
         }
         if isRepair { try setDamagedLogAside() }
-        let lackOfRoom = try writeLog(durableChange)
+        let spaceError = try writeLog(durableChange)
         try promiseLog()
-        return lackOfRoom
+        return spaceError
     }
 
-    /// Returns `nil`, or why the disk has no room for the log.
+    /// Appends the entries of a change to the log file, or writes a new log file if the change
+    /// needs one.
+    ///
+    /// - Returns: The error if the disk has no space for the log, or `nil` if everything was
+    ///   written.
     private mutating func writeLog(_ change: DurableChange) throws(SystemError) -> SystemError? {
-        if logFile?.isOutgrown(by: change) ?? (change.log != nil) {
+        let needsNewFile = logFile?.isOutgrown(by: change) ?? (change.log != nil)
+        if needsNewFile {
             return try replaceLog(with: change.snapshot ?? snapshot, log.saving(change))
         }
         guard let entries = change.log else { return nil }
@@ -193,18 +271,25 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         return try logFile?.append(entries, in: directory)
     }
 
-    /// How much of the log is on the disk, or was there before it was damaged.
+    /// How many bytes of the log are on the disk.
+    ///
+    /// If the log is damaged, this is the extent that was last saved in the file `state`.
     var extent: LogExtent { logFile?.extent ?? stateFile.newest.log }
 
-    /// Saves the size of the log file if its batches have passed the last size that was saved.
+    /// Saves the size of the log file in `state` if the entries now extend beyond the size that was
+    /// last saved.
     ///
-    /// So a file that has lost any acknowledged batch with its tail is shorter than `state` says.
+    /// Every acknowledged entry therefore lies within the saved size. If a truncation removes such
+    /// an entry, the next start notices that the file is shorter than `state` says.
     mutating func promiseLog() throws(SystemError) {
         guard extent.end > stateFile.newest.log.size else { return }
         try stateFile.write(state, isDrained: isDrained, log: extent)
     }
 
-    /// Renames the damaged log; after a crash, the missing log counts as damage too.
+    /// Renames the damaged log to `log.damaged`.
+    ///
+    /// If the peer crashes before it has written a new log, the next start treats the missing log
+    /// as damaged too.
     private mutating func setDamagedLogAside() throws(SystemError) {
         if try place.directory.open(FileName.log.rawValue) != nil {
             try place.directory.rename(FileName.log.rawValue, to: FileName.damagedLog.rawValue)
@@ -213,9 +298,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         damage = nil
     }
 
-    /// Replaces the log file when the new one is on the disk.
+    /// Writes a new log file with this snapshot and log, and renames it over the old file once it
+    /// is on the disk.
     ///
-    /// Returns `nil`, or why there is no room or no descriptor for the new one.
+    /// - Returns: The error if there is no disk space or no file descriptor for the new file, or
+    ///   `nil` if the log was replaced.
     mutating func replaceLog(
         with snapshot: Snapshot?, _ log: Log
     ) throws(SystemError) -> SystemError? {
@@ -227,7 +314,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
                 after: extent.size, of: place.owner, freeBytes: directory.freeBytes)
         } catch {
             guard error.isOutOfSpace || error.isOutOfDescriptors else { throw error }
-            // Nobody reads this file, so it is enough to give its room back.
+            // The partial file is never read, so it is enough to free its space.
             try? directory.open(FileName.log.unfinished)?.truncate(to: 0)
             return error
         }

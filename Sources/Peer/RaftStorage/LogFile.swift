@@ -1,23 +1,31 @@
 import RaftPOSIX
 import Raft
 
-/// How much of the log is on the disk, in bytes, including the files that the present one replaced.
+/// How many bytes of the log are on the disk, including the earlier files that the current file
+/// replaced.
 struct LogExtent: Hashable {
-    /// Where the last batch ends.
+    /// The position at which the last batch ends.
     let end: Int
 
-    /// Where the spare room after it ends.
+    /// The position at which the file ends, including the preallocated zeros after the last batch.
     let size: Int
 }
 
+/// The open file `log`, together with an in-memory copy of the snapshot and the entries that it
+/// holds.
+///
+/// Each change is appended as one `LogBatch` and flushed. The file ends with preallocated zeros,
+/// because a flush is faster if the file does not grow. The snapshot is never modified: to save a
+/// new one, `DataDirectory` writes a new file and renames it over this one.
 struct LogFile<Handle: File> {
     let handle: Handle
     private let layout: LogLayout
     let snapshot: Snapshot?
     private(set) var log: Log
 
-    /// Where the last batch ends, and where the spare room after it ends.
+    /// The offset in the file at which the last batch ends.
     private(set) var size: Int
+    /// The size of the file in bytes, including the preallocated zeros after the last batch.
     private(set) var capacity: Int
 
     private(set) var watch = CutWatch()
@@ -37,9 +45,9 @@ struct LogFile<Handle: File> {
         self.capacity = capacity
     }
 
-    /// Fills an empty file with a snapshot and a log, and returns when they are on the disk.
+    /// Writes a snapshot and a log to an empty file, and waits until they are on the disk.
     ///
-    /// A peer that never had an entry keeps version 1, which earlier programs can read.
+    /// A peer that has never had an entry keeps format version 1, which older releases can read.
     init(
         filling handle: Handle, with snapshot: Snapshot?, _ log: Log, after precedingBytes: Int,
         of owner: Owner, freeBytes: Int?
@@ -47,13 +55,19 @@ struct LogFile<Handle: File> {
         self.handle = handle
         self.snapshot = snapshot
         self.log = log
+        let hasNeverHadEntries = log.last == .zero && precedingBytes <= FileHeader.size
         var bytes: [UInt8]
-        (bytes, layout) =
-            log.last == .zero && precedingBytes <= FileHeader.size
-            ? (LogImage(owner: owner).blank, LogLayout(original: owner))
-            : LogLayout.header(for: snapshot, after: precedingBytes, of: owner)
+        if hasNeverHadEntries {
+            bytes = LogImage(owner: owner).blank
+            layout = LogLayout(original: owner)
+        } else {
+            let header = LogLayout.header(for: snapshot, after: precedingBytes, of: owner)
+            bytes = header.bytes
+            layout = header.layout
+        }
         var written = 0
-        // A snapshot can have 64 MiB, so it is written without a copy.
+        // A snapshot can be as large as 64 MiB, so it is written directly instead of being copied
+        // into `bytes`.
         if let data = snapshot?.data, layout.start > bytes.count {
             try handle.write(bytes, at: 0)
             try handle.write(data, at: bytes.count)
@@ -69,76 +83,89 @@ struct LogFile<Handle: File> {
         try handle.flush()
     }
 
-    /// The spare room after a log, in bytes: a flush is faster if the file does not grow.
+    /// Returns how many bytes to preallocate after a log of this size, because a flush is faster if
+    /// the file does not grow.
     ///
-    /// It takes only a small share of the free bytes, because the next snapshot needs them.
+    /// The result is only a small share of the disk's free space, because the next snapshot needs
+    /// that space.
     private static func room(behind size: Int, _ freeBytes: Int) -> Int {
         max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
     }
 
-    /// From this size on, a batch gains less from written room than the writing costs, in bytes.
+    /// The batch size in bytes from which space is preallocated with `fallocate` instead of by
+    /// writing zeros.
+    ///
+    /// For batches this large, writing the zeros costs more time than it saves.
     private static var largeBatch: Int { 1 << 15 }
 
-    /// Whether this change needs a new file: a file of version 1 has no room for entries, and no
-    /// file has room for a second snapshot.
+    /// Returns whether this change must be saved in a new log file instead of being appended.
+    ///
+    /// A new snapshot always needs a new file. New entries need one if this file has format version
+    /// 1.
     func isOutgrown(by change: DurableChange) -> Bool {
-        change.snapshot != nil || !layout.hasRoom && change.log?.entries.isEmpty == false
+        if change.snapshot != nil { return true }
+        let addsEntries = change.log?.entries.isEmpty == false
+        return addsEntries && !layout.hasRoom
     }
 
-    /// Appends a batch, and returns when it is on the disk.
+    /// Appends a change as one batch, and waits until it is on the disk.
     ///
-    /// - Returns: `nil`, or why the disk has no room for the batch; then the file is as before.
+    /// - Returns: The error if the disk has no space for the batch, in which case the file is left
+    ///   unchanged, or `nil` on success.
     mutating func append(
         _ change: LogChange, in directory: some Directory
     ) throws(SystemError) -> SystemError? {
-        guard !(change.entries.isEmpty && change.start > log.last.index) else { return nil }
+        let changesNothing = change.entries.isEmpty && change.start > log.last.index
+        guard !changesNothing else { return nil }
         let bytes = LogBatch.encode(change, at: size, layout)
         let end = size + bytes.count
-        var extent = end
+        var newFileSize = end
         if layout.hasRoom, end > capacity {
-            // A short log of large batches would otherwise grow with each of them.
-            extent += Self.room(
+            // Take the size of the batch into account too. Otherwise a short log of large batches
+            // would have to grow with every batch.
+            newFileSize += Self.room(
                 behind: max(end, 64 * bytes.count), (directory.freeBytes ?? .max) - bytes.count)
         }
-        var watch = watch
-        defer { self.watch = watch }
+        var detector = watch
+        defer { self.watch = detector }
         do throws(SystemError) {
             if end < capacity {
                 try handle.write(bytes, at: size)
             } else {
-                try watch.around(handle, of: capacity) { () throws(SystemError) in
-                    try grow(to: extent, with: bytes)
+                try detector.around(handle, of: capacity) { () throws(SystemError) in
+                    try grow(to: newFileSize, with: bytes)
                 }
             }
         } catch {
             guard error.isOutOfSpace else { throw error }
-            try watch.around(handle, of: capacity) { () throws(SystemError) in
-                try removeRest(of: extent - size)
+            try detector.around(handle, of: capacity) { () throws(SystemError) in
+                try removeRest(of: newFileSize - size)
             }
             return error
         }
         try handle.flush()
         log.make(change)
-        capacity = max(capacity, extent)
+        capacity = max(capacity, newFileSize)
         size = end
         return nil
     }
 
-    /// Writes a batch, and spare room after it up to this size of the file.
-    private func grow(to extent: Int, with batch: [UInt8]) throws(SystemError) {
-        // Zeros would double what a stream of large batches writes.
-        guard batch.count >= Self.largeBatch, extent > size + batch.count,
-            handle.reserve(upTo: extent)
+    /// Writes a batch, and extends the file to `fileSize` bytes with preallocated space.
+    private func grow(to fileSize: Int, with batch: [UInt8]) throws(SystemError) {
+        // For a stream of large batches, writing zeros would double the amount of data written.
+        guard batch.count >= Self.largeBatch, fileSize > size + batch.count,
+            handle.reserve(upTo: fileSize)
         else {
             var bytes = batch
-            bytes.pad(to: extent - size)
+            bytes.pad(to: fileSize - size)
             return try handle.write(bytes, at: size)
         }
         try handle.write(batch, at: size)
-        try handle.writeSize(extent)
+        try handle.writeSize(fileSize)
     }
 
-    /// Removes what was written of this many bytes, so that a shorter batch can follow.
+    /// Erases whatever a failed write of `count` bytes has left after the last batch, so that a
+    /// shorter batch can follow.
     private func removeRest(of count: Int) throws(SystemError) {
         try handle.truncate(to: capacity)
         try handle.write([UInt8](repeating: 0, count: min(count, capacity - size)), at: size)
@@ -147,8 +174,9 @@ struct LogFile<Handle: File> {
 }
 
 extension File {
-    /// Writes the last zero of a log's spare room, so that the next flush saves the file's size.
+    /// Writes a zero to the last byte of a log's preallocated space, so that the next flush saves
+    /// the size of the file.
     ///
-    /// Many releases of ZFS do not save a size that only `fallocate` has set.
+    /// Many releases of ZFS do not save a size that was only set with `fallocate`.
     func writeSize(_ size: Int) throws(SystemError) { try write([0], at: size - 1) }
 }

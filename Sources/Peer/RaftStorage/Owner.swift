@@ -1,8 +1,11 @@
 package import Raft
 
-/// The peer that owns a data directory, and is named in every file.
+/// The peer to which a data directory belongs, identified by its cluster's name and its id.
+///
+/// The header of every data file names the owner, so that a peer never uses the files of another
+/// peer.
 package struct Owner: Hashable, Sendable, CustomStringConvertible {
-    /// The name of the cluster, from 1 to 64 bytes of UTF-8.
+    /// The name of the cluster, which has 1 to 64 bytes in UTF-8.
     package let cluster: String
 
     package let id: NodeID

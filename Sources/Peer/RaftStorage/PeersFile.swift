@@ -1,16 +1,20 @@
 import RaftPOSIX
 import Raft
 
-/// The file `peers`, which is created when there is something to remember.
+/// The file `peers`, which holds what a peer remembers about the other peers (`ClusterMemory`).
+///
+/// The file helps to detect an outdated cluster file or a disk that was rolled back. No vote or
+/// acknowledged entry depends on it, so it may be missing or damaged. It is created by the first
+/// write.
 struct PeersFile<Folder: Directory> {
     private let directory: Folder
     private let image: PeersImage
     private var handle: Folder.OpenFile?
 
-    /// The last revision that was written.
+    /// The revision of the file that was written last.
     private(set) var newest: PeersImage.Revision
 
-    /// Opens the file in this directory; a file that cannot be read counts as empty.
+    /// Opens the file `peers` in this directory, and treats a missing or unreadable file as empty.
     init(in directory: Folder, of owner: Owner) {
         self.directory = directory
         image = PeersImage(owner: owner)
@@ -19,10 +23,10 @@ struct PeersFile<Folder: Directory> {
         newest = image.newest(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
     }
 
-    /// Writes the memory over the older of the two revisions.
+    /// Writes a new revision over the older of the two revisions in the file.
     ///
-    /// If the set of peers is new, it is on the disk when this returns. Any other change is lost
-    /// only if this machine loses power a moment later.
+    /// The file is flushed only if `flushing` is true or the set of members has changed. Any other
+    /// change is lost only if the machine loses power shortly afterwards.
     mutating func write(_ memory: ClusterMemory, flushing: Bool = false) throws(SystemError) {
         let isNew = handle == nil
         if isNew { handle = try directory.create(FileName.peers.rawValue) }
@@ -35,16 +39,22 @@ struct PeersFile<Folder: Directory> {
     }
 }
 
-/// The file `peers` as bytes: two slots that are written in turn, each with the whole memory.
+/// Encodes and decodes the file `peers`, which has two slots that are written alternately.
+///
+/// Each slot holds a complete `ClusterMemory`.
 struct PeersImage {
-    /// The size of a slot in bytes: a page of its own, so that writing one never touches the other.
+    /// The size of a slot in bytes.
+    ///
+    /// Each slot has its own page, so that writing one slot never touches the other.
     static let slotSize = 4096
 
-    /// The size of everything before the lists, in bytes.
+    /// The size in bytes of the fields that precede the variable-length lists in a slot.
     private static let headSize = FileHeader.size + 40
 
     let owner: Owner
 
+    /// One version of the contents of the file `peers`, with a sequence number that identifies the
+    /// newer of two versions.
     struct Revision: Hashable {
         let sequence: UInt64
         let memory: ClusterMemory
@@ -71,7 +81,7 @@ struct PeersImage {
         return bytes
     }
 
-    /// The newest revision that can be read; `nil` if there is none.
+    /// Returns the newest readable revision in the file, or `nil` if neither slot is readable.
     func newest(in bytes: [UInt8]) -> Revision? {
         let slots = [bytes.prefix(Self.slotSize), bytes.dropFirst(Self.slotSize)]
         return slots.compactMap(revision).max { $0.sequence < $1.sequence }

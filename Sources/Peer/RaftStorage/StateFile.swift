@@ -1,19 +1,24 @@
 import RaftPOSIX
 import Raft
 
+/// The open file `state`, which holds the term and the vote, together with an in-memory copy of its
+/// newest revision.
+///
+/// `StateFileFormat` explains how the file survives crashes and damage.
 struct StateFile<Handle: File> {
     let handle: Handle
     let image: StateImage
 
-    /// The last revision that was written.
+    /// The revision of the file that was written last.
     private(set) var newest: StateRevision
 
     var watch = CutWatch()
 
-    /// Writes a revision over the older of the two, and returns when it is on the disk.
+    /// Writes a new revision over the older of the two revisions in the file, and waits until it is
+    /// on the disk.
     ///
-    /// The revision keeps the span of the promises, unless there is a new one. It takes `newDisk`
-    /// only if it has no disk id yet.
+    /// If `promiseDuration` or `isPaused` is `nil`, the previous value is kept. `newDisk` becomes
+    /// the disk id only if the file does not have an id yet.
     mutating func write(
         _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil,
         isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogExtent
@@ -36,32 +41,46 @@ struct StateFile<Handle: File> {
     }
 }
 
-/// A revision of the file `state`: the term, the vote and the voting rights, saved as a whole.
+/// One version of the contents of the file `state`, which is always saved as a whole.
+///
+/// It consists of the term, the vote, the voting rights, and a few further facts about the peer and
+/// its log.
 struct StateRevision: Hashable {
     static let size = 184
 
-    /// The size of the part that earlier programs read and write; they fill the rest with zeros.
+    /// The size in bytes of the fields that older releases know.
+    ///
+    /// Those releases fill the rest of the revision with zeros.
     private static let originalSize = 160
 
-    /// How many revisions were written before this one.
+    /// The number of revisions that were written before this one.
     var sequence: UInt64
 
     let state: DurableState
     var isDrained = false
     var isPaused = false
 
-    /// For how long the peer's acknowledgements bind it; `nil` if that is unknown.
+    /// How long the peer promises not to help elect another leader each time it acknowledges the
+    /// current leader.
     ///
-    /// An older program writes zeros in its place at each start, so it leaves no wrong span behind.
+    /// The value is `nil` if the duration is unknown. An older release overwrites this field with
+    /// zeros whenever it starts, so it never leaves an outdated duration behind.
     var promiseSpan: Duration?
 
-    /// How many bytes of the log were flushed before; a shorter log has lost acknowledged entries.
+    /// The length in bytes of the log that had been flushed when this revision was written.
+    ///
+    /// A shorter log has lost entries that the peer acknowledged.
     let logEnd: Int
 
-    /// The size of the log with its spare room, as it was flushed; zero from an earlier program.
+    /// The flushed size of the log file in bytes, including its preallocated zeros.
+    ///
+    /// The value is zero if an older release wrote the revision.
     var logSize = 0
 
-    /// The random id of this directory; an older program erases it, and then it is drawn anew.
+    /// The random id of this data directory.
+    ///
+    /// The value is `nil` if no id is saved. An older release erases the id, and a new one is then
+    /// drawn at the next start.
     var disk: UInt64?
 
     var log: LogExtent { LogExtent(end: logEnd, size: max(logEnd, logSize)) }
@@ -75,11 +94,15 @@ struct StateRevision: Hashable {
         bytes.append(number: state.votingRights?.log.term.number ?? 0)
         bytes.append(number: state.votingRights?.log.index.number ?? 0)
         bytes.append(number: UInt64(logEnd))
-        bytes.append(
-            number: UInt16(state.vote == nil ? 0 : 1) | (state.votingRights == nil ? 0 : 2)
-                | (isDrained ? 4 : 0) | (isPaused ? 8 : 0))
+        var flags: UInt16 = 0
+        if state.vote != nil { flags |= 1 }
+        if state.votingRights != nil { flags |= 2 }
+        if isDrained { flags |= 4 }
+        if isPaused { flags |= 8 }
+        bytes.append(number: flags)
         bytes.append(number: UInt16(clamping: promiseSpan?.milliseconds ?? 0))
         bytes.appendChecksum()
+        // Each of these two fields has its own checksum. Older releases fill them with zeros.
         for number in [UInt64(logSize), disk ?? 0] {
             var addition: [UInt8] = []
             addition.append(number: number)
@@ -91,7 +114,8 @@ struct StateRevision: Hashable {
 }
 
 extension StateRevision {
-    /// Reads a copy; `nil` if it is damaged, or has a number that no peer can have written.
+    /// Decodes one copy of a revision, and fails if the copy is damaged or contains a number that
+    /// no peer can have written.
     init?(copy: ArraySlice<UInt8>) {
         let additions = [0, 12].map { copy.dropFirst(Self.originalSize + $0).prefix(12) }
         guard copy.count == Self.size, copy.prefix(Self.originalSize).hasValidChecksum,
@@ -116,39 +140,60 @@ extension StateRevision {
                 ? nil : VotingRights(floor: Term(copy.number(at: 120)), log: position))
         isDrained = flags & 4 != 0
         isPaused = flags & 8 != 0
-        let span: UInt16 = copy.number(at: 154)
-        promiseSpan = span == 0 ? nil : .milliseconds(span)
+        let promiseMilliseconds: UInt16 = copy.number(at: 154)
+        promiseSpan = promiseMilliseconds == 0 ? nil : .milliseconds(promiseMilliseconds)
         logEnd = Int(clamping: copy.number(at: 144) as UInt64)
     }
 }
 
-/// The file `state` as bytes: two slots that are written in turn, each with two copies of its
-/// revision.
+/// Encodes and decodes the file `state`, which has two slots that are written alternately, each
+/// with two copies of its revision.
 ///
-/// Because of the two slots, one of them is always whole. The two copies tell damage from an
-/// interrupted write. A sector is written as a whole or not at all, so an interrupted write leaves
-/// each copy either new or old, and never unreadable. A slot without a readable copy was damaged
-/// later, and may have held the newest vote. Nobody can tell then what the peer promised.
+/// Because there are two slots, a write never touches the newest complete revision. The two copies
+/// within a slot distinguish damage from an interrupted write. A disk writes a sector completely or
+/// not at all, so an interrupted write leaves each copy either old or new, but never unreadable. An
+/// unreadable copy must therefore have been damaged later.
+///
+/// Suppose that peer 2 has revision 6 in slot 0, and revision 7 in slot 1 with term 5 and no vote.
+/// To vote for peer 1, it writes revision 8 to both copies in slot 0.
+///
+/// - If the power fails during the write, slot 0 may hold one copy of revision 8 and one of
+///   revision 6. The next start uses the newest readable revision. Whether that is 7 or 8 does not
+///   matter, because the vote has not been sent.
+/// - If the write finishes, the vote is sent, and a bit flips later in one copy, the next start
+///   finds the vote in the other copy.
+/// - If both copies in slot 0 are unreadable, the peer refuses to start, because it cannot know
+///   what it has promised. If it assumed an interrupted write and fell back to revision 7, it could
+///   also vote for peer 3, and term 5 could have two leaders.
 struct StateImage {
-    /// The size of a slot in bytes: a page of its own, so that writing one never touches the other.
+    /// The size of a slot in bytes.
+    ///
+    /// Each slot has its own page, so that writing one slot never touches the other.
     static let slotSize = 4096
 
-    /// The distance between the two copies in a slot, in bytes: each has its own sectors.
+    /// The distance in bytes between the two copies in a slot, which keeps them in different
+    /// sectors.
     static let copySpacing = 2048
 
-    /// The size of the file in bytes, from its creation on: a full disk cannot prevent a vote.
+    /// The size of the file in bytes.
+    ///
+    /// The file has its full size from the moment it is created, so that a full disk cannot prevent
+    /// a vote from being saved.
     static let size = 2 * slotSize
 
     let owner: Owner
 
-    /// The state of a peer that has never run, in both slots.
+    /// The contents of the file `state` for a peer that has never run, with an empty state in both
+    /// slots.
     var blank: [UInt8] {
         [0, 1].flatMap { sequence in
             slot(with: StateRevision(sequence: sequence, state: .empty, logEnd: FileHeader.size))
         }
     }
 
-    /// A whole file with this revision, and with the same contents as the revision before it.
+    /// Encodes a complete file whose newest revision is `revision`.
+    ///
+    /// The other slot gets the same contents under the previous sequence number.
     func file(with revision: StateRevision) -> [UInt8] {
         var earlier = revision
         earlier.sequence -= 1
@@ -164,9 +209,10 @@ struct StateImage {
 
     static func offset(of revision: StateRevision) -> Int { Int(revision.sequence % 2) * slotSize }
 
-    /// The newest revision, and the offsets of the copies that cannot be read.
+    /// Decodes the file, and returns its newest revision and the offsets of any damaged copies.
     ///
-    /// - Throws: ``StorageError`` if a slot has no readable copy, or if it is not this owner's.
+    /// - Throws: ``StorageError`` if the file has the wrong size or belongs to another peer, or if
+    ///   a slot has no readable copy.
     func recover(
         _ bytes: [UInt8], of file: String
     ) throws(StorageError) -> (newest: StateRevision, unreadable: [Int]) {
@@ -192,7 +238,8 @@ struct StateImage {
         return (slots[0].sequence > slots[1].sequence ? slots[0] : slots[1], unreadable)
     }
 
-    /// Whether any readable copy shows that the peer has promised something.
+    /// Returns whether any readable copy has a term, a vote or voting rights, which shows that the
+    /// peer has run before.
     func holdsPromises(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
         for offset in stride(from: 0, to: bytes.count, by: Self.copySpacing) {
             let revision = try readCopy(at: offset, of: bytes, file)

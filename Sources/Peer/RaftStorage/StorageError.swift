@@ -1,31 +1,40 @@
 package import RaftPOSIX
 
-/// Why durable state cannot be read or saved.
+/// An error that prevents a peer from reading or writing its data directory.
 package enum StorageError: Error, Hashable, Sendable {
+    /// A file is missing or corrupt, and `offset` is the byte at which the problem was found.
     case damaged(file: String, offset: Int, Damage)
 
+    /// A file belongs to another peer or to another cluster.
     case foreign(file: String, owner: Owner, expected: Owner)
 
-    /// A later version of this program wrote the file; this program reads the format up to `known`.
+    /// A newer release wrote the file in a format that this program cannot read.
+    ///
+    /// `known` is the latest format version that this program supports.
     case newer(file: String, version: UInt32, known: UInt32)
 
+    /// Another process holds the lock on the data directory.
     case locked(directory: String)
 
-    /// The directory was moved or unmounted while the peer used it.
+    /// The data directory was moved or unmounted while the peer was using it.
     case moved(directory: String)
 
-    /// A system call failed; only reading the data back can tell whether it is on the disk.
+    /// A system call failed.
+    ///
+    /// After a failed write, only reading the data back can show whether it reached the disk.
     case failed(SystemError)
 
+    /// The ways in which a data file can be damaged.
     package enum Damage: Hashable, Sendable {
         case missing
 
+        /// The file has this size in bytes, which is invalid for a file of its kind.
         case size(Int)
 
-        /// The beginning of the file cannot be read.
+        /// The header of the file is unreadable.
         case header
 
-        /// No copy of a revision can be read.
+        /// Both copies of a revision in the file `state` are unreadable.
         case revision
 
         /// The membership record cannot be read.
@@ -34,13 +43,16 @@ package enum StorageError: Error, Hashable, Sendable {
         /// The snapshot of the state machine cannot be read.
         case snapshot
 
-        /// The entries here cannot be read, and a crash alone does not explain it.
+        /// The log entries at the reported offset are unreadable, and an interrupted write does not
+        /// explain it.
         case entries
 
-        /// The entries end here, although they were once flushed up to this later offset.
+        /// The log entries end too early, because they had been flushed up to the byte offset in
+        /// the associated value.
         case endsBefore(Int)
 
-        /// The file ends here, although it was once flushed with this greater size.
+        /// The log file is too short, because it had been flushed with the size in the associated
+        /// value.
         case truncated(from: Int)
     }
 }
@@ -56,10 +68,11 @@ extension StorageError {
 }
 
 extension StorageError: CustomStringConvertible {
-    /// One line with the problem, the place, and the remedy.
+    /// A one-line message that says what the problem is, where it is, and how to fix it.
     package var description: String { "\(problem); \(remedy)" }
 
-    /// The problem and the place.
+    /// The part of the message that says what the problem is and where it is, without advice on
+    /// fixing it.
     package var problem: String {
         switch self {
         case .damaged(let file, let offset, let damage): "\(file), byte \(offset): \(damage)"
@@ -73,7 +86,8 @@ extension StorageError: CustomStringConvertible {
         }
     }
 
-    /// Whether the log is damaged or missing, which the other peers can repair.
+    /// Whether the error means that the file `log` is damaged or missing, which the peer can repair
+    /// with the help of the other peers.
     package var isLogDamage: Bool {
         guard case .damaged(let file, _, _) = self else { return false }
         return file.hasSuffix("/\(FileName.log.rawValue)")
@@ -108,7 +122,7 @@ extension StorageError: CustomStringConvertible {
 }
 
 extension StorageError.Damage: CustomStringConvertible {
-    /// The problem, without the place.
+    /// A description of the damage, without the file name or the offset.
     package var description: String {
         switch self {
         case .missing: "the file is missing"
@@ -125,21 +139,22 @@ extension StorageError.Damage: CustomStringConvertible {
 }
 
 extension SystemError {
-    /// Whether the disk is full, or this user's share of it.
+    /// Whether the disk is full or the user's quota is exhausted.
     var isOutOfSpace: Bool { number == .noSpace || number == .quotaExceeded }
 
-    /// Whether no file can be opened until another one is closed.
+    /// Whether the process or the system has reached its limit of open files.
     var isOutOfDescriptors: Bool {
         number == .tooManyOpenFiles || number == .tooManyOpenFilesInSystem
     }
 
-    /// Whether a person has taken the files or the right to write away, and can give them back.
+    /// Whether the files have been removed or made unwritable, which an operator can undo while the
+    /// peer runs.
     var isDenial: Bool {
         [.readOnlyFileSystem, .notFound, .accessDenied, .notPermitted].contains(number)
     }
 }
 
-/// Runs system calls, and returns their result.
-func asking<Answer>(_ body: () throws(SystemError) -> Answer) throws(StorageError) -> Answer {
+/// Runs `body`, and wraps any `SystemError` that it throws in a `StorageError`.
+func asking<Value>(_ body: () throws(SystemError) -> Value) throws(StorageError) -> Value {
     do { return try body() } catch { throw .failed(error) }
 }

@@ -1,8 +1,12 @@
 import CRaftBytes
 
-/// CRC-32C (Castagnoli), as in RFC 3720, appendix B.4.
+/// Computes the CRC-32C (Castagnoli) checksums of the data files, as specified in RFC 3720,
+/// appendix B.4.
 enum Checksum {
-    /// The remainders of all bytes with 0 to 7 zeros behind them, for 0x1EDC6F41 reversed.
+    /// Eight lookup tables of 256 entries each, for processing eight bytes at a time.
+    ///
+    /// Table `n` holds the remainder of each byte value followed by `n` zero bytes. The polynomial
+    /// is 0x1EDC6F41, with its bits reversed.
     private static let tables: [UInt32] = {
         var tables: [UInt32] = (0..<256).map { (byte: UInt32) -> UInt32 in
             (0..<8).reduce(byte) { (remainder: UInt32, _) -> UInt32 in
@@ -16,7 +20,10 @@ enum Checksum {
         return tables
     }()
 
-    /// The checksum of these bytes, and of those before them, whose checksum is `earlier`.
+    /// Returns the checksum of these bytes.
+    ///
+    /// To continue a checksum over several pieces, pass the checksum of the preceding pieces as
+    /// `earlier`.
     static func of(_ bytes: ArraySlice<UInt8>, after earlier: UInt32 = 0) -> UInt32 {
         var remainder = ~earlier
         let done = unsafe bytes.withUnsafeBufferPointer {
@@ -25,18 +32,20 @@ enum Checksum {
         return portable(of: bytes.dropFirst(done), after: ~remainder)
     }
 
-    /// The same checksum without the processor's instruction.
+    /// Returns the CRC-32C checksum of these bytes without using the processor's CRC instruction.
     ///
-    /// It takes eight bytes at a time, because a peer that starts reads its whole log.
+    /// The loop processes eight bytes at a time for speed, because a peer reads its whole log when
+    /// it starts.
     static func portable(of bytes: ArraySlice<UInt8>, after earlier: UInt32 = 0) -> UInt32 {
         let tables = tables
         var remainder = ~earlier
         var index = bytes.startIndex
         while index + 8 <= bytes.endIndex {
             var next: UInt32 = 0
-            for place in 0..<8 {
-                let before = place < 4 ? UInt8(truncatingIfNeeded: remainder >> (8 * place)) : 0
-                next ^= tables[(7 - place) << 8 | Int(bytes[index + place] ^ before)]
+            for position in 0..<8 {
+                let before =
+                    position < 4 ? UInt8(truncatingIfNeeded: remainder >> (8 * position)) : 0
+                next ^= tables[(7 - position) << 8 | Int(bytes[index + position] ^ before)]
             }
             remainder = next
             index = index + 8

@@ -1,18 +1,23 @@
 import Raft
 
-/// The beginning of every file in a data directory, and of every copy of the revision in `state`.
+/// The first 96 bytes of every file in a data directory, which name the kind of file, its format
+/// version and its owner.
 ///
-/// Its own layout is the same in all versions of the format, so the program can always tell a newer
-/// version from damage (see the article "Data files").
+/// In the file `state`, each copy of a revision begins with its own header. The layout of the
+/// header is the same in all versions of the format, so the program can always distinguish a newer
+/// version from damage. See the article "Data files".
 struct FileHeader {
-    /// The kind of a file, in its first eight bytes.
+    /// The kinds of data file, each with the magic string that fills the first eight bytes of the
+    /// file.
     enum Kind: String {
         case identity = "RAFTIDEN"
         case state = "RAFTSTAT"
         case log = "RAFTLOGS"
         case peers = "RAFTPEER"
 
-        /// The latest version that this program reads; it also reads all earlier ones.
+        /// The latest format version of this kind of file that the program can read.
+        ///
+        /// The program also reads all earlier versions.
         var latestVersion: UInt32 {
             switch self {
             case .state, .peers: 1
@@ -38,29 +43,36 @@ struct FileHeader {
         return bytes
     }
 
-    /// Whether these bytes begin with this file header; false if they are too damaged to tell.
+    /// Returns whether these bytes begin with an intact copy of this header, including its version.
+    ///
+    /// - Throws: ``StorageError`` if the bytes belong to another peer or have a newer format.
     func isWhole(in bytes: ArraySlice<UInt8>, of file: String) throws(StorageError) -> Bool {
         try version(in: bytes, of: file) == version
     }
 
-    /// The version of the format that these bytes begin with; `nil` if they are too damaged to
-    /// tell.
+    /// Reads the format version from the header at the start of these bytes.
     ///
-    /// - Throws: ``StorageError`` if they certainly belong to another peer, or have a newer format.
+    /// - Returns: The version, or `nil` if the header is damaged.
+    /// - Throws: ``StorageError`` if the header is intact but belongs to another peer or has a
+    ///   newer format.
     func version(in bytes: ArraySlice<UInt8>, of file: String) throws(StorageError) -> UInt32? {
         let header = bytes.prefix(Self.size)
         guard header.count == Self.size, header.hasValidChecksum,
-            header.starts(with: kind.rawValue.utf8), let holder = Self.owner(in: header)
+            header.starts(with: kind.rawValue.utf8), let actualOwner = Self.owner(in: header)
         else { return nil }
         let version: UInt32 = header.number(at: 8)
         guard version <= kind.latestVersion else {
             throw .newer(file: file, version: version, known: kind.latestVersion)
         }
         guard version > 0 else { return nil }
-        guard holder == owner else { throw .foreign(file: file, owner: holder, expected: owner) }
+        guard actualOwner == owner else {
+            throw .foreign(file: file, owner: actualOwner, expected: owner)
+        }
         return version
     }
 
+    /// Reads the owner from a header without verifying the checksum, and returns `nil` if the
+    /// cluster name has an invalid length.
     static func owner(in header: ArraySlice<UInt8>) -> Owner? {
         let length: UInt32 = header.number(at: 12)
         guard (1...64).contains(length) else { return nil }
@@ -70,7 +82,8 @@ struct FileHeader {
     }
 }
 
-/// Numbers on the disk are little-endian, of a fixed width, and never aligned.
+/// Helpers for encoding data files, in which all numbers are little-endian, fixed in width, and
+/// unaligned.
 extension [UInt8] {
     mutating func append(number: some FixedWidthInteger & UnsignedInteger) {
         unsafe Swift.withUnsafeBytes(of: number.littleEndian) { unsafe self += $0 }
@@ -82,7 +95,7 @@ extension [UInt8] {
 }
 
 extension ArraySlice<UInt8> {
-    /// The number at this distance from the start.
+    /// Reads the little-endian number that begins `offset` bytes after the start of the slice.
     func number<Number: FixedWidthInteger & UnsignedInteger>(at offset: Int) -> Number {
         let start = startIndex + offset
         return (0..<Number.bitWidth / 8).reduce(0) { number, index in
@@ -90,11 +103,11 @@ extension ArraySlice<UInt8> {
         }
     }
 
-    /// This many bytes, beginning at this distance from the start.
+    /// Returns `count` bytes, beginning `offset` bytes after the start of the slice.
     func bytes(_ offset: Int, count: Int) -> ArraySlice {
         self[(startIndex + offset)..<(startIndex + offset + count)]
     }
 
-    /// Whether the last four bytes are the checksum of all before them.
+    /// Whether the last four bytes are the checksum of all preceding bytes.
     var hasValidChecksum: Bool { count >= 4 && number(at: count - 4) == Checksum.of(dropLast(4)) }
 }

@@ -1,16 +1,24 @@
-/// The greatest sizes and numbers in a data directory; more is damage, whatever the checksums say.
+/// The largest sizes and numbers that are valid in a data directory.
+///
+/// A larger value is treated as damage, even if its checksum is correct.
 enum FormatLimits {
-    /// A term, an index or an id: the greatest number that a datagram can carry.
+    /// The largest valid term, index or id, which is the largest number that a datagram can carry.
     static let number: UInt64 = 1 << 53 - 1
 
-    /// A position in the log, or the number of a revision; sums of these cannot overflow.
+    /// The largest valid byte position in the log, and the largest valid revision number.
+    ///
+    /// The limit is low enough that sums of such numbers cannot overflow.
     static let position: UInt64 = 1 << 61
 
-    /// The file `identity`, in bytes: many times the largest record of the members.
+    /// The largest valid size of the file `identity` in bytes, which is many times the size of the
+    /// largest membership record.
     static let identityBytes = 1 << 20
 
-    /// By how many bytes `log` can be larger than `state` says, after a crash between their writes.
+    /// The number of bytes by which the file `log` may exceed the size that is saved in the file
+    /// `state`.
     ///
-    /// That covers a new file with the largest snapshot, four times as many entries, and one batch.
+    /// The sizes differ if the peer crashed after writing `log` and before writing `state`. The
+    /// limit allows for a new file with the largest snapshot, four times that size in entries, and
+    /// one more batch.
     static let unpromisedLogBytes = 384 << 20
 }

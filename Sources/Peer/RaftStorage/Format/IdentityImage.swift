@@ -1,7 +1,9 @@
-/// The file `identity` as bytes: the owner, and from version 2 on its membership record.
+/// Encodes and decodes the file `identity`, which names the directory's owner and, from version 2
+/// on, holds the membership record.
 ///
-/// Earlier programs take their file for the membership, so they must refuse a directory that has a
-/// record. The version and the record arrive together, with one rename.
+/// Older releases take the membership from the cluster file, so they must refuse a directory that
+/// has a membership record. Version 2 makes them do so. The version and the record are written
+/// together, with a single rename.
 struct IdentityImage {
     let owner: Owner
 
@@ -12,14 +14,15 @@ struct IdentityImage {
         return FileHeader(kind: .identity, owner: owner, version: 2).encoded + body
     }
 
-    /// The size of the file with this record, in bytes.
+    /// Returns the size in bytes of an `identity` file that holds this membership record.
     static func size(with record: [UInt8]?) -> Int {
         FileHeader.size + (record.map { $0.count + 4 } ?? 0)
     }
 
-    /// The record; `nil` if the file has version 1.
+    /// Decodes the membership record from the contents of an `identity` file.
     ///
-    /// - Throws: ``StorageError`` if the file is damaged, or is not this owner's.
+    /// - Returns: The record, or `nil` if the file has version 1, which has no record.
+    /// - Throws: ``StorageError`` if the file is damaged or belongs to another peer.
     func record(in bytes: [UInt8], of file: String) throws(StorageError) -> [UInt8]? {
         let header = FileHeader(kind: .identity, owner: owner)
         guard let version = try header.version(in: bytes[...], of: file) else {

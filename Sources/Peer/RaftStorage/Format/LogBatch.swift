@@ -1,21 +1,31 @@
 import Raft
 
-/// A batch of the file `log`: a change of the log, which takes effect as a whole or not at all.
+/// The unit in which entries are appended to the file `log`.
 ///
-/// A batch is never overwritten: the bytes of a removed entry stay in the file, but a later batch
-/// says that the entry is gone.
+/// A batch holds one change to the log, which takes effect completely or not at all. It consists of
+/// a header and a body with the entries.
+///
+/// A batch is never overwritten. When entries are removed from the log, their bytes stay in the
+/// file, and a later batch replaces everything from their index on.
 struct LogBatch {
     static let headerSize = 32
 
-    /// The size limit of all entries in one batch, in bytes.
+    /// The maximum total size in bytes of the entries in one batch.
     static let bodyLimit = 1 << 26
 
     private static let mark = Array("RAFT".utf8)
 
-    /// The last byte of a batch before spare room: one flipped bit does not make it a zero.
+    /// The last byte of every batch in a file that ends with preallocated zeros.
+    ///
+    /// The last nonzero byte marks the end of the log, and a single flipped bit cannot turn 0xFF
+    /// into zero.
     private static let endMark: UInt8 = 0xFF
 
+    /// The offset in the file at which the header of the batch begins.
     let offset: Int
+    /// The index of the first entry in the batch.
+    ///
+    /// The batch replaces any existing entries from this index on.
     let start: LogIndex
     let bodySize: Int
     private let bodyChecksum: UInt32
@@ -23,7 +33,7 @@ struct LogBatch {
 
     var end: Int { offset + Self.headerSize + bodySize }
 
-    /// Encodes a change as the batch at this offset of a file with this layout.
+    /// Encodes a change as a batch that will be written at `offset` in a file with this layout.
     static func encode(_ change: LogChange, at offset: Int, _ layout: LogLayout) -> [UInt8] {
         var batch = [UInt8](repeating: 0, count: headerSize)
         batch.reserveCapacity(change.entries.reduce(headerSize + 1) { $0 + 12 + $1.command.count })
@@ -45,7 +55,8 @@ struct LogBatch {
         return batch
     }
 
-    /// Reads the header of the batch at this offset; `nil` if there is no whole one.
+    /// Reads the header of the batch at this offset, and fails if there is no complete and intact
+    /// header.
     init?(at offset: Int, of file: [UInt8], _ layout: LogLayout) {
         guard offset + Self.headerSize <= file.count else { return nil }
         let header = file[offset..<(offset + Self.headerSize)]
@@ -60,7 +71,7 @@ struct LogBatch {
         hasEndMark = layout.hasRoom
     }
 
-    /// The entries; `nil` if they are not all there as they were written.
+    /// Decodes the entries of the batch, and returns `nil` if the body is incomplete or damaged.
     func entries(in file: [UInt8]) -> [LogEntry]? {
         guard end <= file.count else { return nil }
         var body = file[(end - bodySize)..<end]
@@ -68,8 +79,8 @@ struct LogBatch {
         if hasEndMark, body.popLast() != Self.endMark { return nil }
         var entries: [LogEntry] = []
         while !body.isEmpty {
-            // An impossible `start` may overflow here. The change is then rejected when it is
-            // applied.
+            // An invalid `firstIndex` may overflow here. Such a batch is rejected later, when it is
+            // applied to the log.
             let index = LogIndex(start.number &+ UInt64(entries.count))
             guard let entry = Self.takeEntry(from: &body, at: index) else { return nil }
             entries.append(entry)
@@ -91,7 +102,10 @@ struct LogBatch {
 }
 
 extension LogBatch {
-    /// Appends the batches of these entries to the bytes of a file.
+    /// Encodes these entries as one or more batches, and appends them to `file`.
+    ///
+    /// `written` is the number of bytes of the file that have already been written and are not part
+    /// of `file`.
     static func append(
         _ entries: [LogEntry], to file: inout [UInt8], after written: Int = 0, _ layout: LogLayout
     ) {
@@ -100,15 +114,15 @@ extension LogBatch {
         }
     }
 
-    /// Splits a log of these entries into changes that fit in one batch each.
+    /// Splits the entries into consecutive changes that each fit in one batch.
     static func changes(making entries: [LogEntry]) -> [LogChange] {
         var changes: [LogChange] = []
         var rest = entries[...]
         while let first = rest.first {
-            var room = bodyLimit
+            var remainingBytes = bodyLimit
             let part = rest.prefix { entry in
-                room -= 12 + entry.command.count
-                return room >= 0
+                remainingBytes -= 12 + entry.command.count
+                return remainingBytes >= 0
             }
             changes.append(LogChange(start: first.index, entries: Array(part)))
             rest = rest.dropFirst(part.count)

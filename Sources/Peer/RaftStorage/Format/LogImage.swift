@@ -1,34 +1,63 @@
 import Raft
 
-/// The file `log` as bytes: its layout, and then the changes of the log in order.
+/// Encodes and decodes the file `log`, which holds a header, a snapshot, and then the changes to
+/// the log in order.
+///
+/// The difficult part is to distinguish a *torn* last batch, whose write was interrupted by a
+/// crash, from a damaged one. A torn batch was never acknowledged, so it can be discarded. A
+/// damaged batch may hold committed entries. A batch counts as torn only if nothing follows it, and
+/// it is either cut short or has a 512-byte sector that is all zeros.
+///
+/// Suppose that peer 2 appends entry 40 as a batch in bytes 1,024 to 2,299, and later finds that
+/// the checksum of this batch is wrong:
+///
+/// - If bytes 1,536 to 2,047 are all zeros, the power failed before this sector reached the disk.
+///   The flush never finished, so peer 2 never acknowledged entry 40. It discards the batch and
+///   starts normally.
+/// - If no sector is all zeros, the write was complete, and the disk has corrupted it since. Leader
+///   1 may have committed entry 40 with only its own copy and that of peer 2. If peer 2 silently
+///   discarded the batch, it could vote for peer 3, which lacks the entry, and a committed entry
+///   would be lost. So the log is reported as damaged.
+/// - If another batch follows at byte 2,300, the log is damaged even if a sector is all zeros,
+///   because a batch is written only after the one before it has been flushed.
 struct LogImage {
-    /// What a crash leaves either old or new, in bytes: the smallest sector that disks have.
+    /// The smallest sector size that disks have, in bytes.
+    ///
+    /// After a crash, each sector has either its old contents or its new contents, never a mixture.
     private static let sectorSize = 512
 
     let owner: Owner
 
-    /// The log of a peer that has never run.
+    /// The contents of the file `log` for a peer that has never run.
     var blank: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
 
-    /// The position at which a copy begins: beyond every length that `state` can promise.
+    /// The byte position at which a `log.replaced` copy claims to begin, which is far beyond any
+    /// length that a real log reaches.
     ///
-    /// So the copy can be opened with any later `state` of its directory, to export the store.
+    /// The copy therefore never looks truncated, and can be opened with any later `state` file of
+    /// its directory in order to export the store.
     private static let copyPosition = 1 << 60
 
-    /// A log as a file without spare room; the same log always has the same bytes.
+    /// Encodes a snapshot and a log as the contents of a `log.replaced` file.
+    ///
+    /// The file has no preallocated zeros, and the same log always produces the same bytes.
     func copy(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
         var (bytes, layout) = LogLayout.encode(snapshot, after: Self.copyPosition, of: owner)
         LogBatch.append(log.entries, to: &bytes, layout)
         return bytes
     }
 
+    /// The snapshot and the entries that were read from a log file, and where in the file they end.
     struct Recovery {
         let layout: LogLayout
         var snapshot: Snapshot?
         var log: Log
+        /// The byte range of the last complete batch, which is empty if the file has no batches.
         var lastBatch: Range<Int>
 
-        /// The size of the file without the spare room at its end, in bytes.
+        /// The size of the file in bytes without the preallocated zeros at its end.
+        ///
+        /// This is greater than `end` if the last write was interrupted.
         let writtenSize: Int
 
         var end: Int { lastBatch.upperBound }
@@ -42,22 +71,24 @@ struct LogImage {
         }
     }
 
-    /// Reads the log up to its last complete batch, but at least the `promised` bytes that were
-    /// flushed.
+    /// Decodes a log file up to its last complete batch, and checks it against the numbers that are
+    /// saved in `state`.
     ///
-    /// The file must also have the `size` that was flushed, because a batch may have been written
-    /// into its spare room since. Both numbers include the files that this one replaced.
+    /// The batches must reach at least `savedEnd`, because that many bytes are known to have been
+    /// flushed. The file must also have at least `savedSize` bytes, because later batches may have
+    /// been written into its preallocated space. Both numbers include the earlier files that this
+    /// file replaced.
     ///
-    /// - Throws: ``StorageError`` if something is unreadable, unless an interrupted last write
-    /// explains it.
+    /// - Throws: ``StorageError`` if the file is too short, or if a part is unreadable and an
+    ///   interrupted last write does not explain it.
     func recover(
         _ bytes: [UInt8], of file: String, promised: Int, size: Int = 0
     ) throws(StorageError) -> Recovery {
         let (layout, snapshot) = try LogLayout.decode(bytes, of: file, for: owner)
-        // The last byte of a batch is never zero, so the zeros after it are spare room.
+        // The last byte of a batch is never zero, so all trailing zeros are preallocated space.
         let writtenSize = layout.hasRoom ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
         let fileSize = bytes.count
-        let leastSize = size - layout.precedingBytes
+        let minimumSize = size - layout.precedingBytes
         let bytes = Array(bytes.prefix(max(writtenSize, layout.start)))
         var recovery = Recovery(layout, snapshot, writtenSize: bytes.count)
         while recovery.end < bytes.count, let batch = try next(after: recovery, bytes, file) {
@@ -69,13 +100,16 @@ struct LogImage {
             throw .damaged(
                 file: file, offset: recovery.end, .endsBefore(promised - layout.precedingBytes))
         }
-        guard fileSize >= leastSize else {
-            throw .damaged(file: file, offset: fileSize, .truncated(from: leastSize))
+        guard fileSize >= minimumSize else {
+            throw .damaged(file: file, offset: fileSize, .truncated(from: minimumSize))
         }
         return recovery
     }
 
-    /// The next batch; `nil` if its write was interrupted.
+    /// Reads the batch that follows those already recovered, and returns `nil` if its write was
+    /// interrupted.
+    ///
+    /// - Throws: ``StorageError`` if the batch is damaged.
     private func next(
         after recovery: Recovery, _ bytes: [UInt8], _ file: String
     ) throws(StorageError) -> (batch: LogBatch, entries: [LogEntry])? {
@@ -89,7 +123,8 @@ struct LogImage {
         return nil
     }
 
-    /// Applies a batch to the log; false if it cannot follow the batches before it.
+    /// Applies a batch to the recovered log, and returns false if its indexes or terms cannot
+    /// follow the earlier batches.
     private func replay(
         _ batch: LogBatch, _ entries: [LogEntry], on recovery: inout Recovery
     ) -> Bool {
@@ -106,14 +141,20 @@ struct LogImage {
 }
 
 extension LogImage {
-    /// Whether the file ends before these entries, or a sector of the last batch never reached the
-    /// disk.
+    /// Returns whether an interrupted write explains why the entries of this batch are unreadable.
+    ///
+    /// That is the case if the file ends before the batch does, or if this is the last batch and
+    /// one of its sectors never reached the disk.
     private func isTorn(_ batch: LogBatch, in bytes: [UInt8]) -> Bool {
         if batch.end > bytes.count { return true }
         return batch.end == bytes.count && hasHole(in: batch.offset..<batch.end, of: bytes)
     }
 
-    /// Whether a crash explains why there is no header here, and no batch after it.
+    /// Returns whether an interrupted write explains why there is no valid batch header at this
+    /// offset.
+    ///
+    /// That is the case if the file ends within the header, or if a sector of the header never
+    /// reached the disk and no valid batch follows.
     private func isHeaderTorn(at offset: Int, in bytes: [UInt8], _ layout: LogLayout) -> Bool {
         let end = offset + LogBatch.headerSize
         guard end <= bytes.count else { return true }
@@ -123,7 +164,9 @@ extension LogImage {
         }
     }
 
-    /// Whether one of the sectors in this range has only zeros, like one that was never written.
+    /// Returns whether any sector in this byte range is all zeros, as if it had never been written.
+    ///
+    /// If the range covers only part of a sector, only that part is checked.
     private func hasHole(in range: Range<Int>, of bytes: [UInt8]) -> Bool {
         let firstSector = range.lowerBound / Self.sectorSize * Self.sectorSize
         let sectors = stride(from: firstSector, to: range.upperBound, by: Self.sectorSize)

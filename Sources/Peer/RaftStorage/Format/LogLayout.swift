@@ -1,28 +1,32 @@
 import Raft
 
-/// The beginning of a file `log`: a file header, and from version 2 on a snapshot.
+/// Describes how a log file is laid out: its format version, where its batches begin, and how their
+/// positions and checksums are computed.
 ///
-/// Version 1 is the log of a cluster that only elects, and earlier programs can read it.
+/// The file begins with a file header, which from version 2 on is followed by a snapshot. A cluster
+/// that only elects leaders and never has an entry keeps version 1, which older releases can read.
 struct LogLayout: Hashable {
-    /// Between the file header and the data of the snapshot, in bytes.
+    /// The size in bytes of the fields between the file header and the snapshot's data.
     static let snapshotHeaderSize = 36
 
     let version: UInt32
 
-    /// The size of the log in the files that this one replaced, in bytes: a position in `state`
-    /// stays valid when the file is replaced.
+    /// The total size in bytes of the earlier log files that this file replaced.
+    ///
+    /// Log positions include these bytes, so that a position that is saved in `state` stays valid
+    /// when the file is replaced.
     let precedingBytes: Int
 
-    /// Where the first batch begins.
+    /// The offset in the file at which the first batch begins.
     let start: Int
 
-    /// The checksum of everything before the data of the snapshot.
+    /// The checksum of everything in the file that precedes the snapshot's data.
     ///
-    /// The checksums of all batches continue from it, so they also cover the owner and the
-    /// snapshot.
+    /// The checksum of each batch header continues from this value, so it also covers the owner of
+    /// the file and the snapshot.
     let seal: UInt32
 
-    /// Whether the file has spare room for more batches at its end, filled with zeros.
+    /// Whether the file ends with zeros that reserve space for further batches.
     var hasRoom: Bool { version > 1 }
 
     init(original owner: Owner) {
@@ -39,7 +43,7 @@ struct LogLayout: Hashable {
         seal = Checksum.of(header)
     }
 
-    /// A file of version 2 with this snapshot, if any, and without batches.
+    /// Encodes a log file of version 2 that has this snapshot, if any, and no batches.
     static func encode(
         _ snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
     ) -> (bytes: [UInt8], layout: LogLayout) {
@@ -47,7 +51,7 @@ struct LogLayout: Hashable {
         return (header + (snapshot?.data ?? []), layout)
     }
 
-    /// The part of such a file before the snapshot's data.
+    /// Encodes the part of a version 2 log file that precedes the snapshot's data.
     static func header(
         for snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
     ) -> (bytes: [UInt8], layout: LogLayout) {
@@ -64,7 +68,7 @@ struct LogLayout: Hashable {
         return (bytes, layout)
     }
 
-    /// The ``precedingBytes`` that the beginning of a file claims, before it is checked.
+    /// Reads `precedingBytes` from the first bytes of a log file, without verifying any checksum.
     static func precedingBytes(in start: [UInt8]) -> Int {
         guard start.count >= FileHeader.size + 8, start[...].number(at: 8) as UInt32 > 1 else {
             return 0
@@ -72,6 +76,7 @@ struct LogLayout: Hashable {
         return Int(clamping: start[...].number(at: FileHeader.size) as UInt64)
     }
 
+    /// Decodes and verifies the header and the snapshot at the beginning of a log file.
     static func decode(
         _ bytes: [UInt8], of file: String, for owner: Owner
     ) throws(StorageError) -> (layout: LogLayout, snapshot: Snapshot?) {

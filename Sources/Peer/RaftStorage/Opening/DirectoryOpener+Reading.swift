@@ -1,10 +1,12 @@
 import RaftPOSIX
 
 extension DirectoryOpener {
-    /// Reads the directory, and makes sure that everything it read is on the disk.
+    /// Reads all files of the data directory, and makes sure that everything it has read is on the
+    /// disk.
     ///
-    /// After a process was killed, or after a flush failed, some bytes can be read but are not on
-    /// the disk. So the last batch is written and flushed again.
+    /// After a process was killed or a flush failed, some bytes may be readable from the page cache
+    /// without being on the disk. The last batch of the log and the state are therefore written and
+    /// flushed again.
     func load(
         isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
     ) throws(StorageError) -> DataDirectory<Files> {
@@ -27,7 +29,8 @@ extension DirectoryOpener {
         try asking { () throws(SystemError) in
             try stateFile.write(
                 newest.state, isDrained: newest.isDrained, newDisk: newDisk, log: logFile.extent)
-            // An interrupted snapshot would keep the room that the next one needs.
+            // A file left by an interrupted snapshot would occupy the space that the next snapshot
+            // needs.
             try directory.remove(FileName.log.unfinished)
         }
         repairs = (isNew ? [.made(directory: path)] : []) + repairs + tornTail(of: recovery)
@@ -35,7 +38,7 @@ extension DirectoryOpener {
             self, record, state: stateFile, log: logFile, damage: nil, repairs: repairs)
     }
 
-    /// Reads the state, and writes nothing.
+    /// Reads the file `state` without writing anything.
     func recoverState() throws(StorageError) -> (file: StateFile<OpenFile>, repairs: [RepairNote]) {
         let state = try existing(.state)
         let image = StateImage(owner: owner)
@@ -46,7 +49,8 @@ extension DirectoryOpener {
         )
     }
 
-    /// Reads the log that this revision of the state promises, and writes nothing.
+    /// Reads the file `log` without writing anything, and checks that it is as long as this
+    /// revision of the state says.
     func recoverLog(
         _ revision: StateRevision
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8], recovery: LogImage.Recovery) {
@@ -56,14 +60,16 @@ extension DirectoryOpener {
         return (log.file, log.bytes, recovery)
     }
 
-    /// Checks that the directory belongs to this owner, and returns its membership record, if any.
+    /// Checks that the directory belongs to the expected peer, and returns its membership record if
+    /// it has one.
     @discardableResult
     func checkIdentity() throws(StorageError) -> [UInt8]? {
         try IdentityImage(owner: owner).record(
             in: existing(.identity).bytes, of: path(of: .identity))
     }
 
-    /// Reads a file that must be there, because the directory has an identity.
+    /// Reads a file that every initialized data directory has, and reports damage if the file is
+    /// missing.
     private func existing(
         _ name: FileName, promised: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8]) {
@@ -73,7 +79,8 @@ extension DirectoryOpener {
         return found
     }
 
-    /// Removes an interrupted write, and writes the last batch again.
+    /// Erases the remains of an interrupted write from the log, and then writes and flushes the
+    /// last complete batch again.
     private func seal(
         _ log: OpenFile, _ bytes: [UInt8], _ recovery: LogImage.Recovery
     ) throws(StorageError) {

@@ -1,7 +1,11 @@
 import RaftPOSIX
 package import Raft
 
-/// A data directory that is being created or read.
+/// Creates the files of a new data directory, or reads those of an existing one.
+///
+/// A value of this type holds the open directory, its path and its owner. `DataDirectory.open`
+/// calls `createFiles()` if the directory has no file `identity`, and then calls `load`. The
+/// resulting `DataDirectory` keeps this value in order to access the directory later.
 struct DirectoryOpener<Files: FileSystem> {
     typealias OpenFile = Files.OpenDirectory.OpenFile
 
@@ -10,7 +14,7 @@ struct DirectoryOpener<Files: FileSystem> {
     let owner: Owner
     let directory: Files.OpenDirectory
 
-    /// Opens and locks the directory at this path, and creates it if it is missing.
+    /// Opens and locks the directory at this path, and creates it if it does not exist.
     init(_ path: String, of owner: Owner, in files: Files) throws(StorageError) {
         try asking { () throws(SystemError) in try Path(path).make(in: files) }
         try self.init(at: path, of: owner, in: files)
@@ -27,13 +31,14 @@ struct DirectoryOpener<Files: FileSystem> {
 
     func path(of name: FileName) -> String { path + ("/" + name.rawValue) }
 
-    /// Opens and reads a file; `nil` if there is no such file.
+    /// Opens a file in the data directory and reads all of it.
     ///
-    /// - Parameters:
-    ///   - name: The file.
-    ///   - promised: For the log, its size as `state` has it.
-    /// - Returns: The open file and its bytes.
-    /// - Throws: ``StorageError``, without reading it, if it is larger than such a file can be.
+    /// When reading the log, pass the size that is saved in `state` as `savedLogSize`. It
+    /// determines how large the file may be.
+    ///
+    /// - Returns: The open file and its contents, or `nil` if the file does not exist.
+    /// - Throws: ``StorageError`` if the file cannot be read. A file that is larger than any valid
+    ///   one is rejected without being loaded.
     func read(
         _ name: FileName, promised: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {
@@ -42,15 +47,16 @@ struct DirectoryOpener<Files: FileSystem> {
         let size = try asking(file.status).size
         if size > FormatLimits.identityBytes {
             let start = try asking { () throws(SystemError) in try file.read(atMost: 4_096) }
-            // A later format may have larger files, and its header says so.
+            // A newer format may allow larger files. Check the header first, so that such a file is
+            // reported as newer and not as damaged.
             if let kind = FileHeader.Kind(
                 rawValue: String(decoding: start.prefix(8), as: UTF8.self))
             {
                 _ = try FileHeader(kind: kind, owner: owner).version(
                     in: start[...], of: path(of: name))
             }
-            let room = max(0, promised - LogLayout.precedingBytes(in: start))
-            guard name == .log, size - room <= FormatLimits.unpromisedLogBytes else {
+            let expectedSize = max(0, promised - LogLayout.precedingBytes(in: start))
+            guard name == .log, size - expectedSize <= FormatLimits.unpromisedLogBytes else {
                 throw .damaged(file: path(of: name), offset: 0, .size(size))
             }
         }
@@ -58,30 +64,38 @@ struct DirectoryOpener<Files: FileSystem> {
     }
 }
 
-/// The files of a data directory.
+/// The names of the files in a data directory.
 enum FileName: String {
-    /// The owner of the directory and its cluster's members; written last when the directory is made.
+    /// The file that names the peer and its cluster, and holds the membership record.
+    ///
+    /// It is written last when a directory is initialized.
     case identity
 
+    /// The file that holds the term and the vote.
     case state
 
+    /// The file that holds the snapshot and the log entries.
     case log
 
-    /// The last log that could not be read, kept for the operator.
+    /// The most recent log that was found damaged, which is kept for the operator.
     case damagedLog = "log.damaged"
 
-    /// A log that a later history has replaced, kept for the operator; further ones have a number.
+    /// A copy of a log that was replaced because the other peers recovered the cluster without this
+    /// peer.
+    ///
+    /// The copy is kept for the operator. Further copies have a number appended to the name.
     case replacedLog = "log.replaced"
 
-    /// The peer's memory of the others; this file may be missing.
+    /// An optional file that holds what the peer remembers about the other peers.
     case peers
 
-    /// The name of the file that replaces this one, until all of it is on the disk.
+    /// The name under which a replacement for this file is written before it is renamed, such as
+    /// `log.new`.
     var unfinished: String { rawValue + ".new" }
 }
 
 extension Directory {
-    /// Writes a file, and returns when its bytes are on the disk.
+    /// Creates a file with these bytes, and waits until they are on the disk.
     func make(_ name: String, of bytes: [UInt8]) throws(SystemError) -> OpenFile {
         let file = try create(name)
         try file.write(bytes, at: 0)
@@ -89,7 +103,8 @@ extension Directory {
         return file
     }
 
-    /// Gives an unfinished file its name, and returns when that is on the disk.
+    /// Renames a temporary file such as `log.new` to its final name, and waits until the rename is
+    /// on the disk.
     func finish(_ name: FileName) throws(SystemError) {
         try rename(name.unfinished, to: name.rawValue)
         try flush()
@@ -99,8 +114,9 @@ extension Directory {
 extension DirectoryOpener {
     /// Creates the files of a new peer.
     ///
-    /// The identity comes last, when everything else is on the disk. So a directory without one
-    /// never promised anything, and after an interruption, the next start simply begins again.
+    /// The file `identity` is written last, when everything else is on the disk. A peer whose
+    /// directory lacks this file has therefore never voted or acknowledged an entry, so after an
+    /// interruption the next start can simply begin again.
     func make() throws(StorageError) {
         try refuseLostIdentity()
         try asking { () throws(SystemError) in
@@ -114,7 +130,10 @@ extension DirectoryOpener {
         }
     }
 
-    /// A directory whose state contains promises had an identity, which was removed.
+    /// Throws an error if a directory without an `identity` file has been used before.
+    ///
+    /// If `state` shows that the peer has taken part in a cluster, somebody has removed `identity`.
+    /// Initializing the directory again would erase the peer's term and vote.
     func refuseLostIdentity() throws(StorageError) {
         guard let state = try read(.state),
             try StateImage(owner: owner).holdsPromises(state.bytes, of: path(of: .state))
@@ -123,12 +142,15 @@ extension DirectoryOpener {
     }
 }
 
+/// The path of a directory, with methods to create the directory and to flush its parents.
 struct Path {
     let text: String
 
     init(_ text: String) { self.text = text }
 
-    /// The directory that contains this one; the root contains itself.
+    /// The path of the parent directory.
+    ///
+    /// The root directory is its own parent.
     var parent: Path {
         let name = text.drop(suffix: "/")
         guard let slash = name.lastIndex(of: "/") else {
@@ -138,7 +160,7 @@ struct Path {
         return Path(parent.isEmpty ? "/" : String(parent))
     }
 
-    /// Creates the directory, and the missing ones above it.
+    /// Creates the directory and any missing parent directories.
     func make(in files: some FileSystem) throws(SystemError) {
         do {
             try files.makeDirectory(text)
@@ -148,10 +170,11 @@ struct Path {
         }
     }
 
-    /// Flushes all directories above this one, so that the names of new directories are on the
-    /// disk.
+    /// Flushes every ancestor of this directory, so that the names of newly created directories are
+    /// on the disk.
     ///
-    /// An earlier start may have created some of them before it was killed.
+    /// All ancestors are flushed, because an earlier start may have created some of them and been
+    /// killed before flushing them.
     func flushParents(in files: some FileSystem) throws(SystemError) {
         var path = self
         while path.parent.text != path.text {
@@ -159,8 +182,8 @@ struct Path {
             do {
                 try files.openDirectory(path.text).flush()
             } catch let error where [.accessDenied, .invalidArgument].contains(error.number) {
-                // This program did not create a directory that it may not read, and some cannot be
-                // flushed, such as one of a read-only image.
+                // If this program may not read a directory, it did not create it. And some
+                // directories cannot be flushed at all, such as those of a read-only image.
                 continue
             }
         }
@@ -168,7 +191,7 @@ struct Path {
 }
 
 extension StringProtocol where SubSequence == Substring {
-    /// The text without this character at its end, however often it occurs there.
+    /// Returns the text with all trailing occurrences of this character removed.
     fileprivate func drop(suffix character: Character) -> Substring {
         var rest = self[...]
         while rest.last == character { rest.removeLast() }
@@ -176,45 +199,51 @@ extension StringProtocol where SubSequence == Substring {
     }
 }
 
-/// Whether a peer uses its data directory.
+/// Whether a data directory is new, has been used before, or is in use right now.
 package enum Occupancy: Hashable, Sendable {
-    /// No peer has run on it.
+    /// No peer has ever run with this directory.
     case blank
-    /// A peer has run on it, but does not run now.
+    /// A peer has run with this directory, but is not running now.
     case idle
-    /// A process of the peer is using it.
+    /// A running process holds the lock on this directory.
     case inUse
 }
 
 extension DataDirectory {
-    /// Checks whether this owner could open the directory at this path, and changes nothing in it.
+    /// Checks whether this peer could open the data directory at this path, without changing
+    /// anything in it.
     ///
-    /// While another process writes there, only the owner can be checked.
+    /// If another process is using the directory, only the owner is checked, because the other
+    /// files may be changing.
     package static func examine(
         _ path: String, of owner: Owner, in files: Files
     ) throws(StorageError) -> Occupancy {
         let opener = try DirectoryOpener(at: path, of: owner, in: files)
-        let isFree = try asking(opener.directory.lock)
+        let didLock = try asking(opener.directory.lock)
         guard try opener.read(.identity) != nil else {
-            if isFree { try opener.refuseLostIdentity() }
-            return isFree ? .blank : .inUse
+            if didLock { try opener.refuseLostIdentity() }
+            return didLock ? .blank : .inUse
         }
         try opener.checkIdentity()
-        guard isFree else { return .inUse }
+        guard didLock else { return .inUse }
         _ = try opener.recoverLog(opener.recoverState().file.newest)
         return .idle
     }
 
-    /// How many bytes the log at this path can take, with those that it has; `nil` if unknown.
+    /// Returns how many bytes the log in this directory could occupy, which is the free disk space
+    /// plus the log's current size.
     ///
-    /// The path may be that of a directory above one that does not exist yet.
+    /// The result is `nil` if the free space is unknown. If the data directory does not exist yet,
+    /// pass the path of an ancestor that does.
     package static func examineRoom(_ path: String, in files: Files) -> Int? {
         guard let free = (try? files.openDirectory(path))?.freeBytes else { return nil }
         let log = try? files.status(of: "\(path)/\(FileName.log.rawValue)")
         return free + (log?.size ?? 0)
     }
 
-    /// The owner of the directory at this path; `nil` if there is none, or if it cannot be read.
+    /// Reads which peer owns the data directory at this path.
+    ///
+    /// The result is `nil` if the directory has no readable `identity` file.
     package static func examineOwner(_ path: String, in files: Files) -> Owner? {
         let file = try? files.openDirectory(path).open(FileName.identity.rawValue)
         guard let header = try? file?.read(atMost: FileHeader.size)[...],
@@ -223,7 +252,9 @@ extension DataDirectory {
         return FileHeader.owner(in: header)
     }
 
-    /// The owner of the directory at this path and its membership record; `nil` if there is none.
+    /// Reads the membership record and the owner of the data directory at this path.
+    ///
+    /// The result is `nil` if the directory has no readable membership record.
     package static func examineRecord(
         _ path: String, in files: Files
     ) -> (owner: Owner, record: [UInt8])? {
@@ -237,7 +268,10 @@ extension DataDirectory {
         return (owner, record)
     }
 
-    /// The owner's memory of the other peers, if the directory has one; another process may use it.
+    /// Reads what the owner of the data directory at this path remembers about the other peers.
+    ///
+    /// The result is empty if there is no readable `peers` file. This method may be called while
+    /// another process is using the directory.
     package static func examineMemory(
         _ path: String, of owner: Owner, in files: Files
     ) -> ClusterMemory {

@@ -1,15 +1,18 @@
-/// A problem that was found and repaired when a data directory was opened; the daemon logs it.
+/// A problem that was found and repaired when a data directory was opened, for the daemon to log.
 package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
-    /// There was no state. The directory is new, and the peer knows nothing.
+    /// No saved state was found, so the directory was initialized and the peer starts empty.
     case made(directory: String)
 
-    /// An interrupted write of entries was removed; the peer had not acknowledged them.
+    /// The remains of an interrupted write were removed from the end of the log.
+    ///
+    /// The peer had not acknowledged those entries.
     case tornTail(file: String, offset: Int, bytes: Int)
 
-    /// One of the two copies of a revision is damaged, and the other one is used.
+    /// One of the two copies of a revision in the file `state` is damaged, so the other copy is
+    /// used.
     case damagedCopy(file: String, offset: Int)
 
-    /// One line with the place and the problem.
+    /// A one-line message that gives the location and the problem.
     package var description: String {
         switch self {
         case .made(let directory): "\(directory): made a new data directory"
