@@ -1,10 +1,15 @@
-/// An address of IPv4 or IPv6 with a port.
+/// An IPv4 or IPv6 address with a port.
 ///
-/// A socket that serves both versions reports an IPv4 address as `::ffff:127.0.0.1`. It is stored
-/// as the IPv4 address. So equal addresses compare as equal, whatever socket they came from.
+/// This is a plain value that makes no system calls, so the modules that contain only decision
+/// logic, and the simulator, can use it too. `RaftPOSIX` extends it with parsing, and converts it
+/// to and from the C structures of the socket API.
+///
+/// A dual-stack socket reports the IPv4 address `127.0.0.1` as `::ffff:127.0.0.1`. Such a mapped
+/// address is stored as the plain IPv4 address, so that the same address compares as equal no
+/// matter which socket it came from.
 @usableFromInline
 package struct SocketAddress: Hashable, Sendable {
-    /// The two versions of the internet protocol.
+    /// The version of the Internet Protocol to which an address belongs.
     @usableFromInline
     package enum Family: Hashable, Sendable {
         case ipv4
@@ -12,26 +17,30 @@ package struct SocketAddress: Hashable, Sendable {
         case ipv6
     }
 
-    /// The bits of the address, without the port.
+    /// An IPv4 or IPv6 address without a port.
     package enum Host: Hashable, Sendable {
-        /// 32 bits, the first byte of the address highest.
+        /// An IPv4 address, whose first byte is the most significant byte of the number.
         case ipv4(UInt32)
 
-        /// 128 bits, the first byte of the address highest, and the interface that a link-local
-        /// address belongs to.
+        /// An IPv6 address, whose first byte is the most significant byte of `high`.
+        ///
+        /// `scope` is the index of the interface to which a link-local address belongs.
         case ipv6(high: UInt64, low: UInt64, scope: UInt32 = 0)
 
-        /// The IPv4 address if this is a mapped one (`::ffff:a.b.c.d`); otherwise the host itself.
+        /// The plain IPv4 address if this is an IPv4-mapped address (`::ffff:a.b.c.d`), and
+        /// otherwise this address unchanged.
         var normalised: Host {
             guard case .ipv6(high: 0, let low, _) = self, low >> 32 == 0xFFFF else { return self }
             return .ipv4(UInt32(truncatingIfNeeded: low))
         }
     }
 
-    /// The address without the port.
+    /// The IP address without the port.
     package let host: Host
 
-    /// The port; 0 asks the system for a free one when it is bound.
+    /// The port number.
+    ///
+    /// Binding a socket to port 0 lets the system choose a free port.
     package let port: UInt16
 
     package init(_ host: Host, port: UInt16) {
@@ -39,7 +48,7 @@ package struct SocketAddress: Hashable, Sendable {
         self.port = port
     }
 
-    /// The version of the internet protocol.
+    /// Whether this is an IPv4 or an IPv6 address.
     package var family: Family {
         switch host {
         case .ipv4: .ipv4
@@ -47,7 +56,8 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Whether only processes on this host can have this address: `127.0.0.0/8` and `::1`.
+    /// Whether this is a loopback address (`127.0.0.0/8` or `::1`), which only processes on the
+    /// same machine can use.
     package var isLoopback: Bool {
         switch host {
         case .ipv4(let bits): bits >> 24 == 127
@@ -55,7 +65,7 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Whether this stands for all interfaces: `0.0.0.0` and `::`.
+    /// Whether this is a wildcard address (`0.0.0.0` or `::`), which stands for all interfaces.
     package var isWildcard: Bool {
         switch host {
         case .ipv4(let bits): bits == 0
@@ -63,7 +73,7 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Whether it stands for a group of machines: `224.0.0.0/4` and `ff00::/8`.
+    /// Whether this is a multicast address (`224.0.0.0/4` or `ff00::/8`).
     package var isMulticast: Bool {
         switch host {
         case .ipv4(let bits): bits >> 28 == 0b1110
@@ -71,25 +81,26 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// Whether it stands for all machines of a network: `255.255.255.255`.
+    /// Whether this is the IPv4 broadcast address `255.255.255.255`.
     package var isBroadcast: Bool { host == .ipv4(.max) }
 
-    /// Whether it is an IPv6 address that means something on one link only: `fe80::/10`.
+    /// Whether this is an IPv6 link-local address (`fe80::/10`), which is valid on only one link.
     package var isLinkLocal: Bool {
         guard case .ipv6(let high, _, _) = host else { return false }
         return high >> 54 == 0x3FA
     }
 
-    /// The interface that a link-local address belongs to; 0 if the address does not say.
+    /// The index of the interface to which a link-local address belongs, or 0 if the address names
+    /// no interface.
     package var scope: UInt32 {
         guard case .ipv6(_, _, let scope) = host else { return 0 }
         return scope
     }
 
-    /// The same host at another port.
+    /// Returns the same IP address with a different port.
     package func withPort(_ port: UInt16) -> SocketAddress { SocketAddress(host, port: port) }
 
-    /// An address of this host alone, which no other host can reach.
+    /// Returns the loopback address of a family (`127.0.0.1` or `::1`) with this port.
     package static func loopback(_ family: Family, port: UInt16) -> SocketAddress {
         switch family {
         case .ipv4: SocketAddress(.ipv4(0x7F00_0001), port: port)
@@ -97,7 +108,10 @@ package struct SocketAddress: Hashable, Sendable {
         }
     }
 
-    /// All interfaces of this host; a socket at IPv6's wildcard address also serves IPv4.
+    /// Returns the wildcard address of a family (`0.0.0.0` or `::`) with this port, which stands
+    /// for all interfaces.
+    ///
+    /// A socket that is bound to the IPv6 wildcard address also serves IPv4.
     package static func wildcard(_ family: Family, port: UInt16) -> SocketAddress {
         switch family {
         case .ipv4: SocketAddress(.ipv4(0), port: port)
@@ -107,7 +121,9 @@ package struct SocketAddress: Hashable, Sendable {
 }
 
 extension SocketAddress: CustomStringConvertible {
-    /// `HOST:PORT`; an IPv6 address is in brackets and as short as RFC 5952 demands.
+    /// The address in the form `HOST:PORT`.
+    ///
+    /// An IPv6 address is enclosed in brackets, and is abbreviated as RFC 5952 requires.
     @usableFromInline package var description: String {
         switch host {
         case .ipv4: "\(hostText):\(port)"
@@ -115,7 +131,7 @@ extension SocketAddress: CustomStringConvertible {
         }
     }
 
-    /// The host alone, without brackets.
+    /// The IP address as text, without brackets or a port.
     package var hostText: String {
         switch host {
         case .ipv4(let bits):
@@ -130,9 +146,12 @@ extension SocketAddress: CustomStringConvertible {
         stride(from: 48, through: 0, by: -16).map { bits >> UInt64($0) & 0xFFFF }
     }
 
-    /// The groups, without the first of the longest runs of zeros.
+    /// Formats the eight 16-bit groups of an IPv6 address, replacing the longest run of two or more
+    /// zero groups with `::`.
+    ///
+    /// If several runs are equally long, the first one is replaced.
     private static func text(_ groups: [UInt64]) -> String {
-        func words(_ groups: some Sequence<UInt64>) -> String {
+        func hexadecimal(_ groups: some Sequence<UInt64>) -> String {
             groups.map { String($0, radix: 16) }.joined(separator: ":")
         }
         var gap = 0..<0
@@ -140,7 +159,8 @@ extension SocketAddress: CustomStringConvertible {
             let length = groups[start...].prefix { $0 == 0 }.count
             if length > max(1, gap.count) { gap = start..<start + length }
         }
-        guard !gap.isEmpty else { return words(groups) }
-        return words(groups[..<gap.lowerBound]) + "::" + words(groups[gap.upperBound...])
+        guard !gap.isEmpty else { return hexadecimal(groups) }
+        return hexadecimal(groups[..<gap.lowerBound]) + "::"
+            + hexadecimal(groups[gap.upperBound...])
     }
 }

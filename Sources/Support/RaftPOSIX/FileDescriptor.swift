@@ -1,69 +1,76 @@
 import Glibc
 
-/// An open descriptor with exactly one owner, closed when that owner is gone.
+/// An open file descriptor that has exactly one owner, and is closed when the value is destroyed.
 package struct FileDescriptor: ~Copyable, Sendable {
-    /// The number that the system knows the descriptor by; valid only while the owner lives.
+    /// The number of the descriptor, which is valid only for as long as this value exists.
     package let rawValue: CInt
 
-    /// Takes ownership of an open descriptor; from now on, no other code may close it.
+    /// Takes ownership of an open descriptor, which no other code may close afterwards.
     package init(owning rawValue: CInt) {
         precondition(rawValue >= 0, "a descriptor is never negative: \(rawValue)")
         self.rawValue = rawValue
     }
 
-    /// Makes a call that opens a descriptor, as `retrying` does, and takes ownership of the result.
+    /// Makes a system call that opens a descriptor, and takes ownership of the result.
+    ///
+    /// Interruptions and errors are handled as in `systemCall`.
     init(
         _ call: String, _ subject: @autoclosure () -> String? = nil, opening: () -> CInt
     ) throws(SystemError) {
         self.init(owning: try retrying(call, subject(), opening))
     }
 
-    /// Takes ownership of a descriptor that this process inherited; `nil` if it is not open.
+    /// Takes ownership of a descriptor that this process inherited from its parent, and fails if
+    /// the descriptor is not open.
     ///
-    /// See ``Launch/inherited``. Programs that this process starts do not inherit it again.
+    /// The descriptor is marked close-on-exec, so that child processes do not inherit it in turn.
+    /// See ``LaunchConfiguration/inheritedDescriptors``.
     package init?(inherited rawValue: CInt) {
         guard fcntl(rawValue, F_SETFD, FD_CLOEXEC) == 0 else { return nil }
         self.init(owning: rawValue)
     }
 
-    /// Never repeated: Linux frees the number even if a signal interrupts the call.
+    /// Closes the descriptor.
+    ///
+    /// The call is never retried, because Linux releases the descriptor even if a signal interrupts
+    /// `close`.
     deinit { _ = close(rawValue) }
 }
 
-/// The result of a read from a stream of bytes.
+/// The result of reading from a pipe, a stream socket or a file.
 package enum StreamRead: Hashable, Sendable {
-    /// At least one byte.
+    /// The read returned these bytes, which are never empty.
     case bytes([UInt8])
 
-    /// No data yet.
+    /// No data is available yet.
     case wouldBlock
 
-    /// The other side is closed.
+    /// The stream has ended, because the other side has closed it.
     case ended
 }
 
-/// The result of a write to a stream of bytes.
+/// The result of writing to a pipe, a stream socket or a file.
 package enum StreamWrite: Hashable, Sendable {
-    /// This many bytes were taken, at least one unless none were offered.
+    /// This many bytes were written, which is at least one unless the input was empty.
     case written(Int)
 
-    /// There is no room for any of them yet.
+    /// Nothing was written, because the stream's buffer is full.
     case wouldBlock
 
-    /// The other side is closed.
+    /// Nothing was written, because the other side has closed the stream.
     case ended
 }
 
 extension FileDescriptor {
-    /// Makes reads and writes block, as programs expect of their streams.
+    /// Switches the descriptor to blocking mode, which programs expect of their standard streams.
     ///
-    /// - Throws: ``SystemError``, which no open descriptor causes.
+    /// - Throws: ``SystemError``, which does not happen for an open descriptor.
     package borrowing func makeBlocking() throws(SystemError) {
         let flags = try retrying("fcntl") { fcntl(rawValue, F_GETFL) }
         try retrying("fcntl") { fcntl(rawValue, F_SETFL, flags & ~O_NONBLOCK) }
     }
 
-    /// Reads the next bytes of the stream, at most this many.
+    /// Reads up to `maximumBytes` bytes from the stream.
     ///
     /// - Throws: ``SystemError``, if the descriptor cannot be read from.
     package borrowing func read(maximumBytes: Int) throws(SystemError) -> StreamRead {
@@ -80,15 +87,15 @@ extension FileDescriptor {
         if result == 0 { return .ended }
         if result > 0 { return .bytes(bytes) }
         if number == .wouldBlock { return .wouldBlock }
-        // A channel ends like this if the other end was closed before it had read everything.
+        // A socket reports this error if the other end was closed before it had read everything.
         if number.rawValue == ECONNRESET { return .ended }
         throw SystemError(call: "read", number: number)
     }
 
     /// Writes as many of the bytes as the stream accepts.
     ///
-    /// Call ``SignalPipe/ignoreBrokenPipes()`` before, or a write to a closed stream ends this
-    /// process.
+    /// Call ``SignalPipe/ignoreBrokenPipes()`` first. Otherwise a write to a closed stream kills
+    /// this process with `SIGPIPE`.
     ///
     /// - Throws: ``SystemError``, if the descriptor cannot be written to.
     package borrowing func write(_ bytes: ArraySlice<UInt8>) throws(SystemError) -> StreamWrite {
@@ -96,7 +103,7 @@ extension FileDescriptor {
     }
 }
 
-/// Writes as many of the bytes as a descriptor accepts, without owning the descriptor.
+/// Makes a single `write` call on a raw descriptor, which may accept only some of the bytes.
 func writeOnce(_ bytes: ArraySlice<UInt8>, to descriptor: CInt) throws(SystemError) -> StreamWrite {
     let count = uninterrupted {
         unsafe bytes.withUnsafeBytes { buffer in

@@ -1,34 +1,35 @@
 import CRaftSystem
 import Glibc
 
-/// A one-way stream of bytes between processes; neither end blocks or is inherited by programs.
+/// A pipe whose two ends are nonblocking, and are not inherited by child processes.
 ///
-/// To give an end to a program, use ``Launch/inherited``. Then close this process's own copy, or it
-/// will not notice when the program closes its end.
+/// To pass an end to a child process, use ``LaunchConfiguration/inheritedDescriptors``. Then close
+/// this process's copy of that end, or the other end will not notice when the child closes it.
 package struct Pipe: ~Copyable, Sendable {
     private var ends: DescriptorPair
 
-    /// A new pipe with both ends open.
+    /// Creates a pipe with both ends open.
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
         ends = try DescriptorPair("pipe2") { unsafe csystem_pipe(&$0) }
     }
 
-    /// Hands out the end to read from; only once.
+    /// Transfers ownership of the read end to the caller, which can be done only once.
     package mutating func takeReader() -> FileDescriptor { ends.takeFirst() }
 
-    /// Hands out the end to write to; only once.
+    /// Transfers ownership of the write end to the caller, which can be done only once.
     package mutating func takeWriter() -> FileDescriptor { ends.takeSecond() }
 }
 
-/// A two-way stream of bytes between two processes; neither end blocks or is inherited by programs.
+/// A pair of connected Unix domain sockets, which form a two-way byte stream between two processes.
 ///
-/// Data that was written before an end was closed can still be read at the other end.
+/// Both ends are nonblocking, and are not inherited by child processes. Data that was written
+/// before one end was closed can still be read at the other end.
 package struct Channel: ~Copyable, Sendable {
     private var ends: DescriptorPair
 
-    /// A new channel with both ends open.
+    /// Creates a socket pair with both ends open.
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
@@ -38,14 +39,14 @@ package struct Channel: ~Copyable, Sendable {
         }
     }
 
-    /// Hands out one end; only once.
+    /// Transfers ownership of the first socket to the caller, which can be done only once.
     package mutating func takeFirst() -> FileDescriptor { ends.takeFirst() }
 
-    /// Hands out the other end; only once.
+    /// Transfers ownership of the second socket to the caller, which can be done only once.
     package mutating func takeSecond() -> FileDescriptor { ends.takeSecond() }
 }
 
-/// Two descriptors that the system opened in one call.
+/// The two descriptors of a pipe or a socket pair, each of which can be moved out once.
 private struct DescriptorPair: ~Copyable, Sendable {
     private var first: FileDescriptor?
     private var second: FileDescriptor?

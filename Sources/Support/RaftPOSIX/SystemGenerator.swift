@@ -1,9 +1,10 @@
 import CRaftSystem
 
-/// The system's source of randomness.
+/// A random number generator that gets its numbers from the kernel.
 ///
-/// The standard library's generator is an empty value, which has no address as a local variable. The
-/// thread sanitizer then crashes now and then, when generic code passes it on.
+/// It replaces the standard library's `SystemRandomNumberGenerator`, which is an empty value and
+/// therefore has no address as a local variable. The thread sanitizer occasionally crashes when
+/// generic code passes such a value on.
 package struct SystemGenerator: RandomNumberGenerator, Sendable {
     private var last: UInt64 = 0
 

@@ -1,16 +1,16 @@
 import Glibc
 
-/// The reason why the system refused a call: a value of `errno`.
+/// A value of `errno`, which says why a system call failed.
 package struct ErrorNumber: RawRepresentable, Error, Hashable, Sendable, CustomStringConvertible {
-    /// The value of `errno`, above zero.
+    /// The value of `errno`, which is greater than zero.
     package let rawValue: CInt
 
     package init(rawValue: CInt) { self.rawValue = rawValue }
 
-    /// The present `errno` of this thread, which the last failed call has set.
+    /// The current value of this thread's `errno`, as set by the last call that failed.
     static var last: ErrorNumber { ErrorNumber(rawValue: errno) }
 
-    /// The system's own sentence, in English, such as `Address already in use`.
+    /// The system's English message for the error, such as `Address already in use`.
     package var description: String {
         unsafe withUnsafeTemporaryAllocation(of: CChar.self, capacity: 128) { buffer in
             guard let text = buffer.baseAddress,
@@ -21,7 +21,7 @@ package struct ErrorNumber: RawRepresentable, Error, Hashable, Sendable, CustomS
     }
 }
 
-// The errors that callers tell apart; `errno(3)` explains them.
+// The errors that callers need to distinguish. See `errno(3)` for their meanings.
 extension ErrorNumber {
     package static let notPermitted = ErrorNumber(rawValue: EPERM)
     package static let notFound = ErrorNumber(rawValue: ENOENT)

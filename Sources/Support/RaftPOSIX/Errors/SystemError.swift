@@ -1,11 +1,22 @@
 import Glibc
 
-/// A call that the system refused, and why.
+/// The error of a failed system call, with the name of the call and its `errno`.
+///
+/// `RaftPOSIX` wraps all the Linux system calls that the project makes, and its wrappers throw this
+/// error. They share a few conventions:
+///
+/// - A call that is interrupted by a signal is retried, so callers do not see `EINTR`.
+/// - Sockets and pipes are nonblocking, and descriptors are closed on `exec`.
+/// - Each descriptor is owned by a ``FileDescriptor``, which closes it.
+/// - A type that an event loop can wait for has a `descriptor` property to pass to ``Poll``.
+/// - Expected outcomes, such as "no data yet", are returned as values instead of being thrown.
 package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The name of the call, such as `bind`.
+    /// The name of the system call that failed, such as `bind`.
     package let call: String
 
-    /// The address, the path or the option that the call was about, if that helps the reader.
+    /// The address, path or option that was passed to the call.
+    ///
+    /// The value is `nil` if there is nothing that would help the reader of the message.
     package let subject: String?
 
     package let number: ErrorNumber
@@ -16,23 +27,26 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
         self.number = number
     }
 
-    /// The error of this thread's last call; no other call may have changed `errno` since.
+    /// Creates an error from the current value of `errno`.
+    ///
+    /// No other call may have changed `errno` since the call that failed.
     init(call: String, subject: String? = nil) {
         self.init(call: call, subject: subject, number: .last)
     }
 
-    /// One line, such as `bind 127.0.0.1:7001: Address already in use`.
+    /// A one-line message, such as `bind 127.0.0.1:7001: Address already in use`.
     package var description: String {
         guard let subject else { return "\(call): \(number)" }
         return "\(call) \(subject): \(number)"
     }
 }
 
-/// Makes a call that reports failure as −1, and repeats it as long as signals interrupt it.
+/// Makes a system call that reports failure by returning −1, and retries it whenever a signal
+/// interrupts it.
 ///
-/// The subject is computed only if the call fails.
+/// `call` and `subject` go into the error. `subject` is evaluated only if the call fails.
 ///
-/// - Throws: ``SystemError`` for every error except an interruption.
+/// - Throws: ``SystemError`` for every error except `EINTR`.
 @discardableResult
 func retrying<Result: SignedInteger & FixedWidthInteger>(
     _ call: String, _ subject: @autoclosure () -> String? = nil, _ body: () -> Result
@@ -43,7 +57,9 @@ func retrying<Result: SignedInteger & FixedWidthInteger>(
     throw SystemError(call: call, subject: subject(), number: number)
 }
 
-/// Repeats a call as long as signals interrupt it; after −1, `errno` is that of the call.
+/// Repeats a system call until it is not interrupted by a signal, and returns its result.
+///
+/// If the result is −1, `errno` still holds the error of the call.
 func uninterrupted<Result: SignedInteger & FixedWidthInteger>(_ body: () -> Result) -> Result {
     while true {
         let result = body()

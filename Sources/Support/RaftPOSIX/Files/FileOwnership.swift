@@ -9,9 +9,13 @@ package struct FileOwnership: Hashable, Sendable {
 
     package let isSymbolicLink: Bool
 
-    /// Looks at the file that a path leads to, or at a symbolic link itself.
+    /// Reads the owner and the permissions of the file at this path.
     ///
-    /// - Throws: ``SystemError``, if there is no such file or this process may not look for it.
+    /// If `followsLink` is false and the path is a symbolic link, the result describes the link
+    /// itself.
+    ///
+    /// - Throws: ``SystemError``, if the file does not exist or this process may not search its
+    ///   directory.
     package init(of path: String, followsLink: Bool = true) throws(SystemError) {
         var status = stat()
         let flags = followsLink ? 0 : AT_SYMLINK_NOFOLLOW

@@ -1,29 +1,34 @@
-/// The calls that durable state makes to a file system.
+/// The file system operations that a peer needs in order to store its durable state.
 ///
-/// Tests replace it with one that fails or stops at any call, and that forgets everything that was
-/// not flushed.
+/// ``LocalFileSystem`` is the real implementation. Tests substitute one that can fail or crash at
+/// any call, and that then loses everything that was not flushed.
 package protocol FileSystem {
-    /// The directories of this file system.
+    /// The type that represents an open directory of this file system.
     associatedtype OpenDirectory: Directory
 
-    /// Creates this directory unless it exists; its parent must exist.
+    /// Creates a directory unless it already exists.
+    ///
+    /// The parent directory must exist.
     func makeDirectory(_ path: String) throws(SystemError)
 
     func openDirectory(_ path: String) throws(SystemError) -> OpenDirectory
 
-    /// The status of the file or directory at this path; `nil` if there is none.
+    /// Returns the status of the file or directory at this path, or `nil` if it does not exist.
     func status(of path: String) throws(SystemError) -> FileStatus?
 }
 
-/// What the kernel knows about a file or a directory, without reading it.
+/// The identity and the size of a file or directory, as reported by `stat`.
 package struct FileStatus: Hashable, Sendable {
-    /// The numbers of its device and of its inode, which no other file has while it is open.
+    /// The device number and the inode number, which identify the file uniquely for as long as it
+    /// is open.
     package let id: [UInt64]
 
-    /// Its size in bytes.
+    /// The size of the file in bytes.
     package let size: Int
 
-    /// Whether any directory still has an entry for it.
+    /// Whether any directory still has an entry for the file.
+    ///
+    /// The value is false for a file that has been deleted but is still open.
     package let hasName: Bool
 
     package init(id: [UInt64], size: Int, hasName: Bool) {
@@ -33,43 +38,47 @@ package struct FileStatus: Hashable, Sendable {
     }
 }
 
-/// An open directory, closed when the last reference to it is gone.
+/// An open directory, which is closed when the last reference to it is released.
 package protocol Directory {
-    /// The files of this file system.
+    /// The type that represents an open file in this directory.
     associatedtype OpenFile: File
 
-    /// Locks the directory.
+    /// Tries to take an exclusive lock on the directory, without waiting.
     ///
-    /// The system releases the lock when the directory is closed, or when this process ends,
-    /// however it ends.
+    /// The system releases the lock when the directory is closed or the process ends, even if the
+    /// process crashes.
     ///
-    /// - Returns: False if another holder has it.
+    /// - Returns: Whether the lock was taken. The result is false if somebody else holds it.
     func lock() throws(SystemError) -> Bool
 
-    /// Opens an existing file to read and write; `nil` if there is none.
+    /// Opens an existing file for reading and writing, and returns `nil` if the file does not
+    /// exist.
     func open(_ name: String) throws(SystemError) -> OpenFile?
 
-    /// Creates an empty file, or empties the existing one.
+    /// Creates an empty file, or truncates the file if it already exists.
     func create(_ name: String) throws(SystemError) -> OpenFile
 
-    /// Renames a file in one step; a file that has the new name is replaced.
+    /// Renames a file atomically, replacing any file that already has the new name.
     func rename(_ name: String, to newName: String) throws(SystemError)
 
-    /// Removes a file, if there is one.
+    /// Removes a file if it exists.
     func remove(_ name: String) throws(SystemError)
 
     func status() throws(SystemError) -> FileStatus
 
-    /// The free bytes of its file system; `nil` if the system does not report them.
+    /// The free space in bytes on the file system that contains this directory.
+    ///
+    /// The value is `nil` if the system does not report it.
     var freeBytes: Int? { get }
 
-    /// Returns when the entries of the directory are on the disk.
+    /// Waits until the directory's entries are on the disk, so that created, renamed and removed
+    /// files survive a power failure.
     func flush() throws(SystemError)
 }
 
-/// An open file, closed when the last reference to it is gone.
+/// An open file, which is closed when the last reference to it is released.
 package protocol File {
-    /// Reads the file from the start, at most this many bytes.
+    /// Reads up to `limit` bytes from the beginning of the file.
     func read(atMost limit: Int) throws(SystemError) -> [UInt8]
 
     /// Writes all these bytes at this offset, and extends the file if necessary.
@@ -82,14 +91,17 @@ package protocol File {
     /// Truncates the file to this size.
     func truncate(to size: Int) throws(SystemError)
 
-    /// Extends the file by zeros that have their blocks, without writing them; false if it cannot.
+    /// Extends the file to `size` bytes by allocating blocks that read as zeros, without writing
+    /// them.
     ///
-    /// A flush may not save the new size until a write has reached it.
+    /// A flush may not save the new size until a write has reached the new end of the file.
+    ///
+    /// - Returns: Whether the blocks were allocated.
     func reserve(upTo size: Int) -> Bool
 
-    /// Returns when the bytes of the file, and its size, are on the disk.
+    /// Waits until the contents and the size of the file are on the disk.
     ///
-    /// After a failure, the state of the disk is unknown, and a second call would not tell it:
-    /// Linux may have dropped the bytes that it could not write.
+    /// After a failure, the state of the disk is unknown. Calling this method again does not help,
+    /// because Linux may have dropped the bytes that it could not write, and then report success.
     func flush() throws(SystemError)
 }

@@ -1,15 +1,16 @@
 import CRaftSystem
 import Glibc
 
-/// An open file of this host.
+/// An open file on the real file system of this machine.
 package final class LocalFile: File {
     private let descriptor: FileDescriptor
     private let path: String
 
-    /// The most bytes in one write.
+    /// The maximum number of bytes that are passed to a single `pwrite` call.
     ///
-    /// Linux caches a write in one unit (a folio). With units of megabytes, every later flush of a
-    /// few bytes has to examine all of one. With units of a page, large records cost twice the time.
+    /// Linux caches each write in one unit of memory, called a folio. If folios are megabytes
+    /// large, every later flush of a few bytes has to examine a whole folio. If they are as small
+    /// as a page, writing large records takes twice as long.
     private static let unitBytes = 1 << 16
 
     init(_ descriptor: consuming FileDescriptor, path: String) {
@@ -20,10 +21,10 @@ package final class LocalFile: File {
     package func read(atMost limit: Int) throws(SystemError) -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < limit {
-            let room = min(limit - bytes.count, 1 << 16)
-            var part = [UInt8](repeating: 0, count: room)
+            let chunkSize = min(limit - bytes.count, 1 << 16)
+            var part = [UInt8](repeating: 0, count: chunkSize)
             let count = try retrying("pread", path) {
-                unsafe pread(descriptor.rawValue, &part, room, bytes.count)
+                unsafe pread(descriptor.rawValue, &part, chunkSize, bytes.count)
             }
             guard count > 0 else { break }
             bytes += part[..<count]
@@ -34,11 +35,11 @@ package final class LocalFile: File {
     package func write(_ bytes: [UInt8], at offset: Int) throws(SystemError) {
         var rest = bytes[...]
         while !rest.isEmpty {
-            let place = offset + bytes.count - rest.count
-            let part = rest.prefix(Self.unitBytes - place % Self.unitBytes)
-            let written = try writePart(part, at: place)
-            // Linux never writes 0 bytes of several; on a file system that did, this loop would not
-            // end.
+            let position = offset + bytes.count - rest.count
+            let part = rest.prefix(Self.unitBytes - position % Self.unitBytes)
+            let written = try writePart(part, at: position)
+            // Linux never reports that it wrote 0 bytes of a nonempty buffer. If a file system did,
+            // this loop would never end.
             guard written > 0 else {
                 throw SystemError(call: "pwrite", subject: path, number: .inputOutput)
             }
@@ -56,9 +57,9 @@ package final class LocalFile: File {
         try retrying("ftruncate", path) { ftruncate(descriptor.rawValue, size) }
     }
 
-    /// Returns when the bytes of the file, and its size, are on the disk.
+    /// Waits until the contents and the size of the file are on the disk.
     ///
-    /// `fdatasync` also flushes a change of the size, but not the times of the file.
+    /// This method uses `fdatasync`, which saves a changed size but not the file's timestamps.
     package func flush() throws(SystemError) {
         try retrying("fdatasync", path) { fdatasync(descriptor.rawValue) }
     }

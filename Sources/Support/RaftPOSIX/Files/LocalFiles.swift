@@ -1,11 +1,11 @@
 import CRaftSystem
 import Glibc
 
-/// The file system of this host.
+/// The real file system of this machine, as opposed to the simulated one that tests use.
 package struct LocalFiles: FileSystem {
     package init() {}
 
-    /// Creates this directory, which only this user may enter.
+    /// Creates a directory that only the current user can access, unless it already exists.
     package func makeDirectory(_ path: String) throws(SystemError) {
         do {
             try retrying("mkdir", path) { unsafe mkdir(path.systemString, S_IRWXU) }
@@ -34,7 +34,10 @@ package struct LocalFiles: FileSystem {
     }
 }
 
-/// An open directory of this host; its files are opened relative to it, even after it is moved.
+/// An open directory on the real file system of this machine.
+///
+/// Files are opened relative to the directory's descriptor, so they are found even after the
+/// directory has been moved.
 package final class LocalDirectory: Directory {
     private let descriptor: FileDescriptor
     private let path: String
@@ -44,10 +47,11 @@ package final class LocalDirectory: Directory {
         self.path = path
     }
 
-    /// The descriptor that ``lock()`` locks.
+    /// The file descriptor on which ``lock()`` takes the lock.
     package var lockDescriptor: CInt { descriptor.rawValue }
 
-    /// Takes the lock with `flock`, which needs no file that a crash could leave behind.
+    /// Tries to lock the directory with `flock`, which needs no lock file that a crash could leave
+    /// behind.
     package func lock() throws(SystemError) -> Bool {
         do {
             try retrying("flock", path) { flock(descriptor.rawValue, LOCK_EX | LOCK_NB) }
@@ -65,7 +69,7 @@ package final class LocalDirectory: Directory {
         }
     }
 
-    /// Creates an empty file, which only this user may read.
+    /// Creates an empty file that only the current user can read and write.
     package func create(_ name: String) throws(SystemError) -> LocalFile {
         try open(name, O_RDWR | O_CREAT | O_TRUNC)
     }
@@ -88,14 +92,17 @@ package final class LocalDirectory: Directory {
         try FileStatus(of: descriptor.rawValue, at: path)
     }
 
-    /// The free bytes that every user may take; a file system without a limit reports no blocks.
+    /// The free space in bytes that is available to unprivileged users.
+    ///
+    /// The value is `nil` if it is unknown, as on a file system without a size limit, which reports
+    /// zero blocks.
     package var freeBytes: Int? {
         var status = statvfs()
         guard unsafe fstatvfs(descriptor.rawValue, &status) == 0, status.f_blocks > 0 else {
             return nil
         }
-        let (bytes, isTooMany) = status.f_bavail.multipliedReportingOverflow(by: status.f_frsize)
-        return isTooMany ? nil : Int(exactly: bytes)
+        let (bytes, overflow) = status.f_bavail.multipliedReportingOverflow(by: status.f_frsize)
+        return overflow ? nil : Int(exactly: bytes)
     }
 
     package func flush() throws(SystemError) {

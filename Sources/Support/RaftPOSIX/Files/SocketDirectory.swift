@@ -1,20 +1,22 @@
 import Glibc
 
-/// A directory for the sockets of one process, with a short path that every user can pass through.
+/// A directory that holds the Unix domain sockets of one process.
+///
+/// Its path is short enough for socket addresses, and every user may traverse it in order to
+/// connect.
 package struct SocketDirectory: Hashable, Sendable {
     package let path: String
 
-    /// The most bytes in the name of a socket in this directory.
+    /// The maximum length in bytes of the name of a socket in this directory.
     package static let longestName = 20
 
     package init(existing path: String) { self.path = path }
 
-    /// Creates the directory in the first suitable parent; `nil` if there is none.
+    /// Creates the directory in the first suitable parent, and fails if no parent is suitable.
     ///
-    /// Sockets that an earlier process has left there are removed. A parent is unsuitable if the
-    /// paths of the sockets would be too long.
-    ///
-    /// The name must be the same after a restart, and unique on this machine.
+    /// A parent is unsuitable if the directory cannot be created in it, or if the paths of the
+    /// sockets would be too long. Any sockets that an earlier process left in the directory are
+    /// removed, so `name` must be unique on this machine, and must stay the same after a restart.
     package init?(named name: String, in parents: [String]) {
         for parent in parents {
             let path = "\(parent)/\(name)"
@@ -28,23 +30,27 @@ package struct SocketDirectory: Hashable, Sendable {
         return nil
     }
 
-    /// Whether the directory exists, and is this user's.
+    /// Whether the path is a real directory that belongs to the current user.
     ///
-    /// Another user may have created it in `/tmp`, or a link in its place.
+    /// In a shared parent such as `/tmp`, another user could have created a directory or a symbolic
+    /// link with this name.
     package var isIntact: Bool {
         var status = stat()
         return unsafe lstat(path.systemString, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
             && status.st_uid == geteuid()
     }
 
-    /// Creates the directory, unless it is intact.
+    /// Creates the directory unless the current user already owns it, and lets every user traverse
+    /// it.
     private func make() throws(SystemError) {
-        guard unsafe mkdir(path.systemString, 0o711) == 0 || errno == EEXIST && isIntact,
-            unsafe chmod(path.systemString, 0o711) == 0
-        else { throw SystemError(call: "mkdir", subject: path) }
+        let wasCreated = unsafe mkdir(path.systemString, 0o711) == 0
+        let isUsable = wasCreated || (errno == EEXIST && isIntact)
+        guard isUsable, unsafe chmod(path.systemString, 0o711) == 0 else {
+            throw SystemError(call: "mkdir", subject: path)
+        }
     }
 
-    /// Creates the directory again if it was removed, and its parent as well.
+    /// Recreates the directory, and its parent if necessary, after somebody has removed it.
     package func restore() throws(SystemError) {
         guard !isIntact else { return }
         let parent = SocketDirectory(
@@ -64,7 +70,10 @@ package struct SocketDirectory: Hashable, Sendable {
         _ = unsafe rmdir(path.systemString)
     }
 
-    /// A name for the directory, from the identity of an open file: unique while the file exists.
+    /// Returns a directory name that is made of the program's name and the device and inode numbers
+    /// of an open file.
+    ///
+    /// The name is unique on this machine for as long as that file exists.
     package static func name(for descriptor: CInt, of program: String) -> String {
         var status = stat()
         _ = unsafe fstat(descriptor, &status)

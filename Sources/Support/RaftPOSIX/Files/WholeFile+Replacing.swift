@@ -1,51 +1,55 @@
 import Glibc
 
-// Files that must never be found half written, such as a backup.
+// Atomic writes, for files that must never be seen half written, such as a backup.
 extension WholeFile {
-    /// The most symbolic links that are followed, as in Linux.
+    /// The maximum number of symbolic links to follow in a path, which is the same limit as in
+    /// Linux.
     private static let mostLinks = 40
 
-    /// Replaces the content of a file, whole or not at all, even if the machine crashes.
+    /// Replaces the contents of a file atomically, so that even after a crash the file has either
+    /// its old or its new contents.
     ///
-    /// The file keeps its permissions, and a symbolic link to it stays. A pipe or a device is
-    /// written to as it is.
+    /// The file keeps its permissions. If the path is a symbolic link, the link is kept and its
+    /// target is replaced. A pipe or a device cannot be replaced, so it is simply written to.
     ///
     /// - Throws: ``SystemError``, if the file or its directory cannot be written.
     package static func replace(_ path: String, with bytes: [UInt8]) throws(SystemError) {
         var status = stat()
-        let isThere = unsafe stat(path.systemString, &status) == 0
-        guard !isThere || status.st_mode & S_IFMT == S_IFREG, let target = try target(of: path)
+        let fileExists = unsafe stat(path.systemString, &status) == 0
+        guard !fileExists || status.st_mode & S_IFMT == S_IFREG, let target = try target(of: path)
         else { return try opened(path, O_APPEND).write(all: bytes, to: path) }
-        if isThere { try retrying("access", path) { unsafe access(target.systemString, W_OK) } }
-        let draft = "\(directory(of: target)).raft-\(UInt32.random(in: 0 ... .max)).new"
-        let file = try opened(draft, O_CREAT | O_EXCL, mode: isThere ? 0o600 : 0o666)
-        if isThere {
-            // Only root may give a file away, and some file systems have no permissions.
+        if fileExists { try retrying("access", path) { unsafe access(target.systemString, W_OK) } }
+        let temporaryPath = "\(directory(of: target)).raft-\(UInt32.random(in: 0 ... .max)).new"
+        let file = try opened(temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : 0o666)
+        if fileExists {
+            // Failures are ignored, because only root may change the owner of a file, and some file
+            // systems have no permissions.
             _ = fchown(file.rawValue, status.st_uid, status.st_gid)
             _ = fchmod(file.rawValue, status.st_mode & 0o777)
         }
-        try finish(file, draft, with: bytes, as: target, called: path)
+        try finish(file, temporaryPath, with: bytes, as: target, called: path)
     }
 
-    /// Writes a file of the system, whole or not at all, with these permissions whatever the umask is.
+    /// Writes a system file atomically, with exactly these permissions regardless of the umask.
     ///
-    /// No other user can read the content before it has these permissions. The next call removes what
-    /// an interrupted one has left, so only one process at a time may install a path.
+    /// No other user can read the contents before the permissions are set. Each call removes the
+    /// temporary file that an interrupted call may have left, so only one process at a time may
+    /// install a given path.
     ///
-    /// - Throws: ``SystemError``, if the file cannot be written, or if there is no such group.
+    /// - Throws: ``SystemError``, if the file cannot be written or the group does not exist.
     package static func install(
         _ bytes: [UInt8], at path: String, permissions: UInt32, group: String? = nil
     ) throws(SystemError) {
-        var number: gid_t?
-        if let group { number = try groupNumber(group) }
+        var groupID: gid_t?
+        if let group { groupID = try groupNumber(group) }
         let target = try target(of: path) ?? path
         let directory = directory(of: target)
-        let draft = "\(directory).\(target.dropFirst(directory.count)).new"
-        try remove(draft)
-        let file = try opened(draft, O_CREAT | O_EXCL, mode: 0o600)
-        if let number { try retrying("chown", path) { fchown(file.rawValue, .max, number) } }
+        let temporaryPath = "\(directory).\(target.dropFirst(directory.count)).new"
+        try remove(temporaryPath)
+        let file = try opened(temporaryPath, O_CREAT | O_EXCL, mode: 0o600)
+        if let groupID { try retrying("chown", path) { fchown(file.rawValue, .max, groupID) } }
         try retrying("chmod", path) { fchmod(file.rawValue, permissions) }
-        try finish(file, draft, with: bytes, as: target, called: path)
+        try finish(file, temporaryPath, with: bytes, as: target, called: path)
     }
 
     /// Removes a directory if it is empty.
@@ -60,24 +64,32 @@ extension WholeFile {
         return unsafe entry.pointee.gr_gid
     }
 
-    /// Fills a draft, and puts it in the place of the target.
+    /// Writes and flushes a temporary file, and renames it over the target.
+    ///
+    /// Errors name `path`, which is the path that the caller asked for.
     private static func finish(
-        _ file: borrowing FileDescriptor, _ draft: String, with bytes: [UInt8], as target: String,
+        _ file: borrowing FileDescriptor, _ temporaryPath: String, with bytes: [UInt8],
+        as target: String,
         called path: String
     ) throws(SystemError) {
         do throws(SystemError) {
             try file.write(all: bytes, to: path)
             try retrying("fsync", path) { fsync(file.rawValue) }
-            try retrying("rename", path) { unsafe rename(draft.systemString, target.systemString) }
+            try retrying("rename", path) {
+                unsafe rename(temporaryPath.systemString, target.systemString)
+            }
         } catch {
-            _ = unsafe unlink(draft.systemString)
+            _ = unsafe unlink(temporaryPath.systemString)
             throw error
         }
-        // The file is whole either way, so a directory that cannot be read is no failure.
+        // The file is complete whether or not the rename is flushed, so an unreadable directory is
+        // not an error.
         try? LocalFiles().openDirectory(directory(of: target) + ".").flush()
     }
 
-    /// The path after all symbolic links; `nil` if it names a descriptor, like `/dev/stdout`.
+    /// Follows symbolic links from this path, and returns the path at which they end.
+    ///
+    /// The result is `nil` if the path refers to an open descriptor, as `/dev/stdout` does.
     private static func target(of path: String) throws(SystemError) -> String? {
         var target = path
         for _ in 0...mostLinks {
@@ -91,7 +103,7 @@ extension WholeFile {
         throw SystemError(call: "readlink", subject: path, number: ErrorNumber(rawValue: ELOOP))
     }
 
-    /// The part of a path up to its last slash; empty if it has none.
+    /// Returns the path up to and including its last slash, or an empty string if it has no slash.
     private static func directory(of path: String) -> String {
         path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[..<$0]) + "/" } ?? ""
     }
@@ -106,7 +118,7 @@ extension WholeFile {
 }
 
 extension FileDescriptor {
-    /// Opens a file, or a pipe with a name, for reading.
+    /// Opens a file or a named pipe for reading.
     package init(reading path: String) throws(SystemError) {
         try self.init("open", path) { unsafe open(path.systemString, O_RDONLY | O_CLOEXEC) }
     }

@@ -1,30 +1,31 @@
 import CRaftSystem
 import Glibc
 
-/// A nonblocking socket at a path, for clients on this machine; programs do not inherit it.
+/// A nonblocking Unix domain socket that accepts connections at a path.
 ///
-/// The path is removed with its owner. Every user who can reach the path may connect:
-/// ``LocalClient`` tells which user it is.
+/// The path is removed when this value is destroyed, and child processes do not inherit the socket.
+/// Every user who can reach the path may connect. Use ``UnixSocketClient`` to find out which user
+/// has connected.
 package struct LocalListener: ~Copyable, Sendable {
     private var owner: FileDescriptor
 
     package let path: String
 
-    /// The most bytes in the path of a socket.
+    /// The maximum length in bytes of the path of a Unix domain socket.
     package static let longestPath = 107
 
-    /// The descriptor to wait on: readable when a client has connected.
+    /// The descriptor to poll, which is readable when a client is waiting to be accepted.
     package var descriptor: CInt { owner.rawValue }
 
-    /// Listens at this path; an existing file is removed.
+    /// Listens at this path, and first removes any file that is already there.
     ///
-    /// - Throws: ``SystemError``, if the path is too long or the directory cannot be written to.
+    /// - Throws: ``SystemError``, if the path is too long or the directory is not writable.
     package init(at path: String) throws(SystemError) {
         owner = try Self.listen(at: path)
         self.path = path
     }
 
-    /// Listens at the path again, with another ``descriptor``.
+    /// Replaces the socket with a new one at the same path, which changes ``descriptor``.
     package mutating func listenAgain() throws(SystemError) { owner = try Self.listen(at: path) }
 
     private static func listen(at path: String) throws(SystemError) -> FileDescriptor {
@@ -34,10 +35,11 @@ package struct LocalListener: ~Copyable, Sendable {
 
     deinit { _ = unsafe unlink(path.systemString) }
 
-    /// Accepts the next connection; `nil` if no client is waiting, or if it has left again.
+    /// Accepts the next connection, and returns `nil` if no client is waiting or the client has
+    /// already disconnected.
     ///
-    /// - Throws: ``SystemError``; its number is ``ErrorNumber/tooManyOpenFiles`` if this process
-    ///   has no room for another connection. The client then goes on waiting.
+    /// - Throws: ``SystemError``. Its number is ``ErrorNumber/tooManyOpenFiles`` if this process
+    ///   has no descriptor left for the connection, in which case the client keeps waiting.
     package borrowing func accept() throws(SystemError) -> FileDescriptor? {
         let number = uninterrupted { csystem_accept(owner.rawValue) }
         if number >= 0 { return FileDescriptor(owning: number) }
@@ -48,26 +50,29 @@ package struct LocalListener: ~Copyable, Sendable {
 }
 
 extension FileDescriptor {
-    /// Connects to the socket at this path.
+    /// Connects to the Unix domain socket at this path.
     ///
     /// - Throws: ``SystemError``, if no process listens there.
     package init(connectedTo path: String) throws(SystemError) {
         try self.init("connect", path) { unsafe csystem_connect_at(path.systemString) }
     }
 
-    /// Closes the writing side of a connection; the other end can still send.
+    /// Shuts down the sending direction of a connection, while the other end can still send.
     package borrowing func endWriting() { shutdown(rawValue, CInt(SHUT_WR)) }
 }
 
-/// The process at the other end of a connection within this machine.
+/// The process and the user at the other end of a Unix domain socket, as reported by the kernel.
 package struct LocalClient: Hashable, Sendable {
-    /// The process that has connected; `nil` if this process cannot see it.
+    /// The process that opened the connection.
+    ///
+    /// The value is `nil` if that process is not visible to the current process.
     package let process: ProcessID?
 
-    /// The user of the process when it connected.
+    /// The effective user id that the client had when it connected.
     package let user: UInt32
 
-    /// The client of a connection; `nil` if the connection is not within this machine.
+    /// Identifies the client of a connection, and fails if the connection does not come from this
+    /// machine.
     package init?(of connection: borrowing FileDescriptor) {
         var found = csystem_client()
         guard unsafe csystem_look_at_client(connection.rawValue, &found) == 0 else { return nil }
@@ -75,16 +80,16 @@ package struct LocalClient: Hashable, Sendable {
         user = found.user
     }
 
-    /// Whether the client's user is root, or the user of this process.
+    /// Whether the client runs as root or as the same user as the current process.
     package var isPrivileged: Bool { user == 0 || user == geteuid() }
 
-    /// Whether this process has the right to kill the client.
+    /// Whether the current process has permission to kill the client.
     package var isKillable: Bool { (try? process?.send(number: 0)) != nil }
 
-    /// Whether the client is a descendant of a process.
+    /// Returns whether the client is a descendant of the given process.
     ///
-    /// After the client has ended, another process may get its ID. That process counts only if it
-    /// has the same user.
+    /// After the client has exited, another process may reuse its process ID. Such a process is
+    /// accepted only if it has the same user as the client.
     package func descends(from ancestor: ProcessID) -> Bool {
         guard let process, process.descends(from: ancestor) else { return false }
         return process.users.contains(user)
@@ -92,7 +97,7 @@ package struct LocalClient: Hashable, Sendable {
 }
 
 extension ProcessID {
-    /// The users whose rights the process has: real, effective, saved and that of the file system.
+    /// The real, effective, saved and file system user ids of the process.
     fileprivate var users: [UInt32] {
         let status = (try? WholeFile.text(of: "/proc/\(self)/status")) ?? ""
         let line = status.split(separator: "\n").first { $0.hasPrefix("Uid:") }

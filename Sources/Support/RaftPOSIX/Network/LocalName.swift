@@ -1,20 +1,23 @@
 import Glibc
 
-/// A name that all processes in this machine's network can see, for as long as its owner lives.
+/// A name that is published to all processes in this machine's network namespace for as long as
+/// this value exists.
 ///
-/// It is the address of an abstract socket that accepts no connections. So it needs no directory,
-/// costs no wake-up, and leaves nothing behind after a crash.
+/// The name is the address of an abstract Unix domain socket that accepts no connections. It
+/// therefore needs no directory, never wakes the process, and leaves nothing behind after a crash.
 package struct LocalName: ~Copyable, Sendable {
     private let owner: FileDescriptor
 
-    /// - Throws: ``SystemError``, if the name is taken, or has more than 107 bytes.
+    /// Publishes a name by binding an abstract socket to it.
+    ///
+    /// - Throws: ``SystemError``, if the name is already in use or is longer than 107 bytes.
     package init(_ name: String) throws(SystemError) {
-        let owner = try FileDescriptor("socket") {
+        let opened = try FileDescriptor("socket") {
             socket(AF_UNIX, CInt(bitPattern: SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         }
         let family = unsafe withUnsafeBytes(of: sa_family_t(AF_UNIX)) { unsafe Array($0) }
         let address = family + [0] + Array(name.utf8)
-        let descriptor = owner.rawValue
+        let descriptor = opened.rawValue
         try retrying("bind", name) {
             unsafe address.withUnsafeBytes { bytes in
                 unsafe bind(
@@ -22,10 +25,13 @@ package struct LocalName: ~Copyable, Sendable {
                     socklen_t(address.count))
             }
         }
-        self.owner = owner
+        self.owner = opened
     }
 
-    /// The rest of each name that begins with this prefix; empty if the system does not tell.
+    /// Finds all published names that begin with `prefix`, and returns the part of each that
+    /// follows the prefix.
+    ///
+    /// The result is empty if `/proc/net/unix` cannot be read.
     package static func endings(after prefix: String) -> [String] {
         let table = (try? WholeFile.read("/proc/net/unix", atMost: .max)) ?? []
         let start = Array("@\(prefix)".utf8)

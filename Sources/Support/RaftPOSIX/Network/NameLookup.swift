@@ -1,20 +1,21 @@
 import Glibc
 
-/// Looks up a host's name without blocking this process.
+/// A host name lookup that runs in the background.
 ///
-/// The system's own look-up blocks, for seconds if the name server is down. So it runs on a thread
-/// of its own. If the owner of the look-up is gone by then, the answer is lost and the thread ends.
+/// The system's resolver blocks, and can take seconds if the name server is down, so it runs on its
+/// own thread. If this value is released before the lookup finishes, the result is discarded and
+/// the thread exits.
 package struct NameLookup {
     package typealias Answer = Result<[SocketAddress], ResolveError>
 
     private let worker: Worker<String, Answer>
 
-    /// The descriptor to wait on with ``Poll``: readable when the answer is there.
+    /// The descriptor to wait on with ``Poll``, which is readable when the lookup has finished.
     package var descriptor: CInt { worker.descriptor }
 
-    /// Starts to look up a host's name.
+    /// Starts looking up a host name.
     ///
-    /// - Precondition: ``SignalPipe/ignoreBrokenPipes()`` was called.
+    /// - Precondition: ``SignalPipe/ignoreBrokenPipes()`` has been called.
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
     package init(host: String, port: UInt16) throws(SystemError) {
         worker = try Worker { host in
@@ -23,28 +24,30 @@ package struct NameLookup {
         try worker.give(host)
     }
 
-    /// Takes the answer, which is there once; `nil` while there is none.
+    /// Returns the result of the lookup, or `nil` if the lookup has not finished.
+    ///
+    /// The result is returned only once.
     package func answer() -> Answer? { try? worker.answer() }
 }
 
-/// The error for a host's name that cannot be resolved.
+/// An error that says why a host name could not be resolved.
 package struct ResolveError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The name, as the caller gave it.
+    /// The host name that the caller tried to resolve.
     package let host: String
 
-    /// The system's own sentence, such as `Name or service not known`.
+    /// The resolver's error message, such as `Name or service not known`.
     package let reason: String
 
-    /// One line, such as `peer7.example: Name or service not known`.
+    /// A one-line message, such as `peer7.example: Name or service not known`.
     package var description: String { "\(host): \(reason)" }
 }
 
-/// Resolves a host, given by a name or as a literal, to at least one address.
+/// Resolves a host name or an IP address literal to at least one socket address.
 ///
-/// The addresses are in the system's order of preference, each once. A name may take seconds: use
-/// ``NameLookup`` in a process that must not block.
+/// The addresses are in the system's order of preference, without duplicates. Resolving a name can
+/// take seconds, so use ``NameLookup`` on a thread that must not block.
 ///
-/// - Throws: ``ResolveError``, if there is no such host, or if no name server answers.
+/// - Throws: ``ResolveError``, if the host does not exist or no name server replies.
 package func resolve(host: String, port: UInt16) throws(ResolveError) -> [SocketAddress] {
     if let literal = SocketAddress(host: host, port: port) { return [literal] }
     var hints = unsafe addrinfo()

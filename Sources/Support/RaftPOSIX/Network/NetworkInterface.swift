@@ -8,21 +8,26 @@ package struct NetworkInterface: Hashable, Sendable {
     package let isUp: Bool
     package let hasCarrier: Bool
 
-    /// How often the carrier has come or gone, which reveals a loss between two looks.
+    /// How many times the interface has gained or lost its carrier.
+    ///
+    /// Comparing two readings reveals a loss of the link that began and ended between them.
     let carrierChanges: UInt32
 
-    /// Its Ethernet address; `nil` if its link has no neighbours to tell, as with a tunnel.
+    /// The Ethernet address of the interface.
+    ///
+    /// The value is `nil` if the interface is not Ethernet or does not use ARP, as with a tunnel.
+    /// Such a link has no neighbours to notify of a new IP address.
     package let hardwareAddress: [UInt8]?
 }
 
-/// An address on an interface, and the length of its network's prefix.
+/// An IP address that is assigned to a network interface, with the prefix length of its subnet.
 package struct InterfaceAddress: Hashable, Sendable {
-    /// The address, without a port and without a scope.
+    /// The IP address, without a port or a scope.
     package let address: SocketAddress
     package let prefix: Int
     package let interface: UInt32
 
-    /// Whether the address has no lifetime.
+    /// Whether the address stays until it is removed, instead of expiring after a lifetime.
     package let isPermanent: Bool
 
     package init(_ address: SocketAddress, prefix: Int, on interface: UInt32, isPermanent: Bool) {
@@ -32,7 +37,7 @@ package struct InterfaceAddress: Hashable, Sendable {
         self.isPermanent = isPermanent
     }
 
-    /// Whether another address lies in the network of this one.
+    /// Returns whether `other` lies in the subnet of this address.
     package func networkContains(_ other: SocketAddress) -> Bool {
         guard other.family == address.family else { return false }
         return zip(address.hostBytes, other.hostBytes).enumerated().allSatisfy { index, bytes in
@@ -43,7 +48,7 @@ package struct InterfaceAddress: Hashable, Sendable {
 }
 
 extension SocketAddress {
-    /// The 4 or 16 bytes of the host, in the order of the network.
+    /// The 4 or 16 bytes of the IP address, in network byte order.
     package var hostBytes: [UInt8] {
         func bytes(of bits: some FixedWidthInteger) -> [UInt8] {
             stride(from: bits.bitWidth - 8, through: 0, by: -8).map {
@@ -56,7 +61,8 @@ extension SocketAddress {
         }
     }
 
-    /// The host with these 4 or 16 bytes, at port 0.
+    /// Creates an address with port 0 from the bytes of an IP address, and fails unless there are 4
+    /// or 16 bytes.
     init?(hostBytes bytes: ArraySlice<UInt8>) {
         func bits(_ part: ArraySlice<UInt8>) -> UInt64 { part.reduce(0) { $0 << 8 | UInt64($1) } }
         switch bytes.count {
@@ -67,23 +73,26 @@ extension SocketAddress {
     }
 }
 
-/// Sends and receives Ethernet frames, which needs `CAP_NET_RAW`.
+/// A raw socket that sends and receives Ethernet frames, which requires `CAP_NET_RAW`.
 ///
-/// Keep it open: Linux takes about 10 ms to close such a socket.
+/// Keep the socket open between uses, because Linux takes about 10 ms to close one.
 package final class FrameSocket {
     private let owner: FileDescriptor
 
-    /// The descriptor to wait on with ``Poll``.
+    /// The descriptor to wait on with ``Poll``, which is readable when a frame has arrived.
     package var descriptor: CInt { owner.rawValue }
 
-    /// Opens a socket that receives the frames of an EtherType on an interface; by default, none.
-    package init(receiving kind: UInt16 = 0, on interface: UInt32 = 0) throws(SystemError) {
+    /// Opens a socket that receives the frames of the given EtherType on an interface.
+    ///
+    /// With the default arguments, the socket receives nothing and can only send.
+    package init(receiving etherType: UInt16 = 0, on interface: UInt32 = 0) throws(SystemError) {
         owner = try FileDescriptor("socket", "AF_PACKET") {
-            csystem_frame_socket(CInt(interface), kind)
+            csystem_frame_socket(CInt(interface), etherType)
         }
     }
 
-    /// Sends a frame, which begins with its Ethernet header.
+    /// Sends a frame, which must begin with its Ethernet header, through the interface with this
+    /// index.
     package func send(_ frame: [UInt8], through interface: UInt32) throws(SystemError) {
         precondition(frame.count >= 14, "a frame has a header")
         try retrying("sendto", "AF_PACKET") {
@@ -91,7 +100,7 @@ package final class FrameSocket {
         }
     }
 
-    /// The beginning of the oldest frame; `nil` if there is none.
+    /// Receives the next frame and returns its first 128 bytes, or `nil` if no frame is waiting.
     package func next() -> [UInt8]? {
         guard case .bytes(let frame)? = try? owner.read(maximumBytes: 128) else { return nil }
         return frame

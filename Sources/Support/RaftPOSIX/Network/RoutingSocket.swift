@@ -1,23 +1,29 @@
 import CRaftSystem
 import Glibc
 
-/// Reads the interfaces of this machine, and changes their addresses (`rtnetlink(7)`).
+/// A netlink socket that queries this machine's network interfaces and changes their addresses (see
+/// `rtnetlink(7)`).
 ///
-/// The kernel answers within the call that sends a request, so nothing here waits.
+/// The kernel replies during the system call that sends the request, so no method has to wait.
 package final class RoutingSocket {
     private let owner: FileDescriptor
     private var sequence: UInt32 = 0
 
-    /// The kinds of messages: `NLMSG_ERROR`, `NLMSG_DONE`, and those that begin with `RTM_`.
+    /// The netlink message types in use: `NLMSG_ERROR`, `NLMSG_DONE`, and several that begin with
+    /// `RTM_`.
     private enum Kind: UInt16 {
         case outcome = 2, done = 3
         case getLink = 18, newAddress = 20, deleteAddress = 21, getAddress = 22, newRoute = 24
     }
 
-    /// `NLM_F_REQUEST` with `NLM_F_ACK`, with `NLM_F_DUMP`, or with `NLM_F_CREATE | NLM_F_REPLACE`.
+    /// The flags of a netlink request.
+    ///
+    /// Each case combines `NLM_F_REQUEST` with other flags: `single` with `NLM_F_ACK`, `all` with
+    /// `NLM_F_DUMP`, and `upsert` with `NLM_F_ACK`, `NLM_F_CREATE` and `NLM_F_REPLACE`.
     private enum Mode: UInt16 { case single = 0x005, all = 0x301, upsert = 0x505 }
 
-    /// The attributes of an address (`IFA_`), of a link (`IFLA_`) and of a route (`RTA_`).
+    /// The type numbers of the netlink attributes of addresses (`IFA_`), links (`IFLA_`) and routes
+    /// (`RTA_`).
     private enum Attribute {
         static let address: UInt16 = 1, local: UInt16 = 2, lifetimes: UInt16 = 6
         static let hardwareAddress: UInt16 = 1, name: UInt16 = 3, carrierChanges: UInt16 = 35
@@ -25,17 +31,18 @@ package final class RoutingSocket {
         static let source: UInt16 = 7, expiry: UInt16 = 23
     }
 
-    /// The flags `IFA_F_NODAD` and `IFA_F_PERMANENT` of an address.
+    /// The address flags `IFA_F_NODAD`, which skips duplicate address detection, and
+    /// `IFA_F_PERMANENT`.
     private static let withoutDetection: UInt8 = 0x02, permanent: UInt8 = 0x80
 
-    /// The kernel puts at most this many bytes into one reply.
+    /// The maximum number of bytes that the kernel puts into one reply.
     private static let replyBytes = 32_768
 
     package init() throws(SystemError) {
         owner = try FileDescriptor("socket", "AF_NETLINK") { csystem_routing_socket(false) }
     }
 
-    /// All addresses of a family on this machine.
+    /// Returns all addresses of this family that are assigned to the machine's interfaces.
     package func addresses(_ family: SocketAddress.Family) throws(SystemError) -> [InterfaceAddress]
     {
         let header = [UInt8(family.number), 0, 0, 0, 0, 0, 0, 0]
@@ -43,7 +50,7 @@ package final class RoutingSocket {
             let attributes = body.dropFirst(header.count)
             let bytes =
                 attributes.attribute(Attribute.local) ?? attributes.attribute(Attribute.address)
-            // A kernel without IPv6 answers with the addresses of the other families.
+            // A kernel without IPv6 replies with the addresses of the other families.
             guard body.first == header[0], let address = bytes.flatMap(SocketAddress.init)
             else { return nil }
             return InterfaceAddress(
@@ -52,7 +59,9 @@ package final class RoutingSocket {
         }
     }
 
-    /// The interface with this name, or else with this number; `nil` if there is none.
+    /// Looks up an interface by its name, or by its index if `name` is `nil`.
+    ///
+    /// The result is `nil` if there is no such interface.
     package func interface(
         named name: String?, index: UInt32 = 0
     ) throws(SystemError) -> NetworkInterface? {
@@ -68,7 +77,9 @@ package final class RoutingSocket {
         guard let body else { return nil }
         let attributes = body.dropFirst(header.count)
         let flags = body.number(at: 8) as UInt32
-        let (up, noARP, lowerUp): (UInt32, UInt32, UInt32) = (0x1, 0x80, 0x1_0000)
+        let up: UInt32 = 0x1
+        let noARP: UInt32 = 0x80
+        let lowerUp: UInt32 = 0x1_0000
         let isEthernet = body.number(at: 2) == 1 as UInt16 && flags & noARP == 0
         return NetworkInterface(
             index: body.number(at: 4),
@@ -79,9 +90,11 @@ package final class RoutingSocket {
                 ? attributes.attribute(Attribute.hardwareAddress).map(Array.init) : nil)
     }
 
-    /// Adds an address that the kernel removes after this many seconds, or renews it.
+    /// Adds an address that the kernel removes after `lifetime` seconds, or renews the lifetime if
+    /// the address exists.
     ///
-    /// An IPv6 address works at once, and is never preferred as the source of outgoing traffic.
+    /// An IPv6 address is usable immediately, and is never preferred as the source address of
+    /// outgoing traffic.
     package func add(_ address: InterfaceAddress, forSeconds lifetime: UInt32) throws(SystemError) {
         let isIPv6 = address.address.family == .ipv6
         let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
@@ -89,16 +102,18 @@ package final class RoutingSocket {
         _ = try request(.newAddress, .upsert, body + Self.attribute(Attribute.lifetimes, lifetimes))
     }
 
-    /// Adds a route to the network around an address, or renews it; other routes there go first.
+    /// Adds or renews a route to the subnet that contains this address.
     ///
-    /// The kernel removes an IPv4 route with the address, and an IPv6 route after this many seconds.
+    /// The route has a high metric, so other routes to the same subnet take precedence. The kernel
+    /// removes an IPv4 route together with the address, and an IPv6 route after `lifetime` seconds.
     package func addRoute(
         from address: InterfaceAddress, prefix: Int, forSeconds lifetime: UInt32
     ) throws(SystemError) {
         let family = address.address.family
         let bytes = address.address.hostBytes
         let network = bytes.enumerated().map { $1 & ~(UInt8.max >> max(0, prefix - $0 * 8)) }
-        // With a metric of its own, the route does not replace that of another address.
+        // The metric is derived from the address, so that this route does not replace the route of
+        // another address.
         let metric = bytes.suffix(3).reduce(0x7F as UInt32) { $0 << 8 | UInt32($1) }
         // `RT_TABLE_MAIN`, `RTPROT_STATIC`, `RT_SCOPE_LINK` and `RTN_UNICAST`.
         let header: [UInt8] = [
@@ -112,7 +127,8 @@ package final class RoutingSocket {
         _ = try request(.newRoute, .upsert, header + attributes.flatMap(Self.attribute))
     }
 
-    /// Removes an address, unless it is gone already.
+    /// Removes an address from its interface, and does nothing if the address or the interface no
+    /// longer exists.
     package func remove(_ address: InterfaceAddress) throws(SystemError) {
         do {
             _ = try request(.deleteAddress, .single, Self.body(of: address, flags: 0))
@@ -121,16 +137,17 @@ package final class RoutingSocket {
         }
     }
 
-    /// Whether this process may change addresses, which needs `CAP_NET_ADMIN`.
+    /// Whether this process has permission to change addresses, which requires `CAP_NET_ADMIN`.
     package var mayChangeAddresses: Bool {
-        // No interface has the number 0, and the kernel checks the rights first.
+        // This removal changes nothing, because no interface has index 0. The kernel checks the
+        // permission before it looks for the interface.
         let none = InterfaceAddress(.wildcard(.ipv4, port: 0), prefix: 32, on: 0, isPermanent: true)
         return (try? remove(none)) != nil
     }
 
     private static func body(of address: InterfaceAddress, flags: UInt8) -> [UInt8] {
         let bytes = address.address.hostBytes
-        // An address of this machine alone needs the scope `RT_SCOPE_HOST`.
+        // A loopback address needs the scope `RT_SCOPE_HOST`.
         let scope: UInt8 = address.address.isLoopback ? 254 : 0
         let header = [UInt8(address.address.family.number), UInt8(address.prefix), flags, scope]
         return header + address.interface.hostOrder + attribute(Attribute.local, bytes)
@@ -142,7 +159,7 @@ package final class RoutingSocket {
             + [UInt8](repeating: 0, count: -value.count & 3)
     }
 
-    /// Sends a request, and returns the bodies of its replies.
+    /// Sends a netlink request, and returns the bodies of the kernel's replies.
     private func request(
         _ kind: Kind, _ mode: Mode, _ body: [UInt8]
     ) throws(SystemError) -> [ArraySlice<UInt8>] {
@@ -168,42 +185,49 @@ package final class RoutingSocket {
     }
 }
 
-/// Tells when an interface or an address of this machine has changed.
+/// A netlink socket that becomes readable when a network interface or an address of this machine
+/// changes.
 package final class InterfaceWatch {
     private let owner: FileDescriptor
 
-    /// The descriptor to wait on with ``Poll``: ready after a change.
+    /// The descriptor to wait on with ``Poll``, which is ready after an interface or an address has
+    /// changed.
     package var descriptor: CInt { owner.rawValue }
 
     package init() throws(SystemError) {
         owner = try FileDescriptor("socket", "AF_NETLINK") { csystem_routing_socket(true) }
     }
 
-    /// Forgets the changes so far, or a few dozen of them; an overflow is one more change.
+    /// Reads and discards up to 64 pending change notifications.
     ///
-    /// - Returns: Whether there was a change.
+    /// An overflow of the socket's buffer counts as a change too.
+    ///
+    /// - Returns: Whether there was at least one change.
     @discardableResult package func reset() -> Bool {
-        (0..<64).first { _ in (try? owner.read(maximumBytes: 16)) == .wouldBlock } != 0
+        let changeCount = (0..<64).first { _ in (try? owner.read(maximumBytes: 16)) == .wouldBlock }
+        return changeCount != 0
     }
 }
 
 extension FixedWidthInteger {
-    /// The bytes of the number, in the order of this machine.
+    /// The bytes of the number in host byte order.
     fileprivate var hostOrder: [UInt8] {
         (0..<bitWidth / 8).map { UInt8(truncatingIfNeeded: littleEndian >> ($0 * 8)) }
     }
 }
 
 extension ArraySlice<UInt8> {
-    /// The number at an offset, in the order of this machine; missing bytes count as zero.
+    /// Reads the number at this offset in host byte order, treating bytes beyond the end as zero.
     fileprivate func number<Number: FixedWidthInteger>(at offset: Int) -> Number {
         let bytes = dropFirst(offset).prefix(Number.bitWidth / 8).reversed()
         return Number(littleEndian: bytes.reduce(0) { $0 << 8 | Number($1) })
     }
 
-    /// Splits the bytes into records that begin with their length, each at a multiple of four.
+    /// Splits the bytes into netlink messages or attributes, each of which begins with its length
+    /// and is aligned to four bytes.
     fileprivate func records<Length: FixedWidthInteger>(_: Length.Type) -> [Self] {
-        var (records, rest) = ([Self](), self)
+        var records: [Self] = []
+        var rest = self
         while case let length = Int(rest.number(at: 0) as Length), length >= 4 {
             records.append(rest.prefix(length))
             rest = rest.dropFirst((length + 3) & ~3)
@@ -211,7 +235,8 @@ extension ArraySlice<UInt8> {
         return records
     }
 
-    /// The value of the attribute of this kind.
+    /// Returns the value of the first netlink attribute of this type, or `nil` if there is no such
+    /// attribute.
     fileprivate func attribute(_ kind: UInt16) -> Self? {
         records(UInt16.self).first { $0.number(at: 2) == kind }?.dropFirst(4)
     }

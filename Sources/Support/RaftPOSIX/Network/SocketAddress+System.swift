@@ -1,7 +1,8 @@
 import Glibc
 
 extension SocketAddress {
-    /// Reads an address that the system has written; `nil` if it is neither IPv4 nor IPv6.
+    /// Converts an address that a system call has filled in, and fails if it is neither IPv4 nor
+    /// IPv6.
     init?(_ storage: sockaddr_storage) {
         let address = unsafe withUnsafeBytes(of: storage) { bytes in
             unsafe SocketAddress(at: bytes.baseAddress)
@@ -10,7 +11,8 @@ extension SocketAddress {
         self = address
     }
 
-    /// Reads the address at a pointer; `nil` if there is none, or if it is neither IPv4 nor IPv6.
+    /// Converts the `sockaddr` at a pointer, and fails if the pointer is `nil` or the address is
+    /// neither IPv4 nor IPv6.
     init?(at pointer: UnsafeRawPointer?) {
         guard let pointer = unsafe pointer else { return nil }
         switch unsafe CInt(pointer.loadUnaligned(as: sockaddr.self).sa_family) {
@@ -27,7 +29,7 @@ extension SocketAddress {
         }
     }
 
-    /// Passes the address to a call, in the form that a socket of this family needs.
+    /// Calls `body` with this address as a `sockaddr` for a socket of the given family.
     ///
     /// For an IPv6 socket, an IPv4 address is mapped to `::ffff:a.b.c.d`.
     func withSystemAddress<Result>(
@@ -50,7 +52,8 @@ extension SocketAddress {
     }
 }
 
-/// Passes an address of any family to a call, with its size.
+/// Calls `body` with a `sockaddr` pointer to a C address structure of any family, and with the size
+/// of the structure.
 func lend<Address, Result>(
     _ address: Address, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
 ) -> Result {
@@ -62,7 +65,7 @@ func lend<Address, Result>(
 }
 
 extension SocketAddress.Family {
-    /// The system's number for the family, such as `AF_INET`.
+    /// The system's constant for this address family, such as `AF_INET`.
     var number: CInt {
         switch self {
         case .ipv4: AF_INET
@@ -71,7 +74,10 @@ extension SocketAddress.Family {
     }
 }
 
-/// Makes a call that fills in an address; returns its result, and the address if there is one.
+/// Makes a system call that fills in a `sockaddr`, and returns the result of the call together with
+/// the address.
+///
+/// The address is `nil` if the call did not write an IPv4 or IPv6 address.
 func readingAddress<Result>(
     _ body: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result
 ) -> (Result, SocketAddress?) {
@@ -86,7 +92,8 @@ func readingAddress<Result>(
 }
 
 extension SocketAddress {
-    /// The addresses that this host's interfaces have, loopback included, each with port 0.
+    /// Returns the addresses of all interfaces of this machine, including loopback, each with port
+    /// 0.
     ///
     /// - Throws: ``SystemError``, if the system cannot list them.
     package static func ownAddresses() throws(SystemError) -> [SocketAddress] {
@@ -104,10 +111,10 @@ extension SocketAddress {
         return addresses
     }
 
-    /// The source address, with port 0, of datagrams from this machine to this address; `nil` if
-    /// there is no route.
+    /// The source address that this machine would use for datagrams to this address, with port 0.
     ///
-    /// Only the routing table is consulted. Nothing is sent.
+    /// The value is `nil` if there is no route. Only the routing table is consulted, and nothing is
+    /// sent.
     package var originHere: SocketAddress? {
         guard let socket = try? openSocket(family, SOCK_DGRAM),
             (try? connectSocket(socket.rawValue, to: withPort(max(port, 1)), family)) != nil
@@ -115,8 +122,10 @@ extension SocketAddress {
         return try? localAddress(of: socket.rawValue).withPort(0)
     }
 
-    /// Whether the address is this machine's: a loopback address, or one of those that its
-    /// interfaces have, whatever the port.
+    /// Returns whether this address belongs to this machine, ignoring the port.
+    ///
+    /// That is true of a loopback address, and of any address in `own`, which should be the result
+    /// of `ownAddresses()`.
     package func isLocal(among own: [SocketAddress]) -> Bool {
         isLoopback || own.contains(withPort(0))
     }

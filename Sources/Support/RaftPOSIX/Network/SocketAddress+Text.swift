@@ -2,20 +2,21 @@
 import Glibc
 
 extension SocketAddress {
-    /// Parses a literal: `127.0.0.1`, `::1`, `fe80::1%eth0`, without brackets.
+    /// Parses an IP address literal without brackets, such as `127.0.0.1`, `::1` or `fe80::1%eth0`.
     ///
-    /// `nil` for everything else, names included: nothing is looked up.
+    /// The initializer fails for any other text. It never looks up a host name.
     package init?(host: String, port: UInt16) {
-        // The system's parser would stop at a null, and ignore the rest.
+        // The system's parser would stop at a null byte, and ignore the rest of the text.
         guard !host.utf8.contains(0), let host = Self.parseIPv4(host) ?? Self.parseIPv6(host) else {
             return nil
         }
         self.init(host, port: port)
     }
 
-    /// Parses the form that `description` writes.
+    /// Parses an address with a port, such as `127.0.0.1:7001` or `[::1]:7001`, which is the format
+    /// of `description`.
     ///
-    /// `nil` for everything else, names included.
+    /// The initializer fails for any other text, including host names.
     package init?(text: String) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...])
@@ -41,7 +42,8 @@ extension SocketAddress {
         return Host(bits, scope: scope)
     }
 
-    /// The number of an interface, from its name or its number; `nil` if there is no such name.
+    /// Returns the index of an interface that is given by its name or as a number, or `nil` if no
+    /// interface has this name.
     private static func interface(named name: String) -> UInt32? {
         if let number = UInt32(name), number > 0 { return number }
         let number = unsafe if_nametoindex(name)
@@ -60,7 +62,9 @@ extension SocketAddress.Host {
         self = .ipv6(high: high, low: low, scope: scope)
     }
 
-    /// The address for an IPv6 socket; an IPv4 address is mapped to `::ffff:a.b.c.d`.
+    /// The address and the scope in the form that an IPv6 socket needs.
+    ///
+    /// An IPv4 address is mapped to `::ffff:a.b.c.d`.
     var asIPv6: (address: in6_addr, scope: UInt32) {
         switch self {
         case .ipv4(let bits): (Self.bytes(high: 0, low: 0xFFFF << 32 | UInt64(bits)), 0)

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Opens a nonblocking socket, which programs do not inherit.
+/// Opens a nonblocking socket that child processes do not inherit.
 func openSocket(
     _ family: SocketAddress.Family, _ kind: __socket_type
 ) throws(SystemError) -> FileDescriptor {
@@ -8,7 +8,7 @@ func openSocket(
     return try FileDescriptor("socket") { socket(family.number, CInt(bitPattern: options), 0) }
 }
 
-/// Sets a socket option whose value is a number.
+/// Sets an integer socket option, and uses `name` to identify the option in an error.
 func setOption(
     _ level: CInt, _ option: CInt, _ name: String, to value: CInt, of descriptor: CInt
 ) throws(SystemError) {
@@ -19,8 +19,10 @@ func setOption(
     }
 }
 
-/// Binds a socket; at IPv6's wildcard address it also serves IPv4, whatever the system's default
-/// is.
+/// Binds a socket to an address.
+///
+/// A socket that is bound to the IPv6 wildcard address also serves IPv4, regardless of the system's
+/// default.
 func bindSocket(_ descriptor: CInt, to address: SocketAddress) throws(SystemError) {
     if address.family == .ipv6 {
         try setOption(CInt(IPPROTO_IPV6), IPV6_V6ONLY, "IPV6_V6ONLY", to: 0, of: descriptor)
@@ -32,12 +34,14 @@ func bindSocket(_ descriptor: CInt, to address: SocketAddress) throws(SystemErro
     }
 }
 
-/// Connects a socket of this family; a UDP socket sends nothing for that.
+/// Connects a socket of the given family to a remote address.
+///
+/// Connecting a UDP socket does not send anything.
 func connectSocket(
-    _ descriptor: CInt, to correspondent: SocketAddress, _ family: SocketAddress.Family
+    _ descriptor: CInt, to remoteAddress: SocketAddress, _ family: SocketAddress.Family
 ) throws(SystemError) {
-    try retrying("connect", "\(correspondent)") {
-        unsafe correspondent.withSystemAddress(for: family) { pointer, length in
+    try retrying("connect", "\(remoteAddress)") {
+        unsafe remoteAddress.withSystemAddress(for: family) { pointer, length in
             unsafe connect(descriptor, pointer, length)
         }
     }

@@ -1,48 +1,51 @@
 import CRaftSystem
 import Glibc
 
-/// A nonblocking socket that accepts TCP connections; programs do not inherit it.
+/// A nonblocking socket that accepts TCP connections, and that child processes do not inherit.
 package struct TCPListener: ~Copyable, Sendable {
     private let owner: FileDescriptor
 
-    /// The address where it listens, with the port that it got.
+    /// The address at which the socket listens, including the port that the system assigned.
     package let localAddress: SocketAddress
 
-    /// The descriptor to wait on: readable when a client has connected.
+    /// The descriptor to poll, which is readable when a client is waiting to be accepted.
     package var descriptor: CInt { owner.rawValue }
 
-    /// Listens at an address; port 0 asks for a free one.
+    /// Listens at this address, on a port that the system chooses if the port is 0.
     ///
-    /// IPv6's wildcard address also serves IPv4. Closing connections of an earlier process do not
-    /// block the address.
+    /// The IPv6 wildcard address also serves IPv4. Connections of an earlier process that are still
+    /// closing do not keep the address in use.
     ///
-    /// - Throws: ``SystemError``; its number is ``ErrorNumber/addressInUse`` if another process
-    ///   listens there, and ``ErrorNumber/addressNotAvailable`` if it is no address of this host.
+    /// - Throws: ``SystemError``. Its number is ``ErrorNumber/addressInUse`` if another process
+    ///   listens there, and ``ErrorNumber/addressNotAvailable`` if the address does not belong to
+    ///   this machine.
     package init(boundTo address: SocketAddress) throws(SystemError) {
-        let owner = try openSocket(address.family, SOCK_STREAM)
-        try setOption(SOL_SOCKET, SO_REUSEADDR, "SO_REUSEADDR", to: 1, of: owner.rawValue)
-        try bindSocket(owner.rawValue, to: address)
-        try retrying("listen", "\(address)") { listen(owner.rawValue, SOMAXCONN) }
-        localAddress = try RaftPOSIX.localAddress(of: owner.rawValue)
-        self.owner = owner
+        let opened = try openSocket(address.family, SOCK_STREAM)
+        try setOption(SOL_SOCKET, SO_REUSEADDR, "SO_REUSEADDR", to: 1, of: opened.rawValue)
+        try bindSocket(opened.rawValue, to: address)
+        try retrying("listen", "\(address)") { listen(opened.rawValue, SOMAXCONN) }
+        localAddress = try RaftPOSIX.localAddress(of: opened.rawValue)
+        self.owner = opened
     }
 
-    /// The first socket that the service manager has opened for this process, if there is one
-    /// (`sd_listen_fds(3)`).
+    /// Returns the first socket that systemd has passed to this process through socket activation
+    /// (see `sd_listen_fds(3)`).
     ///
-    /// - Throws: ``SystemError`` if that socket does not accept TCP connections.
+    /// The result is `nil` if no socket was passed.
+    ///
+    /// - Throws: ``SystemError`` if the socket does not accept TCP connections.
     package static func inherited() throws(SystemError) -> TCPListener? {
         guard let number = ServiceManager.passedSocket(to: getpid(), in: .inherited)
         else { return nil }
-        guard let owner = FileDescriptor(inherited: number) else {
+        guard let passed = FileDescriptor(inherited: number) else {
             throw SystemError(call: "fcntl")
         }
-        return try TCPListener(adopting: owner)
+        return try TCPListener(adopting: passed)
     }
 
-    /// Takes ownership of a socket that another process has opened.
+    /// Takes ownership of a listening socket that another process has opened.
     ///
-    /// - Throws: ``SystemError`` if it does not accept TCP connections.
+    /// - Throws: ``SystemError`` if the socket does not accept TCP connections.
     init(adopting owner: consuming FileDescriptor) throws(SystemError) {
         let owner = owner
         var isListening = CInt(0)
@@ -64,15 +67,16 @@ package struct TCPListener: ~Copyable, Sendable {
         self.owner = owner
     }
 
-    /// Accepts the next connection; `nil` if no client is waiting, or if it has left again.
+    /// Accepts the next connection, and returns `nil` if no client is waiting or the client has
+    /// already disconnected.
     ///
-    /// - Throws: ``SystemError``; its number is ``ErrorNumber/tooManyOpenFiles`` if this process
-    ///   has no room for another connection. The client then goes on waiting.
+    /// - Throws: ``SystemError``. Its number is ``ErrorNumber/tooManyOpenFiles`` if this process
+    ///   has no descriptor left for the connection, in which case the client keeps waiting.
     package borrowing func accept() throws(SystemError) -> FileDescriptor? {
         let number = uninterrupted { csystem_accept(owner.rawValue) }
         if number >= 0 {
             let connection = FileDescriptor(owning: number)
-            // Small responses leave at once instead of waiting for more data.
+            // Send small responses immediately instead of waiting for more data.
             try setOption(CInt(IPPROTO_TCP), TCP_NODELAY, "TCP_NODELAY", to: 1, of: number)
             return connection
         }
@@ -88,7 +92,9 @@ package struct TCPListener: ~Copyable, Sendable {
 }
 
 extension FileDescriptor {
-    /// The address of a connection's other end; `nil` if that is gone, or is a socket at a path.
+    /// The IP address of the other end of a connection.
+    ///
+    /// The value is `nil` if the other end has disconnected, or if this is a Unix domain socket.
     package var remoteHost: SocketAddress.Host? {
         let (result, address) = unsafe readingAddress { pointer, length in
             unsafe getpeername(rawValue, pointer, length)

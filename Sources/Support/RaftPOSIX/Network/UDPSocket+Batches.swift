@@ -1,7 +1,9 @@
 import CRaftSystem
 import Glibc
 
-/// The memory into which sockets receive many datagrams at once; it costs only the pages in use.
+/// A reusable buffer into which a ``UDPSocket`` receives many datagrams with one system call.
+///
+/// The memory is not initialized, so only the pages that are actually used take up RAM.
 package final class ReceiveBuffer {
     fileprivate var bytes = unsafe [UInt8](
         unsafeUninitializedCapacity: csystem_most_messages * csystem_message_bytes
@@ -12,7 +14,8 @@ package final class ReceiveBuffer {
 
     package init() {}
 
-    /// Appends the datagrams of a message that has arrived.
+    /// Splits the received message at `index` into the datagrams that the kernel has coalesced, and
+    /// appends them to `datagrams`.
     fileprivate func split(_ index: Int, maximumBytes: Int, into datagrams: inout [Datagram]) {
         let message = messages[index]
         let source = unsafe withUnsafeBytes(of: message.source) {
@@ -32,33 +35,41 @@ package final class ReceiveBuffer {
     }
 }
 
-// Many datagrams in one system call.
+// Sending and receiving many datagrams with one system call.
 extension UDPSocket {
-    /// Makes room for a whole window of datagrams in each direction.
+    /// Enlarges the socket's send and receive buffers, so that each can hold all the datagrams that
+    /// a sender may have in flight.
     package borrowing func enlargeBuffers() {
-        // The system grants at most its limit, which by default is twice the usual size.
+        // The kernel caps the size at its configured limit, which by default gives twice the usual
+        // buffer.
         try? setOption(SOL_SOCKET, SO_RCVBUF, "SO_RCVBUF", to: 1 << 19, of: descriptor)
         try? setOption(SOL_SOCKET, SO_SNDBUF, "SO_SNDBUF", to: 1 << 19, of: descriptor)
     }
 
-    /// Prepares the socket for batches, and returns whether the system can send segments.
+    /// Enlarges the socket's buffers and enables receive offload (`UDP_GRO`), for sending and
+    /// receiving in batches.
     ///
-    /// The system may then join datagrams, so receive only with a ``ReceiveBuffer``.
+    /// The kernel may coalesce incoming datagrams from then on, so receive only through a
+    /// ``ReceiveBuffer``, which splits them again.
+    ///
+    /// - Returns: Whether the kernel supports segmentation offload (`UDP_SEGMENT`) for sending.
     package borrowing func prepareForBatches() -> Bool {
         enlargeBuffers()
         _ = csystem_join_datagrams(descriptor)
         return csystem_has_segments(descriptor)
     }
 
-    /// Sends datagrams in order without blocking, and returns how many the system accepted.
+    /// Sends several datagrams in order without blocking, and stops at the first one that the
+    /// kernel does not accept.
     ///
-    /// To learn why it did not accept the next datagram, send that one alone.
+    /// To find out why a datagram was not accepted, send it on its own.
     ///
     /// - Parameters:
-    ///   - datagrams: The payloads.
-    ///   - destination: Their receiver.
-    ///   - hasSegments: Whether datagrams of equal length may pass through the system together.
-    /// - Returns: The number of datagrams that have left.
+    ///   - datagrams: The payloads to send.
+    ///   - destination: The address to send them to.
+    ///   - hasSegments: Whether datagrams of equal length may pass through the kernel as one
+    ///     message (`UDP_SEGMENT`).
+    /// - Returns: The number of datagrams that the kernel accepted.
     package borrowing func send(
         _ datagrams: [[UInt8]], to destination: SocketAddress, hasSegments: Bool
     ) -> Int {
@@ -72,7 +83,10 @@ extension UDPSocket {
         }
     }
 
-    /// Takes the oldest datagrams, and tells whether more may wait; their destinations are unknown.
+    /// Receives a batch of waiting datagrams, and returns them together with whether more may be
+    /// waiting.
+    ///
+    /// The ``Datagram/destination`` of these datagrams is always `nil`.
     ///
     /// - Throws: ``SystemError``, only if the socket itself is no longer usable.
     package borrowing func receive(

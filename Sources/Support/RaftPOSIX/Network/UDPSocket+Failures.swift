@@ -1,11 +1,11 @@
 import CRaftSystem
 import Glibc
 
-/// An error that the network reported about a datagram that was sent earlier.
+/// An error that the network has reported for a datagram that was sent earlier.
 ///
-/// It is a hint and no proof: every machine on the route can forge it.
+/// Treat it as a hint and not as proof, because any machine on the route can forge it.
 package enum DeliveryFailure: Hashable, Sendable {
-    /// The host answers, but no process listens at the port.
+    /// The destination machine is reachable, but no process listens on the port.
     case refused(SocketAddress)
 
     /// There is no route to the destination, or a firewall rejects the datagram.
@@ -14,15 +14,16 @@ package enum DeliveryFailure: Hashable, Sendable {
     /// The datagram was too long for the route.
     case tooLong(SocketAddress)
 
-    /// Another error, about this destination if it is known.
+    /// Any other error, with the destination of the datagram if it is known.
     case other(ErrorNumber, SocketAddress?)
 }
 
 extension UDPSocket {
-    /// Takes the oldest failure from the queue; `nil` if there is none.
+    /// Removes the oldest failure from the socket's error queue and returns it, or returns `nil` if
+    /// the queue is empty.
     ///
-    /// Whenever ``Poll`` reports ``Readiness/failed`` for the socket, call this until it returns
-    /// `nil`.
+    /// Whenever ``Poll`` reports ``Readiness/failed`` for the socket, call this method until it
+    /// returns `nil`.
     package borrowing func nextDeliveryFailure() -> DeliveryFailure? {
         while true {
             var failure = csystem_delivery_failure()
@@ -40,7 +41,8 @@ extension UDPSocket {
         }
     }
 
-    /// Clears an error that found no room in the queue; otherwise it would be reported forever.
+    /// Clears a socket error that did not fit in the error queue, which ``Poll`` would otherwise
+    /// report forever.
     private borrowing func forgetPendingError() {
         var number: CInt = 0
         var length = socklen_t(MemoryLayout<CInt>.size)

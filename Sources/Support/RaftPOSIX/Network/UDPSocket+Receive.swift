@@ -1,27 +1,28 @@
 import CRaftSystem
 import Glibc
 
-/// One datagram that has arrived.
+/// A UDP datagram that has been received.
 package struct Datagram: Hashable, Sendable {
-    /// The payload; only its beginning if the datagram is truncated.
+    /// The payload, or only its beginning if the datagram was truncated.
     package let bytes: [UInt8]
 
     /// The source address, which a sender can forge.
     package let source: SocketAddress
 
-    /// The address of this machine that it was sent to; `nil` unless the socket is at a wildcard
-    /// address.
+    /// The local address to which the datagram was sent.
+    ///
+    /// The value is `nil` unless the socket is bound to a wildcard address.
     package var destination: SocketAddress.Host?
 
-    /// Whether it was longer than the receiver had room for.
+    /// Whether the datagram was longer than the receiver's limit, so that its end was discarded.
     package var isTruncated = false
 }
 
 extension UDPSocket {
-    /// Takes the oldest datagram; `nil` if there is none.
+    /// Receives the next datagram, and returns `nil` if none is waiting.
     ///
-    /// The datagram may be empty. If it is longer than the maximum, the rest is lost, and it is
-    /// marked as truncated.
+    /// The datagram may be empty. If it is longer than `maximumBytes`, the rest is discarded and
+    /// the datagram is marked as truncated.
     ///
     /// - Throws: ``SystemError``, only if the socket itself is no longer usable.
     package borrowing func receive(maximumBytes: Int) throws(SystemError) -> Datagram? {
@@ -57,7 +58,10 @@ extension UDPSocket {
                 bytes: bytes, source: source, destination: destination, isTruncated: isTruncated))
     }
 
-    /// Returns the full length of the datagram, its source and its destination.
+    /// Receives one datagram into `buffer`, and returns its untruncated length, its source and its
+    /// destination.
+    ///
+    /// The length is −1 if the call failed.
     private borrowing func receive(
         into buffer: UnsafeMutableBufferPointer<UInt8>
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {

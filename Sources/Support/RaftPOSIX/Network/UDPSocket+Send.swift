@@ -1,41 +1,44 @@
 import CRaftSystem
 import Glibc
 
-/// The result of sending a datagram, which can arrive only after ``sent``.
+/// The result of sending a datagram.
+///
+/// The datagram can reach its destination only if the result is ``sent``.
 package enum SendOutcome: Hashable, Sendable {
-    /// The system accepted it. It may still be lost.
+    /// The kernel accepted the datagram, although the network may still lose it.
     case sent
 
-    /// There is no room for it at present; it was dropped.
+    /// The datagram was dropped, because the kernel has no buffer space for it right now.
     case wouldBlock
 
-    /// There is no route to the destination, or a rule on this host forbids it.
+    /// There is no route to the destination, or a firewall rule on this machine forbids sending
+    /// there.
     case unreachable
 
-    /// It is longer than the network allows.
+    /// The datagram is longer than the network allows.
     case tooLong
 
-    /// The system rejected it for another reason.
+    /// The kernel rejected the datagram for another reason.
     case failed(ErrorNumber)
 }
 
 extension UDPSocket {
     /// Sends one datagram, which may be empty, without blocking.
     ///
-    /// The result does not tell whether the destination refuses the datagram.
+    /// The result does not say whether the destination refuses the datagram.
     /// ``nextDeliveryFailure()`` reports that later.
     ///
-    /// Without a source, it leaves from the socket's address; at a wildcard address, from the one that
-    /// the system chooses.
+    /// If `source` is `nil`, the datagram is sent from the socket's own address. For a socket that
+    /// is bound to a wildcard address, the kernel then chooses the source address.
     package borrowing func send(
         _ bytes: [UInt8], to destination: SocketAddress, from source: SocketAddress.Host? = nil
     ) -> SendOutcome {
-        var refusal: ErrorNumber?
+        var sendError: ErrorNumber?
         for _ in 0..<Self.attempts {
-            refusal = attemptToSend(bytes, to: destination, from: source)
-            guard refusal?.mayBeOfAnEarlierDatagram == true else { break }
+            sendError = attemptToSend(bytes, to: destination, from: source)
+            guard sendError?.mayBeOfAnEarlierDatagram == true else { break }
         }
-        return refusal.map { SendOutcome($0) } ?? .sent
+        return sendError.map { SendOutcome($0) } ?? .sent
     }
 
     private borrowing func attemptToSend(
@@ -71,7 +74,8 @@ extension SendOutcome {
 }
 
 extension ErrorNumber {
-    /// Whether the same call may succeed a moment later.
+    /// Whether the error means that the call would have blocked or that the kernel was short of
+    /// memory, so that a retry may succeed.
     var isTemporaryShortage: Bool {
         rawValue == EAGAIN || rawValue == ENOBUFS || rawValue == ENOMEM
     }
@@ -81,11 +85,12 @@ extension ErrorNumber {
         [EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENETDOWN, EACCES].contains(rawValue)
     }
 
-    /// Whether the network may have returned this error for an earlier datagram.
+    /// Whether this error may have been caused by an earlier datagram instead of by the call that
+    /// reported it.
     ///
-    /// The system turns the messages of ICMP and ICMPv6 into these errors. A call that fails with
-    /// one of them is repeated. The error of an earlier datagram is then gone, but an error of the
-    /// call itself comes again.
+    /// The kernel turns ICMP and ICMPv6 messages into these errors, and reports them on the next
+    /// call on the socket. A call that fails with such an error is therefore retried. An earlier
+    /// datagram's error is gone by then, whereas an error of the call itself occurs again.
     var mayBeOfAnEarlierDatagram: Bool {
         switch rawValue {
         case ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENONET, EPROTO, ENOPROTOOPT,

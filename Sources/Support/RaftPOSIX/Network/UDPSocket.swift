@@ -1,43 +1,55 @@
 import CRaftSystem
 import Glibc
 
-/// A nonblocking UDP socket; programs do not inherit it.
+/// A nonblocking UDP socket that child processes do not inherit.
 ///
-/// If a datagram is refused, the system reports that later, as the error of the next call, whatever
-/// that call is about. ``send`` and ``receive`` recognise such an error and repeat the call. The
-/// details wait in an error queue. ``Poll`` reports ``Readiness/failed`` as long as the queue is
-/// not empty, and ``nextDeliveryFailure()`` takes them out. If nothing is refused, this costs no
-/// call at all.
+/// Peers and their clients exchange all their datagrams through such sockets. An event loop waits
+/// for ``descriptor`` with ``Poll``, and then receives datagrams singly, or in batches through a
+/// ``ReceiveBuffer``.
+///
+/// When the network refuses a datagram, Linux reports the error on the next call on the socket,
+/// even if that call has nothing to do with the datagram. Suppose that peer 1 sends a heartbeat to
+/// peer 2, whose process is down, and then one to peer 3. The second `sendto` can fail with
+/// `ECONNREFUSED` although peer 3 is healthy. So that peer 3 does not miss its heartbeat, `send`
+/// and `receive` recognize such errors and retry the call.
+///
+/// The details of the refusal wait in the socket's error queue. ``Poll`` reports
+/// ``Readiness/failed`` while that queue is not empty, and ``nextDeliveryFailure()`` reads from it.
+/// If nothing is refused, this costs no additional system call.
 package struct UDPSocket: ~Copyable, Sendable {
-    /// How often a call is repeated because of the errors of earlier datagrams.
+    /// The maximum number of attempts at a call that keeps failing with the errors of earlier
+    /// datagrams.
     ///
-    /// Only one error is pending at a time; another one can only arrive between two attempts.
+    /// A few attempts are enough. Only one error is pending at a time, so a retry fails only if
+    /// another error has arrived since the previous attempt.
     static let attempts = 8
 
     private let owner: FileDescriptor
 
-    /// The address where the socket listens, with the port that it got.
+    /// The address to which the socket is bound, including the port that the system assigned.
     package let localAddress: SocketAddress
 
-    /// The descriptor to wait on with ``Poll``; valid as long as the socket lives.
+    /// The descriptor to wait on with ``Poll``, which is valid for as long as the socket exists.
     package var descriptor: CInt { owner.rawValue }
 
-    /// Listens at an address; port 0 asks for a free one.
+    /// Opens a socket that is bound to this address, on a port that the system chooses if the port
+    /// is 0.
     ///
-    /// IPv6's wildcard address also serves IPv4. No two sockets share an address.
+    /// The IPv6 wildcard address also serves IPv4. The address is not shared with any other socket.
     ///
-    /// - Throws: ``SystemError``; its number is ``ErrorNumber/addressInUse`` if another socket has
-    ///   the address, and ``ErrorNumber/addressNotAvailable`` if this host does not have it.
+    /// - Throws: ``SystemError``. Its number is ``ErrorNumber/addressInUse`` if another socket has
+    ///   the address, and ``ErrorNumber/addressNotAvailable`` if the address does not belong to
+    ///   this machine.
     package init(boundTo address: SocketAddress) throws(SystemError) {
-        let owner = try Self.open(address.family)
-        try bindSocket(owner.rawValue, to: address)
+        let opened = try Self.open(address.family)
+        try bindSocket(opened.rawValue, to: address)
         if address.isWildcard {
             try retrying("setsockopt", "IP_PKTINFO") {
-                csystem_tell_destinations(owner.rawValue, address.family == .ipv6)
+                csystem_tell_destinations(opened.rawValue, address.family == .ipv6)
             }
         }
-        self.localAddress = try RaftPOSIX.localAddress(of: owner.rawValue)
-        self.owner = owner
+        self.localAddress = try RaftPOSIX.localAddress(of: opened.rawValue)
+        self.owner = opened
     }
 
     /// Takes ownership of a socket that another process has bound.
@@ -49,48 +61,51 @@ package struct UDPSocket: ~Copyable, Sendable {
         self.owner = owner
     }
 
-    /// Opens a socket that queues the errors of the network.
+    /// Opens a UDP socket that collects delivery errors in its error queue (`IP_RECVERR`).
     private static func open(_ family: SocketAddress.Family) throws(SystemError) -> FileDescriptor {
-        let owner = try openSocket(family, SOCK_DGRAM)
+        let opened = try openSocket(family, SOCK_DGRAM)
         try retrying("setsockopt", "IP_RECVERR") {
-            csystem_queue_errors(owner.rawValue, family == .ipv6)
+            csystem_queue_errors(opened.rawValue, family == .ipv6)
         }
-        return owner
+        return opened
     }
 
-    /// Opens another socket at the same port.
+    /// Opens an additional socket on the port of an existing socket.
     ///
-    /// If it has a correspondent, it receives only from there. Those datagrams wait in a buffer of
-    /// their own, however full the first socket's buffer is.
+    /// If the new socket is connected, it receives only from that remote address. Those datagrams
+    /// wait in the new socket's own buffer, so they are not dropped when the buffer of the first
+    /// socket is full.
     ///
-    /// No other process can join the port. The system lets sockets share an address only while all
-    /// of them have `SO_REUSEPORT`, and only within one user. These sockets have it only during
+    /// No other process can bind the port. Linux lets sockets share an address only if they belong
+    /// to the same user and all have `SO_REUSEPORT`, and these sockets have that option only during
     /// this call.
     ///
     /// - Parameters:
-    ///   - first: The socket whose port it shares.
-    ///   - others: The descriptors of the sockets that share it already.
-    ///   - address: The address to listen at, with that port; `nil` for the first socket's.
-    ///   - correspondent: The only source to receive from; `nil` for all sources. Check the source
-    ///     of each datagram: some of others may arrive before the socket is connected.
-    /// - Throws: ``SystemError``, for example if there is no route to the correspondent.
+    ///   - first: The socket whose port is shared.
+    ///   - others: The descriptors of the sockets that already share the port.
+    ///   - address: The address to bind, with the shared port, or `nil` for the address of `first`.
+    ///   - remoteAddress: The only source to receive from, or `nil` to receive from all sources.
+    ///     Check the source of each datagram anyway, because others may arrive before the socket is
+    ///     connected.
+    /// - Throws: ``SystemError``, for example if there is no route to the remote address.
     package init(
         beside first: borrowing UDPSocket, _ others: [CInt],
-        at address: SocketAddress? = nil, connectedTo correspondent: SocketAddress?
+        at address: SocketAddress? = nil, connectedTo remoteAddress: SocketAddress?
     ) throws(SystemError) {
         let address = address ?? first.localAddress
-        let owner = try Self.open(address.family)
-        let all = [first.descriptor] + others + [owner.rawValue]
+        let opened = try Self.open(address.family)
+        let all = [first.descriptor] + others + [opened.rawValue]
         for descriptor in all { try Self.setSharing(true, of: descriptor) }
-        let binding = Result { () throws(SystemError) in try bindSocket(owner.rawValue, to: address)
+        let binding = Result { () throws(SystemError) in
+            try bindSocket(opened.rawValue, to: address)
         }
         for descriptor in all { try Self.setSharing(false, of: descriptor) }
         try binding.get()
-        if let correspondent {
-            try connectSocket(owner.rawValue, to: correspondent, address.family)
+        if let remoteAddress {
+            try connectSocket(opened.rawValue, to: remoteAddress, address.family)
         }
         localAddress = address
-        self.owner = owner
+        self.owner = opened
     }
 
     private static func setSharing(_ isShared: Bool, of descriptor: CInt) throws(SystemError) {

@@ -2,12 +2,12 @@ import CRaftSystem
 import Glibc
 internal import Raft
 
-/// How a program ended.
+/// How a child process ended.
 package enum ChildExit: Hashable, Sendable {
-    /// It ended by itself, with this status from 0 to 255.
+    /// The process exited by itself, with this status from 0 to 255.
     case status(CInt)
 
-    /// A signal with this number ended it.
+    /// The process was killed by the signal with this number.
     case signal(number: CInt)
 
     init(_ exit: csystem_exit) {
@@ -15,41 +15,44 @@ package enum ChildExit: Hashable, Sendable {
     }
 }
 
-/// A program that this process has started, in a process group of its own.
+/// A child process that runs in its own process group, and is killed when this value is destroyed.
 ///
-/// If this value is released before the program is reaped, the whole group is killed and the
-/// program is reaped. So no program and no zombie is left behind by accident, unless the kernel
-/// needs more than a second to end the process.
+/// If the child has not been reaped by then, its whole group is killed and the child is reaped. So
+/// no process or zombie is left behind by accident, unless the kernel takes more than a second to
+/// end the child.
 package struct ChildProcess: ~Copyable {
-    /// The program's process, which leads its group; its ID is not reused before it is reaped.
+    /// The process ID of the child, which is also the ID of its process group.
+    ///
+    /// The ID cannot be reused until the child has been reaped.
     package let id: ProcessID
 
     private var reapedExit: ChildExit?
 
-    /// Starts a program, and returns once it runs.
+    /// Starts a program, and returns once it is running.
     ///
-    /// - Throws: ``SystemError`` of the call `start`; its number is ``ErrorNumber/notFound`` if
-    ///   there is no such program, and ``ErrorNumber/accessDenied`` if this user may not run it.
+    /// - Throws: ``SystemError`` for the call `start`. Its number is ``ErrorNumber/notFound`` if
+    ///   the program does not exist, and ``ErrorNumber/accessDenied`` if this user may not run it.
     package init(_ launch: Launch) throws(SystemError) {
         let id = try launch.start()
         self.id = id
         self.reapedExit = nil
     }
 
-    /// Reaps the program if it has ended, and returns how it ended; `nil` while it runs.
+    /// Reaps the child if it has ended and returns how it ended, or returns `nil` if it is still
+    /// running.
     ///
-    /// Before that, no other process can get its ID, so the rest of its group can be killed without
-    /// hitting a stranger.
+    /// Until the child is reaped, no other process can get its ID. So kill the rest of its group
+    /// before calling this method, while the signal cannot hit an unrelated process.
     ///
-    /// - Throws: ``SystemError``, if other code has reaped it.
+    /// - Throws: ``SystemError``, if other code has already reaped the child.
     package mutating func reap() throws(SystemError) -> ChildExit? {
         if reapedExit == nil { reapedExit = try Self.reap(id, wait: false) }
         return reapedExit
     }
 
-    /// Waits for the program's end, however long it takes, and reaps it.
+    /// Waits without a time limit until the child has ended, and reaps it.
     ///
-    /// - Throws: ``SystemError``, if other code has reaped it.
+    /// - Throws: ``SystemError``, if other code has already reaped the child.
     package mutating func wait() throws(SystemError) -> ChildExit {
         while true {
             if let exit = reapedExit { return exit }
@@ -57,15 +60,18 @@ package struct ChildProcess: ~Copyable {
         }
     }
 
-    /// Sends a signal to the program alone; false if it is gone.
+    /// Sends a signal to the child but not to its group, and returns false if the child no longer
+    /// exists.
     @discardableResult
     package borrowing func send(_ signal: Signal) -> Bool {
         reapedExit == nil && kill(id.rawValue, signal.rawValue) == 0
     }
 
-    /// Sends a signal to the program's whole group; false if the group is gone.
+    /// Sends a signal to the child's whole process group, and returns false if the group no longer
+    /// exists.
     ///
-    /// Nothing is sent once the program is reaped, because another process may have its ID.
+    /// Nothing is sent once the child has been reaped, because another process may have reused its
+    /// ID.
     @discardableResult
     package borrowing func sendToGroup(_ signal: Signal) -> Bool {
         reapedExit == nil && kill(-id.rawValue, signal.rawValue) == 0
@@ -85,7 +91,8 @@ package struct ChildProcess: ~Copyable {
         Self.reap(id, until: .now + .seconds(1))
     }
 
-    /// Waits for the end of a killed program, up to a limit: it may be waiting for a disk.
+    /// Waits until a killed child has ended and reaps it, but gives up at `limit`, because the
+    /// child may be stuck waiting for a disk.
     private static func reap(_ id: ProcessID, until limit: Instant) {
         do throws(SystemError) {
             while try reap(id, wait: false) == nil, Instant.now < limit {
@@ -95,31 +102,34 @@ package struct ChildProcess: ~Copyable {
     }
 }
 
-/// Tells when a process has ended, even if it is not a child of this one.
+/// Detects when a process has exited, even if it is not a child of the current process.
 ///
-/// It never confuses the process with a later one that gets the same ID.
+/// The monitor uses a pidfd, so it never confuses the process with a later one that reuses the same
+/// ID.
 package final class ProcessWatch {
     private let owner: FileDescriptor
 
-    /// The descriptor to wait on with ``Poll``: readable when the process has ended.
+    /// The descriptor to wait on with ``Poll``, which is readable once the process has exited.
     package var descriptor: CInt { owner.rawValue }
 
-    /// Watches this process.
+    /// Starts monitoring the process with this ID.
     ///
-    /// - Throws: ``SystemError``, if it has been reaped, or on Linux before 5.3.
+    /// - Throws: ``SystemError``, if the process has already been reaped, or if Linux is older than
+    ///   5.3.
     package init(_ id: ProcessID) throws(SystemError) {
         owner = try FileDescriptor("pidfd_open", "\(id)") { csystem_open_process(id.rawValue) }
     }
 
-    /// The watch behind a descriptor that this process has inherited, if it is open.
+    /// Takes ownership of a pidfd that the current process has inherited, and fails if the
+    /// descriptor is not open.
     package init?(inherited rawValue: CInt) {
-        guard let owner = FileDescriptor(inherited: rawValue) else { return nil }
-        self.owner = owner
+        guard let pidfd = FileDescriptor(inherited: rawValue) else { return nil }
+        self.owner = pidfd
     }
 
-    /// Whether it has ended.
+    /// Returns whether the monitored process has exited.
     package func hasEnded() -> Bool {
-        // Newer kernels also set other bits once the process is reaped.
+        // Test only this bit, because newer kernels also set other bits once the process is reaped.
         (try? Poll.wait(for: [descriptor], until: .zero))?.first?.contains(.readable) ?? false
     }
 }

@@ -1,7 +1,9 @@
 import Glibc
 
 extension Launch {
-    /// The path of a ``program``; `nil` if there is no such program that this user may run.
+    /// Finds the executable for a program name or path, searching `PATH` if the name has no slash.
+    ///
+    /// The result is `nil` if there is no such program that this user may run.
     package static func path(ofProgram name: String) -> String? {
         guard !name.contains("/") else { return isProgram(name) ? name : nil }
         // `execvp(3)` uses these directories if there is no `PATH`.
@@ -16,7 +18,10 @@ extension Launch {
             && access(path.systemString, X_OK) == 0
     }
 
-    /// Why a program cannot be started, as far as this can be checked without starting it.
+    /// Checks a program without starting it, and returns a message that explains why it cannot be
+    /// started.
+    ///
+    /// The result is `nil` if no problem was found.
     package static func problem(ofProgram name: String) -> String? {
         if let path = path(ofProgram: name) { return problem(ofScript: path) }
         let words = name.split(separator: " ")
@@ -27,10 +32,11 @@ extension Launch {
             + "/bin/sh -c"
     }
 
-    /// Why a program could not be started, if the system's own reason misleads; otherwise `nil`.
+    /// Returns a better explanation for a failed start if the system's error is misleading, and
+    /// otherwise `nil`.
     ///
-    /// The system also says "no such file" if the program exists but its interpreter or its loader
-    /// does not.
+    /// The system reports "no such file" even if the program exists and only its interpreter or its
+    /// dynamic loader is missing.
     package static func problem(ofProgram name: String, after number: ErrorNumber) -> String? {
         guard number == .notFound else { return nil }
         guard path(ofProgram: name) != nil else {
@@ -40,9 +46,12 @@ extension Launch {
             ?? "it was built for another system: the loader that it names is missing here"
     }
 
-    /// Why a script cannot run; `nil` if it can, or if this is no script.
+    /// Checks the `#!` line of a script, and returns a message that explains why the script cannot
+    /// run.
+    ///
+    /// The result is `nil` if no problem was found, or if the file is not a script.
     private static func problem(ofScript path: String) -> String? {
-        // The kernel reads this many bytes too.
+        // The kernel also reads only this many bytes of the first line.
         guard let start = try? WholeFile.read(path, atMost: 256), start.starts(with: "#!".utf8)
         else {
             return nil

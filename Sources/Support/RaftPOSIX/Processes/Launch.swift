@@ -1,45 +1,65 @@
 import CRaftSystem
 import Glibc
 
-/// A program to start, with its arguments, its environment and its descriptors.
+/// Describes how to start a child process: the program, its arguments, its environment and its file
+/// descriptors.
+///
+/// The child runs in its own process group. Its standard input is empty, all its signals are
+/// unblocked and have their default actions, and it inherits only the descriptors that are named
+/// here.
+///
+/// There are two ways to start it. ``ChildProcess`` owns the child, and kills it when the value is
+/// destroyed. ``start()`` only returns the process ID, and leaves it to the caller to reap the
+/// child with ``ChildReaper``.
 package struct Launch: Sendable {
-    /// A path, or a name without a slash to look for in this process's `PATH`.
+    /// The path of the program, or a name without a slash that is looked up in the current
+    /// process's `PATH`.
     package var program: String
 
-    /// The arguments after the program's own name.
+    /// The command-line arguments, not including the program's own name.
     package var arguments: [String]
 
     package var environment: Environment
 
-    /// A descriptor that becomes the program's standard output; `nil` shares this process's own.
+    /// The descriptor that becomes the child's standard output.
+    ///
+    /// If the value is `nil`, the child shares the standard output of the current process.
     package var standardOutput: CInt?
 
-    /// A descriptor that becomes the program's standard error; `nil` shares this process's own.
+    /// The descriptor that becomes the child's standard error.
+    ///
+    /// If the value is `nil`, the child shares the standard error of the current process.
     package var standardError: CInt?
 
-    /// The program's own name, the first of its arguments; `nil` for ``program``.
+    /// The name that the child receives as `argv[0]`.
+    ///
+    /// If the value is `nil`, ``program`` is used.
     package var name: String?
 
-    /// Descriptors that the program inherits as numbers 3, 4, and so on; at most eight.
+    /// Up to eight descriptors that the child inherits under the numbers 3, 4, and so on.
     package var inherited: [CInt]
 
-    /// Whether the program is killed when the thread that starts it dies, however that happens.
+    /// Whether the kernel kills the child when the thread that started it ends for any reason.
     ///
-    /// The system watches the thread, not the process. So start such a program from a thread that
-    /// lives as long as the process does, such as the main one. The program's own children are not
-    /// killed, and neither is a program that changes its user when it starts (set-user-id).
+    /// The kernel watches the thread, not the process, so start such a child from a thread that
+    /// lives as long as the process, such as the main thread. The child's own children are not
+    /// killed, and neither is a set-user-ID program.
     package var diesWithParent: Bool
 
-    /// Whether the program adopts its orphaned descendants, so that ``ProcessID/killTree()`` finds
-    /// them all.
+    /// Whether the child adopts its orphaned descendants as a subreaper, so that
+    /// ``ProcessID/killTree()`` can find all of them.
     package var adoptsOrphans = false
 
-    /// Whether the program starts without `CAP_NET_ADMIN` and `CAP_NET_RAW`.
+    /// Whether the child starts without the capabilities `CAP_NET_ADMIN` and `CAP_NET_RAW`.
     ///
-    /// A program of root keeps them, unless this process may gain no new privileges.
+    /// A child that runs as root keeps them, unless the current process is forbidden to gain new
+    /// privileges (`no_new_privs`).
     package var dropsNetworkRights = false
 
-    /// A program that shares this process's standard output and error, and outlives it.
+    /// Creates a configuration for starting a program.
+    ///
+    /// By default, the child shares the standard output and standard error of the current process,
+    /// and keeps running after that process exits.
     package init(
         _ program: String, _ arguments: [String] = [], environment: Environment = .inherited,
         standardOutput: CInt? = nil, standardError: CInt? = nil, inherited: [CInt] = [],
@@ -54,7 +74,9 @@ package struct Launch: Sendable {
         self.diesWithParent = diesWithParent
     }
 
-    /// A command for the shell, killed when the thread that starts it dies.
+    /// Returns a configuration that runs a command with `/bin/sh -c`.
+    ///
+    /// The shell is killed when the thread that started it ends.
     package static func shell(
         _ command: String, environment: Environment = .inherited, adoptingOrphans: Bool = false
     ) -> Launch {
@@ -64,11 +86,12 @@ package struct Launch: Sendable {
         return launch
     }
 
-    /// Starts the program in a process group of its own and returns its id once it runs.
+    /// Starts the program in its own process group, and returns its process ID once it is running.
     ///
-    /// The process has no owner: it goes on if this process ends, and ``Children`` reaps it.
+    /// Unlike ``ChildProcess``, this method gives the child no owner that would kill it. Use
+    /// ``ChildReaper`` to reap it.
     ///
-    /// - Throws: as ``ChildProcess/init(_:)`` does.
+    /// - Throws: The same errors as ``ChildProcess/init(_:)``.
     package func start() throws(SystemError) -> ProcessID {
         precondition(inherited.count <= Int(csystem_most_inherited), "too many descriptors")
         let result = unsafe withStrings([program, name ?? program] + arguments) { strings in
@@ -82,7 +105,9 @@ package struct Launch: Sendable {
         return ProcessID(certain: result)
     }
 
-    /// The first of the strings is the program, the rest are its arguments.
+    /// Starts the program from C strings, and returns its process ID, or −1 on failure.
+    ///
+    /// The first element of `strings` is the program, and the others are its `argv`.
     private func start(
         _ strings: UnsafePointer<UnsafeMutablePointer<CChar>?>,
         _ entries: UnsafePointer<UnsafeMutablePointer<CChar>?>,
@@ -103,9 +128,9 @@ package struct Launch: Sendable {
     }
 }
 
-/// Passes strings to a call as a list of pointers, closed by a null.
+/// Calls `body` with the strings as a null-terminated array of C strings.
 ///
-/// Keeps the `errno` that the body has set.
+/// The value of `errno` that `body` has set is preserved.
 private func withStrings<Result>(
     _ strings: [String], _ body: (UnsafePointer<UnsafeMutablePointer<CChar>?>) -> Result
 ) -> Result {

@@ -2,26 +2,28 @@ import CRaftSystem
 import Glibc
 
 extension ProcessID {
-    /// Whether the system lists the children of a process.
+    /// Whether the kernel lists the children of each process in `/proc`.
     ///
-    /// A kernel that was built without `CONFIG_PROC_CHILDREN` does not. Then every call of
-    /// ``children`` and ``descendants(except:)`` looks at all processes of the machine, which takes
-    /// some microseconds for each. Do urgent things before the call.
+    /// A kernel that was built without `CONFIG_PROC_CHILDREN` does not. In that case, ``children``
+    /// and ``descendants(except:)`` have to scan all processes on the machine, which takes a few
+    /// microseconds per process, so do anything urgent before calling them.
     package static let areChildrenListed =
         (try? WholeFile.text(of: "/proc/thread-self/children")) != nil
 
-    /// The processes that this one has started or adopted and that have not yet been reaped.
+    /// The processes that this process has started or adopted, and that have not been reaped yet.
     ///
-    /// A process that is started at this moment may be missing. So look again after the ones that
-    /// were found have ended.
+    /// A child that is being started at this moment may be missing, so check again after the listed
+    /// children have ended.
     package var children: [ProcessID] {
         Self.areChildrenListed ? listedChildren : Self.childrenOfAll()[self] ?? []
     }
 
-    /// The children of this process, their children, and so on; parents come before their children.
+    /// Returns the children of this process, their children, and so on, with each parent before its
+    /// children.
     ///
-    /// If this process adopts orphans (``ThisProcess/adoptOrphans()``), the result includes those
-    /// whose parent ends during the search. The spared processes are left out, with their descendants.
+    /// The processes in `spared` are left out, together with their descendants. If this process
+    /// adopts orphans (``ThisProcess/adoptOrphans()``), the result includes the descendants whose
+    /// parent exits during the search.
     package func descendants(except spared: [ProcessID] = []) -> [ProcessID] {
         guard !Self.areChildrenListed else {
             return descendants(except: spared) { $0.listedChildren }
@@ -38,9 +40,9 @@ extension ProcessID {
     ) -> [ProcessID] {
         var found: [ProcessID] = []
         var seen = Set(spared)
-        // The children of a process that ends move to this one, perhaps after its children were
-        // read. So look again until there is no new one; the limit is for a command that never
-        // stops starting processes.
+        // When a descendant exits, its children move to this process, possibly after this process's
+        // children were read. So repeat until no new child appears. The limit protects against a
+        // service that never stops starting processes.
         for _ in 0..<16 {
             var unread = children(self).filter { !seen.contains($0) }
             if unread.isEmpty { break }
@@ -53,14 +55,17 @@ extension ProcessID {
         return found
     }
 
-    /// Kills this child, its group, and its descendants in other groups and sessions.
+    /// Kills this child process, its process group, and any of its descendants in other groups or
+    /// sessions.
     ///
-    /// The child dies last, because it holds the orphans (``Launch/adoptsOrphans``). Its group is
-    /// stopped first, so that a script does not go on to its next step.
+    /// The child is killed last, because orphaned descendants are found through it
+    /// (``LaunchConfiguration/adoptsOrphans``). Its group is stopped first, so that a script cannot
+    /// go on to its next step when one of its commands is killed.
     package func killTree() {
         sendToGroup(.stop)
         var killed: Set<ProcessID> = []
-        // A killed process starts no other. The limit is for processes that the system protects.
+        // A killed process cannot start another one, so the search comes to an end. The limit is
+        // for processes that this process is not allowed to kill.
         for _ in 0..<16 {
             let found = descendants().filter { killed.insert($0).inserted }
             if found.isEmpty { break }
@@ -69,10 +74,14 @@ extension ProcessID {
         sendToGroup(.kill)
     }
 
-    /// Whether the other process is an ancestor of this one; no search is needed for that.
+    /// Returns whether `ancestor` is an ancestor of this process.
+    ///
+    /// This only follows the chain of parents, so it does not have to search through other
+    /// processes.
     package func descends(from ancestor: ProcessID) -> Bool {
         var next = self
-        // The limit is for a chain that changes during the search; no real one is this long.
+        // No real chain is this long. The limit protects against a chain that changes while it is
+        // being followed.
         for _ in 0..<256 {
             guard let parent = next.parent else { return false }
             if parent == ancestor { return true }
@@ -81,11 +90,13 @@ extension ProcessID {
         return false
     }
 
-    /// A process that a signal has stopped: this one, or one that it has started through others,
-    /// such as a shell.
+    /// The first process that is stopped by a signal, among this process and its descendants.
     ///
-    /// The search is cheap. It looks at 16 processes at most, and only at those that main threads
-    /// have started. If the kernel has no list of children, it looks at this process alone.
+    /// Descendants are included because a program is often started through another one, such as a
+    /// shell. The value is `nil` if no stopped process is found.
+    ///
+    /// To stay cheap, the search checks at most 16 processes, and only those that were started by a
+    /// main thread. If the kernel does not list children, only this process is checked.
     package var firstStopped: ProcessID? {
         var unread = [self]
         for _ in 0..<16 {
@@ -96,7 +107,7 @@ extension ProcessID {
         return nil
     }
 
-    /// The children of each process of the machine, found through the parent of every process.
+    /// Scans `/proc`, and returns the children of every process on the machine.
     static func childrenOfAll() -> [ProcessID: [ProcessID]] {
         var children: [ProcessID: [ProcessID]] = [:]
         for process in directoryEntries("/proc").compactMap({ CInt($0).flatMap(ProcessID.init) }) {
@@ -115,7 +126,8 @@ extension ProcessID {
     }
 }
 
-/// The names in a directory that do not begin with a dot; none if it cannot be read.
+/// Returns the names in a directory that do not begin with a dot, or an empty array if the
+/// directory cannot be read.
 func directoryEntries(_ path: String) -> [String] {
     guard let directory = unsafe opendir(path.systemString) else { return [] }
     defer { unsafe closedir(directory) }
@@ -131,24 +143,25 @@ func directoryEntries(_ path: String) -> [String] {
     return names
 }
 
-/// All children of this process, including those that it has adopted.
+/// Finds and reaps the children of the current process that have ended, including children that it
+/// has adopted.
 package enum Children {
-    /// The result of ``next()``.
+    /// The result of checking for a child that has ended.
     package enum Outcome: Hashable, Sendable {
-        /// This child has ended in this way; it keeps its ID until it is reaped.
+        /// A child has ended in the given way, and keeps its process ID until it is reaped.
         case ended(ProcessID, ChildExit)
 
-        /// There are children, and none has ended.
+        /// The process has children, and none of them has ended.
         case running
 
-        /// There is no child.
+        /// The process has no children.
         ///
-        /// If this process adopts orphans (``ThisProcess/adoptOrphans()``), no descendant is left
-        /// either, in whatever group or session.
+        /// If it adopts orphans (``ThisProcess/adoptOrphans()``), it has no other descendants
+        /// either, in any group or session.
         case none
     }
 
-    /// Looks for a child that has ended, without reaping it.
+    /// Checks whether any child has ended, without blocking and without reaping the child.
     package static func next() throws(SystemError) -> Outcome {
         var exit = csystem_exit()
         do throws(SystemError) {

@@ -1,12 +1,13 @@
 import CRaftSystem
 import Glibc
 
-/// The system's number for a process.
+/// A Linux process ID, with methods to signal and inspect the process.
 package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
-    /// The number, above zero.
+    /// The numeric process ID, which is greater than zero.
     package let rawValue: CInt
 
-    /// The process with this number; `nil` for 0 and below, which stand for groups.
+    /// Creates a process ID, and fails for zero and negative numbers, which system calls interpret
+    /// as process groups.
     package init?(rawValue: CInt) {
         guard rawValue > 0 else { return nil }
         self.rawValue = rawValue
@@ -19,62 +20,74 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
 
     package static var current: ProcessID { ProcessID(certain: getpid()) }
 
-    /// Whether this process has the rights of root.
+    /// Whether the current process runs as root.
     package static var isRoot: Bool { geteuid() == 0 }
 
-    /// The name that `ps` and `top` show for it, at most 15 bytes; `nil` if there is no such
-    /// process.
+    /// The name that `ps` and `top` show for the process, which has at most 15 bytes.
+    ///
+    /// The value is `nil` if the process does not exist.
     package var name: String? {
         (try? WholeFile.text(of: "/proc/\(self)/comm")).map { String($0.prefix { $0 != "\n" }) }
     }
 
-    /// Whether a process has this number, even one that has ended and is not yet reaped.
+    /// Whether a process with this ID exists, including one that has ended but has not been reaped
+    /// yet.
     package var exists: Bool { kill(rawValue, 0) == 0 || ErrorNumber.last == .notPermitted }
 
-    /// Sends a signal to the process alone.
+    /// Sends a signal to the process with this ID, but not to its group.
     ///
-    /// - Throws: ``SystemError``; its number is ``ErrorNumber/noSuchProcess`` if there is none.
+    /// - Throws: ``SystemError``. Its number is ``ErrorNumber/noSuchProcess`` if the process does
+    ///   not exist.
     package func send(_ signal: Signal) throws(SystemError) { try send(number: signal.rawValue) }
 
-    /// Sends the signal with this number to the process alone, like ``send(_:)``.
+    /// Sends the signal with the given number to the process with this ID, like ``send(_:)``.
     package func send(number: CInt) throws(SystemError) {
         try retrying("kill", "\(self)") { kill(rawValue, number) }
     }
 
-    /// Sends a signal to all processes in the group that this process leads; false if there is
-    /// none.
+    /// Sends a signal to the process group that this process leads, and returns false if there is
+    /// no such group.
     ///
-    /// The process must be a child of the caller that is not yet reaped. Otherwise another process
-    /// may have its ID.
+    /// The process must be a child of the caller that has not been reaped yet. Otherwise an
+    /// unrelated process may have reused its ID.
     @discardableResult
     package func sendToGroup(_ signal: Signal) -> Bool { sendToGroup(number: signal.rawValue) }
 
-    /// Sends the signal with this number to the group, like ``sendToGroup(_:)``.
+    /// Sends the signal with this number to the process group that this process leads, like
+    /// ``sendToGroup(_:)``.
     @discardableResult
     package func sendToGroup(number: CInt) -> Bool { kill(-rawValue, number) == 0 }
 
-    /// The leader of the group that the process is in; `nil` if there is no such process.
+    /// The ID of the process group to which this process belongs, which is the process ID of the
+    /// group's leader.
+    ///
+    /// The value is `nil` if the process does not exist.
     package var group: ProcessID? { ProcessID(rawValue: getpgid(rawValue)) }
 
-    /// The process that started or adopted this one; `nil` if there is no such process.
+    /// The process that started or adopted this process.
+    ///
+    /// The value is `nil` if this process does not exist or has no visible parent.
     package var parent: ProcessID? { look().flatMap { ProcessID(rawValue: $0.parent) } }
 
-    /// The state of the process; `nil` if there is no such process.
+    /// The scheduling state of the process, or `nil` if the process does not exist.
     package var state: State? {
         look().map { State(rawValue: UInt8(bitPattern: $0.state)) ?? .other }
     }
 
-    /// The state of a process, as far as it explains why the process does nothing.
+    /// The process states that can explain why a process makes no progress.
+    ///
+    /// The raw values are the ASCII codes of the letters that `ps` shows.
     package enum State: UInt8, Hashable, Sendable {
-        /// It waits in the kernel, and no signal reaches it.
+        /// The process is in an uninterruptible wait in the kernel, where no signal reaches it
+        /// (`D`).
         case waitingInKernel = 0x44
-        /// A signal has stopped it.
+        /// The process has been stopped by a signal (`T`).
         case stopped = 0x54
-        /// A debugger has stopped it.
+        /// The process has been stopped by a debugger (`t`).
         case traced = 0x74
-        /// It has ended, and its parent has not yet reaped it.
+        /// The process has ended, but its parent has not reaped it yet (`Z`).
         case ended = 0x5A
-        /// It runs, or waits for something else.
+        /// The process is running, or is waiting in some other way.
         case other = 0
     }
 
@@ -86,25 +99,28 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     package var description: String { "\(rawValue)" }
 }
 
-/// The signals that this project sends or handles, with their numbers on every Linux machine that
-/// Swift supports.
+/// The signals that this project sends or handles.
+///
+/// The raw values are the signal numbers, which are the same on every Linux architecture that Swift
+/// supports.
 package enum Signal: CInt, Hashable, Sendable, CaseIterable {
-    /// The terminal is closed; for a daemon, a request to reload its configuration.
+    /// The signal `SIGHUP`, which means that the terminal was closed, or asks a daemon to reload
+    /// its configuration.
     case hangUp = 1
-    /// The user pressed control-C.
+    /// The signal `SIGINT`, which is sent when the user presses Control-C.
     case interrupt = 2
-    /// End at once; cannot be caught.
+    /// The signal `SIGKILL`, which ends a process immediately and cannot be caught.
     case kill = 9
-    /// Free for the program to define.
+    /// The signal `SIGUSR1`, whose meaning is defined by the receiving program.
     case user1 = 10
-    /// Free for the program to define.
+    /// The signal `SIGUSR2`, whose meaning is defined by the receiving program.
     case user2 = 12
-    /// A request to end.
+    /// The signal `SIGTERM`, which asks a process to exit.
     case terminate = 15
-    /// A child has ended, stopped or resumed.
+    /// The signal `SIGCHLD`, which reports that a child has ended, stopped or resumed.
     case childChanged = 17
-    /// Continues after ``stop``.
+    /// The signal `SIGCONT`, which resumes a process after ``stop``.
     case resume = 18
-    /// Stops the process until ``resume``; cannot be caught.
+    /// The signal `SIGSTOP`, which suspends a process until ``resume`` and cannot be caught.
     case stop = 19
 }

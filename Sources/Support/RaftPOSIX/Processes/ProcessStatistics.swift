@@ -2,16 +2,19 @@ import Glibc
 
 /// The resources that a process has used so far.
 package struct ProcessStatistics: Hashable, Sendable {
-    /// The processor time of all its threads, in the program and in the system.
+    /// The CPU time that all threads of the process have used, in user mode and in the kernel.
     package let processorMicroseconds: UInt64
 
-    /// Its memory that is in RAM, including memory that it shares.
+    /// The resident memory of the process, including pages that it shares with other processes.
     package let residentBytes: UInt64
 
-    /// Its memory that no other process shares; 0 if this user may not read that.
+    /// The resident memory that the process shares with no other process.
+    ///
+    /// The value is 0 if the current user may not read this information.
     package let privateBytes: UInt64
 
-    /// How often its main thread has waited for something: its wake-ups.
+    /// The number of voluntary context switches of the main thread, which shows how often the
+    /// thread has slept and been woken.
     package let voluntarySwitches: UInt64
 
     /// Reads the statistics of a process.
@@ -28,7 +31,10 @@ package struct ProcessStatistics: Hashable, Sendable {
         self.voluntarySwitches = status["voluntary_ctxt_switches"] ?? 0
     }
 
-    /// From the process's own clock, which has nanoseconds; `/proc` has hundredths of a second.
+    /// Returns the CPU time of a process in microseconds.
+    ///
+    /// It reads the process's CPU clock, which counts nanoseconds, because `/proc` only has
+    /// hundredths of a second.
     private static func processorTime(of process: ProcessID) throws(SystemError) -> UInt64 {
         var clock = clockid_t()
         let number = unsafe clock_getcpuclockid(process.rawValue, &clock)

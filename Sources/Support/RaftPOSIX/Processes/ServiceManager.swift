@@ -1,25 +1,28 @@
 import Glibc
 
-/// The service manager that started this process (systemd), if one did.
+/// Communicates with the service manager (systemd) that started this process, if there is one.
 package enum ServiceManager {
     /// Whether a service manager has started this process and wants status messages.
     package static var isListening: Bool { Environment.inherited["NOTIFY_SOCKET"] != nil }
 
-    /// How long the manager waits for `WATCHDOG=1` before it kills this process; `nil` if it does not.
+    /// How long systemd waits for a `WATCHDOG=1` message before it kills this process.
+    ///
+    /// The value is `nil` if the watchdog is not enabled for this process.
     package static var watchdogTimeout: Duration? {
         let environment = Environment.inherited
-        guard environment["WATCHDOG_PID"].map({ pid_t($0) == getpid() }) ?? true,
-            let span = environment["WATCHDOG_USEC"].flatMap({ Int64($0) }), span > 0
+        let isForThisProcess = environment["WATCHDOG_PID"].map { pid_t($0) == getpid() } ?? true
+        guard isForThisProcess,
+            let microseconds = environment["WATCHDOG_USEC"].flatMap({ Int64($0) }), microseconds > 0
         else { return nil }
-        return .microseconds(span)
+        return .microseconds(microseconds)
     }
 
-    /// Sends the manager status messages in the format of `sd_notify(3)`: lines such as `READY=1`
+    /// Sends systemd a status message in the format of `sd_notify(3)`, with lines such as `READY=1`
     /// or `STATUS=peer 2 leads term 4`.
     ///
-    /// It never blocks. Nothing happens if no manager asked for messages.
+    /// This method never blocks, and does nothing if no service manager has asked for messages.
     ///
-    /// - Returns: Whether a manager got the message.
+    /// - Returns: Whether the message was sent to a service manager.
     @discardableResult
     package static func notify(_ state: String) -> Bool {
         guard let name = Environment.inherited["NOTIFY_SOCKET"] else { return false }
@@ -29,20 +32,22 @@ package enum ServiceManager {
     static func notify(_ state: String, at name: String) -> Bool {
         let number = socket(AF_UNIX, kind, 0)
         guard number >= 0 else { return false }
-        let owner = FileDescriptor(owning: number)
+        let opened = FileDescriptor(owning: number)
         let bytes = Array(state.utf8)
         let count = unsafe withAddress(named: name) { address, length in
             uninterrupted {
                 let flags = CInt(MSG_NOSIGNAL)
-                return unsafe sendto(owner.rawValue, bytes, bytes.count, flags, address, length)
+                return unsafe sendto(opened.rawValue, bytes, bytes.count, flags, address, length)
             }
         }
         return count == bytes.count
     }
 
-    /// The first descriptor that a manager has opened for a process.
+    /// Returns the first descriptor that systemd has passed to a process through socket activation,
+    /// or `nil` if it has passed none.
     ///
-    /// A process that merely inherits the variables has another ID than `LISTEN_PID`.
+    /// The process ID must match `LISTEN_PID`, because a child process may have inherited the
+    /// environment variables without the socket.
     static func passedSocket(to process: pid_t, in environment: Environment) -> CInt? {
         guard environment["LISTEN_PID"].flatMap(pid_t.init) == process,
             let count = environment["LISTEN_FDS"].flatMap(Int.init), count > 0
@@ -50,14 +55,15 @@ package enum ServiceManager {
         return 3
     }
 
-    /// The type of socket at which a manager listens.
+    /// The type and the flags of a socket for `sd_notify` messages.
     static var kind: CInt {
         CInt(bitPattern: SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
     }
 
-    /// Passes the address with this name to a call; `nil` for a name that no manager can have.
+    /// Calls `body` with the Unix socket address for a value of `NOTIFY_SOCKET`, and returns `nil`
+    /// if the value is invalid.
     ///
-    /// A name that begins with `@` is outside the file system (the abstract namespace).
+    /// A name that begins with `@` is in the abstract namespace instead of the file system.
     static func withAddress<Result>(
         named name: String, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
     ) -> Result? {
@@ -72,7 +78,8 @@ package enum ServiceManager {
             unsafe path.copyBytes(from: name)
             if !isPath { unsafe path[0] = 0 }
         }
-        // The length includes the null of a path; a name outside the file system has no null.
+        // The length of a path includes its terminating null byte. An abstract name has no
+        // terminator.
         let length = MemoryLayout<sa_family_t>.size + name.count + (isPath ? 1 : 0)
         return unsafe lend(address) { pointer, _ in unsafe body(pointer, socklen_t(length)) }
     }

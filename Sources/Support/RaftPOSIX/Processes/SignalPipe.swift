@@ -1,42 +1,46 @@
 import Glibc
 import Synchronization
 
-/// The signals that have arrived and were not yet taken: bit n is signal n.
+/// A bit set of the signals that have arrived and have not been consumed yet, in which bit n stands
+/// for signal n.
 private let pending = Atomic<UInt64>(0)
 
-/// The end of the pipe that a handler writes to; −1 while there is no signal pipe.
+/// The descriptor to which the signal handler writes, or −1 while no ``SignalPipe`` exists.
 private let bell = Atomic<CInt>(-1)
 
-/// Records a signal, and writes a byte to the pipe.
+/// The signal handler, which marks the signal as pending and writes a byte to the pipe.
 ///
-/// A signal handler interrupts any code of this process. So it does nothing but two atomic
-/// operations and one write, and leaves `errno` as it was.
+/// A handler can interrupt any code in the process. It therefore performs only two atomic
+/// operations and one `write`, and restores `errno`.
 private func note(_ number: CInt) {
-    let before = errno
+    let savedErrno = errno
     pending.bitwiseOr(1 << UInt64(number), ordering: .sequentiallyConsistent)
     var byte: UInt8 = 0
     _ = unsafe write(bell.load(ordering: .sequentiallyConsistent), &byte, 1)
-    errno = before
+    errno = savedErrno
 }
 
-/// Signals as something to wait for with ``Poll``, instead of interruptions.
+/// Turns signals into a readable descriptor, so that an event loop can wait for them with ``Poll``
+/// (the self-pipe trick).
 ///
-/// A signal that arrives several times before it is taken counts once, as it does in the system. No
-/// signal is lost. A process can have only one signal pipe at a time.
+/// No signal is lost, but a signal that arrives several times before it is consumed is reported
+/// only once, as in the kernel. A process can have only one signal pipe at a time.
 package struct SignalPipe: ~Copyable {
     private let reader: FileDescriptor
     private let writer: FileDescriptor
     private let watched: [Signal]
 
-    /// The descriptor to wait on with ``Poll``: readable when a signal has arrived.
+    /// The descriptor to wait on with ``Poll``, which is readable when a signal has arrived.
     package var descriptor: CInt { reader.rawValue }
 
-    /// Handles these signals from now on, even if they were blocked when the process was started.
+    /// Installs handlers for these signals, and unblocks them in case the process was started with
+    /// them blocked.
     ///
-    /// If ``Signal/hangUp`` is ignored already, it stays ignored: that is what `nohup` asks for.
-    /// A process that does not end because of that signal gets it `despiteNohup`.
+    /// If ``Signal/hangUp`` is already ignored, it stays ignored, because that is what `nohup` asks
+    /// for. A program that does not exit on that signal can pass `despiteNohup` to receive it
+    /// anyway.
     ///
-    /// - Precondition: no other signal pipe lives, and the signals can be caught.
+    /// - Precondition: No other signal pipe exists, and all of the signals can be caught.
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init(_ signals: [Signal], despiteNohup: Bool = false) throws(SystemError) {
         var pipe = try Pipe()
@@ -53,31 +57,34 @@ package struct SignalPipe: ~Copyable {
         unblock(watched)
     }
 
-    /// Takes a signal that has arrived; call this until it returns `nil`.
+    /// Consumes one pending signal and returns it, or returns `nil` if no signal is pending.
+    ///
+    /// Call this method repeatedly until it returns `nil`.
     package borrowing func next() -> Signal? {
         silence()
-        let came = pending.load(ordering: .sequentiallyConsistent)
-        guard came != 0 else { return nil }
-        let number = CInt(came.trailingZeroBitCount)
+        let signalBits = pending.load(ordering: .sequentiallyConsistent)
+        guard signalBits != 0 else { return nil }
+        let number = CInt(signalBits.trailingZeroBitCount)
         pending.bitwiseAnd(~(1 << UInt64(number)), ordering: .sequentiallyConsistent)
         return Signal(rawValue: number)
     }
 
-    /// Whether this signal has arrived and was not yet taken; it stays there to be taken.
+    /// Returns whether this signal is pending, without consuming it.
     package borrowing func hasCome(_ signal: Signal) -> Bool {
         pending.load(ordering: .sequentiallyConsistent) & 1 << UInt64(signal.rawValue) != 0
     }
 
-    /// Empties the pipe.
+    /// Reads and discards all bytes in the pipe.
     ///
-    /// Do this before you look at the pending signals. Then every signal that arrives later has its
-    /// own byte in the pipe.
+    /// Call this before reading the pending signals, so that a signal that arrives afterwards
+    /// leaves its byte in the pipe and ends the next wait.
     private borrowing func silence() {
         var bytes: [UInt8] = Array(repeating: 0, count: 64)
         while uninterrupted({ unsafe read(descriptor, &bytes, 64) }) == 64 {}
     }
 
-    /// Makes a write to a closed pipe or socket fail, instead of ending this process (`SIGPIPE`).
+    /// Ignores `SIGPIPE`, so that a write to a closed pipe or socket fails with an error instead of
+    /// killing this process.
     package static func ignoreBrokenPipes() {
         _ = signal(SIGPIPE, SIG_IGN)
     }

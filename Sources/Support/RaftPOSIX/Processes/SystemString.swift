@@ -1,17 +1,22 @@
 import Glibc
 
-/// Texts of the system, such as arguments, variables and paths, which may not be UTF-8.
+/// Lossless conversion of arguments, environment variables and paths, which are not always valid
+/// UTF-8.
 ///
-/// A byte that is not UTF-8 becomes a character of the last private-use plane, from U+10FF80 for
-/// 0x80 to U+10FFFF for 0xFF, and becomes that byte again on its way out. If such a character is in
-/// the input itself, each of its bytes is converted in this way. So every input comes out
-/// unchanged. Python does the same with surrogates (PEP 383), which a Swift string cannot hold.
+/// A byte that is not valid UTF-8 is *escaped* as a character of the last private-use plane, from
+/// U+10FF80 for 0x80 to U+10FFFF for 0xFF. It becomes the original byte again when the string is
+/// passed back to the system. If the input itself contains such a character, each of its bytes is
+/// escaped, so every input survives the round trip unchanged. Python does the same with surrogates
+/// (PEP 383), which a Swift string cannot hold.
 extension String {
     private static let escapes: ClosedRange<UInt32> = 0x10FF80...0x10FFFF
 
+    /// Decodes bytes from the operating system, and escapes any that are not valid UTF-8 so that
+    /// `systemBytes` can restore them.
     package init(systemBytes bytes: some Sequence<UInt8>) {
         var rest = Array(bytes)[...]
-        // A start decodes the whole environment several times, and the loop below is slow.
+        // This fast path matters because the whole environment is decoded several times at startup,
+        // and the loop below is slow.
         if let plain = String(validating: rest, as: UTF8.self), !plain.hasEscapes {
             self = plain
             return
@@ -33,7 +38,8 @@ extension String {
         self.init(text)
     }
 
-    /// The bytes that the text stands for.
+    /// The string as bytes for the operating system, with any bytes that were not valid UTF-8
+    /// restored to their original values.
     package var systemBytes: [UInt8] {
         unicodeScalars.flatMap { scalar in
             Self.escapes.contains(scalar.value)
@@ -57,25 +63,28 @@ extension String {
         return scalar
     }
 
-    /// Reads a C string.
+    /// Decodes a C string, preserving any bytes that are not valid UTF-8.
     init(systemString pointer: UnsafePointer<CChar>) {
         let bytes = unsafe UnsafeBufferPointer(start: pointer, count: strlen(pointer))
         self.init(systemBytes: unsafe bytes.map { UInt8(bitPattern: $0) })
     }
 
-    /// The text as a C string, to pass to a call.
+    /// The string as a null-terminated C string for a system call, with any escaped bytes restored.
     var systemString: [CChar] {
         hasEscapes ? systemBytes.map { CChar(bitPattern: $0) } + [0] : Array(utf8CString)
     }
 
-    /// Whether it may have an escaped byte: in UTF-8, only the last plane begins with 0xF4.
+    /// Whether the string may contain an escaped byte.
+    ///
+    /// The test only searches for the byte 0xF4, which in UTF-8 begins the characters of the last
+    /// plane and no others.
     private var hasEscapes: Bool {
         let bytes = utf8.span
         return bytes.indices.contains { bytes[$0] == 0xF4 }
     }
 }
 
-/// The strings of a list that a null closes, such as the environment.
+/// Decodes a null-terminated array of C strings, such as the environment.
 func strings(_ start: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [String] {
     var next = unsafe start
     var strings: [String] = []

@@ -1,15 +1,15 @@
 import Glibc
 
-/// A thread, which runs on even if this value is released.
+/// A POSIX thread, which keeps running even if this object is released.
 package final class SystemThread {
-    /// `nil` after ``join()``.
+    /// The handle of the thread, or `nil` after the thread has been joined.
     private var handle: pthread_t?
 
-    /// Starts a thread, which blocks the same signals as the calling one.
+    /// Starts a thread that inherits the signal mask of the calling thread.
     ///
     /// - Throws: ``SystemError``, if this process has too many threads.
     init(_ body: @escaping () -> Void) throws(SystemError) {
-        let parcel = unsafe Unmanaged.passRetained(Parcel(body))
+        let box = unsafe Unmanaged.passRetained(Parcel(body))
         var thread = pthread_t()
         let number = unsafe pthread_create(
             &thread, nil,
@@ -19,9 +19,9 @@ package final class SystemThread {
                     .takeRetainedValue()
                 body.value()
                 return nil
-            }, parcel.toOpaque())
+            }, box.toOpaque())
         guard number == 0 else {
-            unsafe parcel.release()
+            unsafe box.release()
             throw SystemError(call: "pthread_create", number: ErrorNumber(rawValue: number))
         }
         handle = thread
@@ -32,9 +32,11 @@ package final class SystemThread {
     /// Waits until the thread has ended.
     func join() { if let handle = handle.take() { pthread_join(handle, nil) } }
 
-    /// Starts a thread for a library, to which the signals of the process do not belong.
+    /// Starts a thread with signals blocked, for use by a library, which must leave signals to the
+    /// application.
     ///
-    /// That thread and those that it starts get no signal, and SIGPIPE does not end the process.
+    /// The new thread and any threads that it starts receive only the signals of a crash. In
+    /// particular, a `SIGPIPE` that they cause does not kill the process.
     package static func startWithoutSignals(
         _ body: sending @escaping () -> Void
     ) throws(SystemError) {
@@ -49,9 +51,9 @@ package final class SystemThread {
     }
 }
 
-/// A value that several threads use, one at a time.
+/// A value that is protected by a mutex, so that several threads can use it.
 ///
-/// The thread sanitizer understands this lock, unlike `Synchronization.Mutex`.
+/// Unlike `Synchronization.Mutex`, this lock is understood by the thread sanitizer.
 @safe package final class Locked<Value: ~Copyable>: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private var value: Value
@@ -66,7 +68,9 @@ package final class SystemThread {
         unsafe mutex.deallocate()
     }
 
-    /// Uses the value; the body must be short, and must not use this lock again.
+    /// Calls `body` with the value while holding the lock.
+    ///
+    /// `body` must be short, and must not take this lock again.
     package func withLock<Result: ~Copyable, Failure: Error>(
         _ body: (inout Value) throws(Failure) -> Result
     ) throws(Failure) -> Result {
@@ -76,12 +80,13 @@ package final class SystemThread {
     }
 }
 
-/// Wakes a thread that waits with ``Poll``.
+/// A pipe through which other threads can wake a thread that waits in ``Poll``.
 package struct Bell: ~Copyable, Sendable {
     private let reader: FileDescriptor
     private let writer: FileDescriptor
 
-    /// The descriptor to wait on: readable from ``ring()`` until ``reset()``.
+    /// The descriptor to poll, which is readable from a call of ``wake()`` until the next
+    /// ``reset()``.
     package var descriptor: CInt { reader.rawValue }
 
     package init() throws(SystemError) {
@@ -90,7 +95,9 @@ package struct Bell: ~Copyable, Sendable {
         writer = pipe.takeWriter()
     }
 
-    /// Wakes the thread; a full pipe has done that already.
+    /// Wakes the waiting thread.
+    ///
+    /// The write may fail if the pipe is full, but a full pipe wakes the thread anyway.
     package borrowing func ring() { _ = try? writer.write([1]) }
 
     package borrowing func reset() { _ = try? reader.read(maximumBytes: 256) }

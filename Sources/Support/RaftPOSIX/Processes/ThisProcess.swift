@@ -1,13 +1,14 @@
 import CRaftSystem
 import Glibc
 
-/// System calls of a process about itself.
+/// System calls that inspect or change the current process.
 package enum ThisProcess {
-    /// The arguments without the name of the program; bytes that are not UTF-8 are preserved.
+    /// The command-line arguments without the program's name, preserving any bytes that are not
+    /// valid UTF-8.
     ///
-    /// Swift's own `CommandLine` looks for them next to the environment, and finds none if a
-    /// library has set a variable before `main`. A process that cannot read its arguments exits
-    /// here, because it would otherwise do something that it was not asked to do.
+    /// Swift's `CommandLine` searches for the arguments next to the environment, and finds none if
+    /// a library has set a variable before `main`. If the arguments cannot be read, the process
+    /// exits, because it would otherwise do something that it was not asked to do.
     package static var arguments: [String] {
         guard let start = unsafe csystem_arguments() else {
             StandardStream.error.write("cannot read the arguments of this program\n")
@@ -16,7 +17,7 @@ package enum ThisProcess {
         return Array(unsafe strings(start).dropFirst())
     }
 
-    /// This machine's own name, such as `db1`; `nil` if it has none.
+    /// The host name of this machine, such as `db1`, or `nil` if it has none.
     package static var hostName: String? {
         var bytes = [CChar](repeating: 0, count: Int(HOST_NAME_MAX) + 1)
         let result = unsafe gethostname(&bytes, bytes.count)
@@ -24,60 +25,65 @@ package enum ThisProcess {
         return result == 0 && !name.isEmpty ? String(decoding: name, as: UTF8.self) : nil
     }
 
-    /// Whether the programs that this process starts may become another user, whose processes it may
-    /// not kill: it has `CAP_SETUID` without `CAP_KILL`.
+    /// Whether a child of this process could switch to another user, after which this process could
+    /// not kill it.
+    ///
+    /// That is the case if this process has `CAP_SETUID` but not `CAP_KILL`.
     package static var mayStartUnkillable: Bool {
         let lines = ((try? WholeFile.text(of: "/proc/self/status")) ?? "").split(separator: "\n")
         let word = lines.first { $0.hasPrefix("CapEff:") }?.split(separator: "\t").last
         let capabilities = word.flatMap { UInt64($0, radix: 16) } ?? 0
-        let (kill, setUser): (UInt64, UInt64) = (1 << 5, 1 << 7)
+        let kill: UInt64 = 1 << 5
+        let setUser: UInt64 = 1 << 7
         return capabilities & (kill | setUser) == setUser
     }
 
     package static func exit(_ status: CInt) -> Never { Glibc.exit(status) }
 
-    /// Sets the name that `ps` and `top` show for this process; only 15 bytes of it are kept.
+    /// Sets the name that `ps` and `top` show for this process, truncated to 15 bytes.
     package static func setName(_ name: String) { _ = unsafe csystem_set_name(name) }
 
-    /// Makes this process the parent of descendants whose own parent dies, in place of the
-    /// machine's first process.
+    /// Makes this process a subreaper, so that its orphaned descendants become its children instead
+    /// of those of `init`.
     ///
-    /// From then on this process must reap them (``Children``), or they stay as zombies.
+    /// From then on, this process must reap them with ``ChildReaper``, or they remain as zombies.
     ///
-    /// - Throws: ``SystemError``, on Linux before 3.4.
+    /// - Throws: ``SystemError``, if Linux is older than 3.4.
     package static func adoptOrphans() throws(SystemError) {
         try retrying("prctl", "PR_SET_CHILD_SUBREAPER") { csystem_adopt_orphans() }
     }
 
-    /// Protects the memory of this process: it leaves no core dump, and other processes of its user
-    /// cannot read or trace it.
+    /// Disables core dumps of this process, and prevents other processes of the same user from
+    /// tracing it or reading its memory.
     ///
-    /// This does not protect the programs that it starts. It also hides parts of this process's own
-    /// `/proc/PID` from others: its descriptors, its executable, its memory map.
+    /// Programs that this process starts are not protected. As a side effect, other processes can
+    /// no longer see its descriptors, its executable or its memory map in `/proc/PID`.
     ///
-    /// - Throws: ``SystemError``, if the system refuses it.
+    /// - Throws: ``SystemError``, if the system refuses the request.
     package static func forbidCoreDumps() throws(SystemError) {
         try retrying("prctl", "PR_SET_DUMPABLE") { csystem_forbid_dumps() }
     }
 }
 
-/// The exit status of a program; from 64 on, as in `sysexits.h`.
+/// The exit statuses of this project's programs.
+///
+/// The values from 64 on follow `sysexits.h`.
 package enum ExitStatus: CInt, Hashable, Sendable {
-    /// Success, or yes.
+    /// The command succeeded, or the answer to its question is yes.
     case done = 0
-    /// Failure, or no.
+    /// The command failed, or the answer to its question is no.
     case no = 1
-    /// Wrong arguments (`EX_USAGE`).
+    /// The command-line arguments are invalid (`EX_USAGE`).
     case usage = 64
-    /// A system call failed for good (`EX_OSERR`).
+    /// A system call failed, and the program cannot continue (`EX_OSERR`).
     case systemCallFailed = 71
-    /// There is no room for more (`EX_CANTCREAT`).
+    /// There is no space left for more data (`EX_CANTCREAT`).
     case full = 73
     /// The disk failed (`EX_IOERR`).
     case diskFailed = 74
-    /// A temporary failure, or an unknown outcome (`EX_TEMPFAIL`).
+    /// The command failed temporarily, or its outcome is unknown (`EX_TEMPFAIL`).
     case tryAgain = 75
-    /// The caller may not do this (`EX_NOPERM`).
+    /// The caller does not have permission for this operation (`EX_NOPERM`).
     case forbidden = 77
     /// The configuration, or the data of an earlier run, cannot be used (`EX_CONFIG`).
     case badConfiguration = 78
@@ -89,18 +95,19 @@ package struct Environment: Hashable, Sendable {
 
     package init(_ variables: [String: String] = [:]) { self.variables = variables }
 
-    /// The environment of this process; bytes that are not UTF-8 are preserved.
+    /// The environment of the current process, preserving any bytes that are not valid UTF-8.
     package static var inherited: Environment {
         Environment(entries: unsafe csystem_environment().map { unsafe strings($0) } ?? [])
     }
 
-    /// Parses entries of the form `NAME=VALUE`; an entry without a name, which a shell cannot use
-    /// either, is left out.
+    /// Parses entries of the form `NAME=VALUE`.
+    ///
+    /// An entry without a name is left out, since a shell could not use it either.
     init(entries: [String]) {
         variables = [:]
         for entry in entries {
-            // Search by scalars: if the value begins with a combining accent, the `=` is no
-            // character of its own.
+            // Search the Unicode scalars. If the value begins with a combining accent, the `=` is
+            // not a `Character` of its own.
             let scalars = entry.unicodeScalars
             guard let sign = scalars.firstIndex(of: "="), sign > scalars.startIndex else {
                 continue
@@ -112,17 +119,20 @@ package struct Environment: Hashable, Sendable {
         }
     }
 
-    /// The value of a variable; `nil` if there is none, or to remove it.
+    /// Accesses the value of a variable, which is `nil` if the variable is not set.
     ///
-    /// - Precondition: a name is not empty and has no `=` in it.
+    /// Assigning `nil` removes the variable.
+    ///
+    /// - Precondition: When assigning, the name is not empty and does not contain `=`.
     package subscript(name: String) -> String? {
         get { variables[name] }
         set {
-            precondition(!name.isEmpty && !name.contains("="), "no name of a variable: \(name)")
+            precondition(!name.isEmpty, "no name of a variable: \(name)")
+            precondition(!name.contains("="), "no name of a variable: \(name)")
             variables[name] = newValue
         }
     }
 
-    /// The variables as the system passes them on.
+    /// The variables as `NAME=VALUE` strings, which is the form that `execve` expects.
     var entries: [String] { variables.map { "\($0.key)=\($0.value)" } }
 }

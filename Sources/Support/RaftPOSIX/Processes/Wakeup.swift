@@ -1,7 +1,10 @@
 import Glibc
 package import Raft
 
-/// Wakes a thread that waits for nothing else; unlike a ``Bell``, it needs no file descriptor.
+/// A condition variable on which one thread sleeps until another thread wakes it.
+///
+/// Unlike ``WakeupPipe``, it needs no file descriptor, but the thread cannot wait for anything else
+/// at the same time.
 @safe package final class Wakeup: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
@@ -23,7 +26,7 @@ package import Raft
         unsafe mutex.deallocate()
     }
 
-    /// Ends the present wait, or else the next one.
+    /// Wakes the waiting thread, or makes the next wait return immediately if no thread is waiting.
     package func ring() {
         unsafe pthread_mutex_lock(mutex)
         hasRung = true
@@ -31,7 +34,9 @@ package import Raft
         unsafe pthread_cond_signal(condition)
     }
 
-    /// Waits for ``ring()``, or for the deadline if there is one.
+    /// Blocks until ``wake()`` is called or the deadline has passed.
+    ///
+    /// If the deadline is `nil`, there is no time limit.
     package func wait(until deadline: Instant? = nil) {
         unsafe pthread_mutex_lock(mutex)
         defer { unsafe pthread_mutex_unlock(mutex) }
@@ -40,10 +45,11 @@ package import Raft
                 unsafe pthread_cond_wait(condition, mutex)
                 continue
             }
-            // The system measures the wait with another clock, which may be faster than ours.
-            let left = (deadline - .now).microseconds
-            guard left > 0 else { return }
-            let end = Int(SystemClock.monotonic.nanoseconds / 1_000) + Int(left)
+            // The system times the wait with another clock, which may run faster than
+            // `Instant.now`, so check the deadline again after each wait.
+            let remaining = (deadline - .now).microseconds
+            guard remaining > 0 else { return }
+            let end = Int(SystemClock.monotonic.nanoseconds / 1_000) + Int(remaining)
             var time = timespec(tv_sec: end / 1_000_000, tv_nsec: end % 1_000_000 * 1_000)
             unsafe pthread_cond_timedwait(condition, mutex, &time)
         }

@@ -1,27 +1,29 @@
-/// A thread that does one job after the other, so that the event loop does not block.
+/// A background thread that runs slow jobs one after another, so that the event loop does not
+/// block.
 ///
-/// Jobs and their answers travel through pipes. So the thread shares nothing with the others, and
-/// the loop waits for an answer as for any other input.
-package final class Worker<Job: Sendable, Answer: Sendable> {
+/// Jobs and their results travel through pipes. The thread therefore shares no state with other
+/// threads, and the event loop can wait for a result as it does for any other input.
+package final class Worker<Job: Sendable, Output: Sendable> {
     private var jobs: FileDescriptor?
     private let thread: SystemThread
     private let answers: FileDescriptor
 
-    /// The descriptor to wait on with ``Poll``: readable when an answer is there.
+    /// The descriptor to wait on with ``Poll``, which is readable when the result of a job is
+    /// available.
     package var descriptor: CInt { answers.rawValue }
 
-    /// Starts a thread that does each job with this function, until the worker is released.
+    /// Starts a thread that runs each job through `work` until the worker is released.
     ///
-    /// - Precondition: this thread ignores or blocks SIGPIPE.
+    /// - Precondition: The calling thread ignores or blocks `SIGPIPE`.
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
-    package init(_ work: sending @escaping (Job) -> Answer) throws(SystemError) {
-        var there = try Pipe()
-        var back = try Pipe()
-        let reader = there.takeReader()
+    package init(_ work: sending @escaping (Job) -> Output) throws(SystemError) {
+        var jobPipe = try Pipe()
+        var resultPipe = try Pipe()
+        let reader = jobPipe.takeReader()
         try reader.makeBlocking()
-        let writer = back.takeWriter()
-        jobs = there.takeWriter()
-        answers = back.takeReader()
+        let writer = resultPipe.takeWriter()
+        jobs = jobPipe.takeWriter()
+        answers = resultPipe.takeReader()
         thread = try SystemThread {
             while let job: Job = try? Parcel.receive(from: reader) {
                 guard (try? Parcel(work(job)).send(to: writer)) != nil else { return }
@@ -29,9 +31,9 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
         }
     }
 
-    /// Gives the thread a job, which begins after all earlier ones are done.
+    /// Queues a job, which starts when all earlier jobs have finished.
     ///
-    /// - Precondition: no more than a hundred answers are awaited.
+    /// - Precondition: No more than 100 results are outstanding.
     package func give(_ job: Job) throws(SystemError) {
         switch jobs {
         case .some(let pipe): try Parcel(job).send(to: pipe)
@@ -39,17 +41,19 @@ package final class Worker<Job: Sendable, Answer: Sendable> {
         }
     }
 
-    /// Waits until the thread has done its jobs, and has released what its function holds.
+    /// Waits until the thread has finished all its jobs and has released the values that its `work`
+    /// function captured.
     package func finish() {
         jobs = nil
         thread.join()
     }
 
-    /// The answer to the oldest job that has none yet; `nil` as long as it is not done.
-    package func answer() throws(SystemError) -> Answer? { try Parcel.receive(from: answers) }
+    /// Returns the result of the oldest job whose result has not been collected, or `nil` if that
+    /// job has not finished.
+    package func answer() throws(SystemError) -> Output? { try Parcel.receive(from: answers) }
 }
 
-/// A value on its way to another thread, which gets the address of this box.
+/// A heap box for passing a value to another thread, which receives only the address of the box.
 final class Parcel<Value> {
     let value: Value
 
@@ -58,14 +62,15 @@ final class Parcel<Value> {
     func send(to pipe: borrowing FileDescriptor) throws(SystemError) {
         let address = unsafe UInt(bitPattern: Unmanaged.passRetained(self).toOpaque())
         let bytes = (0..<8).map { UInt8(truncatingIfNeeded: address >> (8 * $0)) }
-        // A pipe accepts so few bytes as a whole or not at all.
+        // A write of eight bytes to a pipe is atomic, so it cannot be partial.
         guard case .written = try pipe.write(bytes[...]) else {
             unsafe Unmanaged.passUnretained(self).release()
             throw SystemError(call: "write", number: .brokenPipe)
         }
     }
 
-    /// Takes the oldest value from the pipe; `nil` if there is none yet.
+    /// Reads the address of the next box from the pipe and returns its value, or returns `nil` if
+    /// the pipe is empty.
     static func receive(from pipe: borrowing FileDescriptor) throws(SystemError) -> Value? {
         switch try pipe.read(maximumBytes: 8) {
         case .bytes(let bytes):

@@ -2,15 +2,15 @@ import CRaftSystem
 import Glibc
 internal import Raft
 
-/// The two output streams of a program.
+/// The standard output or the standard error of the current process.
 package enum StandardStream: Hashable, Sendable {
-    /// For results.
+    /// Standard output, which is for the results of a command.
     case output
 
-    /// For everything else.
+    /// Standard error, which is for logs, warnings and errors.
     case error
 
-    /// The stream's descriptor.
+    /// The file descriptor of the stream.
     package var descriptor: CInt {
         switch self {
         case .output: STDOUT_FILENO
@@ -18,19 +18,23 @@ package enum StandardStream: Hashable, Sendable {
         }
     }
 
-    /// Whether a person may be at the other end.
+    /// Whether the stream is connected to a terminal, where a person may be reading it.
     package var isTerminal: Bool { isatty(descriptor) == 1 }
 
     /// Whether standard input is a terminal.
     package static var isInputTerminal: Bool { isatty(STDIN_FILENO) == 1 }
 
-    /// How many columns the terminal has; `nil` if it is none or does not say.
+    /// The width of the terminal in columns.
+    ///
+    /// The value is `nil` if the stream is not a terminal, or if the terminal does not report its
+    /// width.
     package var columns: Int? {
         let columns = csystem_terminal_columns(descriptor)
         return columns > 0 ? Int(columns) : nil
     }
 
-    /// Whether it leads to the journal of systemd, which says so in `JOURNAL_STREAM`.
+    /// Whether the stream is connected to systemd's journal, according to the variable
+    /// `JOURNAL_STREAM`.
     package var isJournal: Bool {
         var status = stat()
         guard let name = Environment.inherited["JOURNAL_STREAM"],
@@ -39,7 +43,9 @@ package enum StandardStream: Hashable, Sendable {
         return name == "\(status.st_dev):\(status.st_ino)"
     }
 
-    /// Whether the last byte ends a line; `nil` if the stream does not tell, such as a pipe.
+    /// Whether the file to which the stream is redirected is empty or ends with a newline.
+    ///
+    /// The value is `nil` if the last byte cannot be read back, as with a pipe.
     package var endsLine: Bool? {
         var status = stat()
         guard unsafe fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
@@ -54,27 +60,29 @@ package enum StandardStream: Hashable, Sendable {
         return count == 1 ? byte == UInt8(ascii: "\n") : nil
     }
 
-    /// Whether the output may still be read: not if a pipe has lost its reader.
+    /// Whether anybody can still read the output, which is false once a pipe has lost its reader.
     package var hasReader: Bool {
         let state = try? Poll.wait(for: [], hangUpOf: descriptor, until: .zero).last
         return state?.isDisjoint(with: [.failed, .hungUp]) ?? true
     }
 
-    /// Writes the whole text, and blocks until the reader has taken it.
+    /// Writes the whole text, blocking for as long as necessary.
     ///
-    /// - Returns: Whether that worked: not if the reader is gone, or the disk behind it is full.
+    /// - Returns: Whether the text was written. The result is false if the reader is gone or the
+    ///   disk is full.
     @discardableResult
     package func write(_ text: String) -> Bool { (try? print(text)) != nil }
 
-    /// Writes the whole text, and blocks until the reader has taken it.
+    /// Writes the whole text, blocking for as long as necessary.
     ///
-    /// - Throws: ``SystemError``, if the reader is gone, the disk behind it is full, or the stream
-    ///   was closed when this process was started.
+    /// - Throws: ``SystemError``, if the reader is gone, the disk is full, or the stream was
+    ///   already closed when this process started.
     package func print(_ text: String) throws(SystemError) { try print(Array(text.utf8)) }
 
-    /// Writes all bytes, and blocks until the reader has taken them.
+    /// Writes all the bytes, blocking for as long as necessary.
     ///
-    /// - Throws: ``SystemError``, as for a text.
+    /// - Throws: ``SystemError``, if the reader is gone, the disk is full, or the stream was
+    ///   already closed when this process started.
     package func print(_ bytes: [UInt8]) throws(SystemError) {
         var rest = bytes[...]
         while !rest.isEmpty {
@@ -86,19 +94,17 @@ package enum StandardStream: Hashable, Sendable {
         }
     }
 
-    /// Writes as much as the reader accepts at once, so that a hanging reader does not block the
-    /// writer.
+    /// Writes as much of the text as the stream accepts within `timeout`, so that a stalled reader
+    /// cannot block this process.
     ///
-    /// The reader may take as long as `patience` to make room.
-    ///
-    /// - Returns: Whether the reader accepted everything. A pipe accepts a text of up to 4096 bytes
-    ///   as a whole or not at all.
-    package func offer(_ text: String, for patience: Duration = .zero) -> Bool {
-        let deadline = Instant.now + patience
+    /// - Returns: Whether the whole text was written. A pipe accepts a text of up to 4,096 bytes
+    ///   either completely or not at all.
+    package func offer(_ text: String, for timeout: Duration = .zero) -> Bool {
+        let deadline = Instant.now + timeout
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
             guard Poll.isWritable(descriptor, until: deadline),
-                // A pipe that is writable has room for this much.
+                // A writable pipe has space for at least `PIPE_BUF` bytes.
                 case .written(let count)? = try? writeOnce(
                     rest.prefix(Int(PIPE_BUF)), to: descriptor)
             else { return false }
@@ -107,14 +113,16 @@ package enum StandardStream: Hashable, Sendable {
         return true
     }
 
-    /// Opens `/dev/null` in place of the standard descriptors that are closed.
+    /// Opens `/dev/null` on each of the standard descriptors 0, 1 and 2 that is closed.
     ///
-    /// Otherwise the next file or socket to be opened would get such a number, and messages for
-    /// standard error would end up in it. Reads and writes still fail, so a closed input is not
-    /// mistaken for an empty one. Call this before anything is opened.
+    /// Otherwise the next file or socket to be opened would get one of these numbers, and messages
+    /// for standard error could end up in it. `/dev/null` is opened in the wrong direction, so
+    /// reads and writes still fail, and a closed input is not mistaken for an empty one. Call this
+    /// method before opening anything else.
     package static func openMissing() {
         for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) == -1 {
-            // The system uses the lowest free number, which is this one: those below it are open.
+            // `open` returns the lowest free number, which is `descriptor`, because all lower ones
+            // are open by now.
             _ = unsafe open("/dev/null", descriptor == STDIN_FILENO ? O_WRONLY : O_RDONLY)
         }
     }

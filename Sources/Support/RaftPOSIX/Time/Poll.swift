@@ -2,55 +2,72 @@ import CRaftSystem
 import Glibc
 package import Raft
 
-/// The state of a descriptor.
+/// The events that `poll` has reported for a file descriptor.
 package struct Readiness: OptionSet, Hashable, Sendable {
-    /// The bits of `poll(2)`.
+    /// The event bits, as in the `revents` field of `poll(2)`.
     package let rawValue: Int16
 
     package init(rawValue: Int16) { self.rawValue = rawValue }
 
-    /// A read does not block: there is data, or the end.
+    /// A read would not block, because data is available or the stream has ended.
     package static let readable = Readiness(rawValue: Int16(POLLIN))
 
-    /// An error is pending; for a ``UDPSocket``, its error queue is not empty.
+    /// An error is pending on the descriptor.
+    ///
+    /// For a ``UDPSocket``, this means that its error queue is not empty.
     package static let failed = Readiness(rawValue: Int16(POLLERR))
 
-    /// The other end of a pipe is closed.
+    /// The other end of a pipe has been closed.
     package static let hungUp = Readiness(rawValue: Int16(POLLHUP))
 }
 
-/// Waiting for several descriptors at once, and for a point in time.
+/// Waits until one of several file descriptors is ready, or until a deadline.
+///
+/// The event loops block here when they have nothing to do. Every kind of input is therefore
+/// available as a descriptor: datagrams (``UDPSocket``), signals (``SignalPipe``), the results of
+/// background jobs (``WorkerThread``), the exit of a process (``ProcessExitMonitor``), and wake-ups
+/// from other threads (``WakeupPipe``).
+///
+/// A loop that waits often uses a ``PollList`` to reuse its array of descriptors. A server with
+/// many connections collects them in an ``EpollSet``, and waits for that set as a single
+/// descriptor.
 package enum Poll {
-    /// Waits until a descriptor is ready or the clock has reached the deadline.
+    /// Waits until a descriptor is ready or the deadline has been reached.
     ///
-    /// Ready descriptors are reported even if the deadline has already passed, so that a late
-    /// caller takes its inputs first. Signals do not end the wait; a ``SignalPipe`` does. The wait
-    /// is never too short, and about 50 µs too long on an idle machine.
+    /// Ready descriptors are reported even if the deadline has already passed, so that a caller
+    /// that is running late handles its inputs before its timeouts. Signals do not end the wait,
+    /// unless they arrive through a ``SignalPipe``. The wait never times out early, and on an idle
+    /// machine it ends about 50 µs late.
     ///
-    /// The wait stops while the machine sleeps. If the deadline passes meanwhile, the caller learns
-    /// that only when the rest of the wait is over, or when a descriptor is ready. ``WakeTimer`` is
-    /// not late in this way.
+    /// The timeout does not advance while the machine sleeps. If the deadline passes during the
+    /// sleep, this method returns only when the rest of the timeout has elapsed or a descriptor is
+    /// ready. Use a ``SuspendAwareTimer`` to avoid this delay.
     ///
     /// - Parameters:
-    ///   - descriptors: open descriptors to read from.
-    ///   - output: an open descriptor to write to; the wait ends as soon as its reader is gone.
-    ///   - deadline: when to stop waiting; `nil` is never.
-    /// - Returns: one state for each descriptor, in their order, and the state of the output last;
-    ///   all empty if the time is up.
-    /// - Throws: ``SystemError``, if the system has no memory left.
+    ///   - descriptors: The open descriptors to watch for input.
+    ///   - output: An open descriptor that is written to. The wait ends as soon as its reader is
+    ///     gone.
+    ///   - deadline: When to stop waiting, or `nil` to wait without a limit.
+    /// - Returns: The readiness of each descriptor in order, followed by that of `output` if it was
+    ///   given. All elements are empty if the wait timed out.
+    /// - Throws: ``SystemError``, if the system is out of memory.
     package static func wait(
         for descriptors: [CInt], hangUpOf output: CInt? = nil, until deadline: Instant?
     ) throws(SystemError) -> [Readiness] {
         var entries = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-        // The system reports a lost reader even if no events are asked for.
+        // The kernel reports a lost reader even if no events are requested.
         if let output { entries.append(pollfd(fd: output, events: 0, revents: 0)) }
         try wait(for: &entries, until: deadline)
         return entries.map { Readiness(rawValue: $0.revents) }
     }
 
-    package static func pause(for span: Duration) { _ = try? wait(for: [], until: .now + span) }
+    /// Blocks the calling thread for this duration.
+    package static func pause(for duration: Duration) {
+        _ = try? wait(for: [], until: .now + duration)
+    }
 
-    /// Whether a write would not block; waits for that until the deadline.
+    /// Waits until a write to the descriptor would not block, and returns false if that does not
+    /// happen before the deadline.
     static func isWritable(_ descriptor: CInt, until deadline: Instant?) -> Bool {
         var entries = [pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)]
         try? wait(for: &entries, until: deadline)
@@ -66,13 +83,23 @@ package enum Poll {
             ready = try retrying("ppoll") {
                 unsafe csystem_poll(&entries, count, nanoseconds(until: deadline))
             }
-            // The system measures the wait with another clock, which may be faster than ours.
-        } while ready == 0 && deadline.map { .now < $0 } ?? true
+            // The kernel times the wait with another clock, which may run faster than
+            // `Instant.now`, so wait again if the deadline has not been reached.
+        } while ready == 0 && isInFuture(deadline)
         let isClosed = entries.contains { $0.revents & Int16(POLLNVAL) != 0 }
         precondition(!isClosed, "waiting on a descriptor that is not open")
     }
 
-    /// The rest of the wait, computed anew after each interruption; negative for no limit.
+    /// Returns whether the deadline has not been reached yet, which is always true if it is `nil`.
+    private static func isInFuture(_ deadline: Instant?) -> Bool {
+        guard let deadline else { return true }
+        return Instant.now < deadline
+    }
+
+    /// Returns the time until the deadline in nanoseconds, or −1 if there is no deadline.
+    ///
+    /// The timeout is computed again after each interruption, so that signals do not extend the
+    /// wait.
     private static func nanoseconds(until deadline: Instant?) -> Int64 {
         guard let deadline else { return -1 }
         let (rest, overflow) = deadline.microsecondsLeft.multipliedReportingOverflow(by: 1_000)
@@ -80,7 +107,9 @@ package enum Poll {
     }
 }
 
-/// The descriptors of an event loop's wait, and their states; one list serves turn after turn.
+/// The descriptors that an event loop waits for, and their readiness after the wait.
+///
+/// The loop reuses the same list in every iteration.
 package struct PollList: Sendable {
     private var entries: [pollfd] = []
 
@@ -88,62 +117,69 @@ package struct PollList: Sendable {
 
     package mutating func removeAll() { entries.removeAll(keepingCapacity: true) }
 
-    /// Adds an open descriptor to read from, if there is one.
+    /// Adds an open descriptor to watch for input, and does nothing if the descriptor is `nil`.
     package mutating func add(_ descriptor: CInt?) {
         guard let descriptor else { return }
         entries.append(pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0))
     }
 
-    /// Waits as ``Poll`` does.
+    /// Waits until a descriptor in the list is ready or the deadline has been reached, in the same
+    /// way as ``Poll``.
     package mutating func wait(until deadline: Instant?) throws(SystemError) {
         try Poll.wait(for: &entries, until: deadline)
     }
 
-    /// The state of a descriptor after the wait; empty if it is not in the list.
+    /// The readiness of a descriptor after the last wait, which is empty if the descriptor is not
+    /// in the list.
     package subscript(descriptor: CInt?) -> Readiness {
         Readiness(rawValue: entries.first { $0.fd == descriptor }?.revents ?? 0)
     }
 
     package func isReady(_ descriptor: CInt?) -> Bool { !self[descriptor].isEmpty }
 
-    /// Notes that a descriptor has no error left, and whether it may still have data.
+    /// Updates the readiness of a descriptor after the caller has handled its events.
+    ///
+    /// The error flag is cleared, and the descriptor stays ready only if `isReadable` says that it
+    /// may still have data.
     package mutating func settle(_ descriptor: CInt, isReadable: Bool) {
         guard let index = entries.firstIndex(where: { $0.fd == descriptor }) else { return }
         entries[index].revents = isReadable ? Int16(POLLIN) : 0
     }
 }
 
-/// Something to wait on with ``Poll`` that is ready from an instant on.
+/// A timer that can be waited on with ``Poll``, and that keeps counting while the machine sleeps.
 ///
-/// Unlike the deadline of ``Poll``, it counts the time that the machine sleeps: if its own deadline
-/// passes meanwhile, it is ready as soon as the machine wakes up.
+/// If its deadline passes during the sleep, the timer fires as soon as the machine wakes up. The
+/// timeout of ``Poll`` itself would be late in that case.
 package struct WakeTimer: ~Copyable {
     private let owner: FileDescriptor
 
-    /// The descriptor to wait on with ``Poll``: readable from the deadline on.
+    /// The descriptor to wait on with ``Poll``, which is readable once the timer has fired.
     package var descriptor: CInt { owner.rawValue }
 
-    /// A timer that is not set.
+    /// Creates a timer that is not set.
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
         owner = try FileDescriptor("timerfd_create") { csystem_timer() }
     }
 
-    /// Sets the timer; `nil` is never.
+    /// Sets the timer to fire no later than the deadline, or stops it if the deadline is `nil`.
     ///
-    /// The system's timers use a clock whose rate a time service may change by 10 %. So the timer
-    /// is set an eighth of the remaining time too early, and is never late for that reason. When it
-    /// is ready, look at the clock, and set the timer again if necessary.
+    /// The kernel's timers use a clock whose rate a time service may change by 10%. So that this
+    /// never makes the timer late, it is set early by an eighth of the remaining time. For example,
+    /// with 800 ms to go it is set to 700 ms, which takes 778 ms if that clock is 10% slow. When
+    /// the timer fires, check `Instant.now`, and set the timer again if necessary.
     package borrowing func set(to deadline: Instant?) {
         let result = csystem_set_timer(descriptor, deadline.map(Self.systemTime) ?? 0)
         precondition(result == 0, "timerfd_settime: \(ErrorNumber.last)")
     }
 
-    /// The time of the system's clock, in nanoseconds, at which the timer has to be ready.
+    /// Returns the reading of `CLOCK_BOOTTIME`, in nanoseconds, at which the timer must fire for
+    /// this deadline.
     static func systemTime(of deadline: Instant) -> Int64 {
-        let left = deadline.microsecondsLeft
-        let wait = (left - left / 8).multipliedReportingOverflow(by: 1_000)
+        let remaining = deadline.microsecondsLeft
+        let wait = (remaining - remaining / 8).multipliedReportingOverflow(by: 1_000)
         guard !wait.overflow else { return .max }
         let (time, overflow) = SystemClock.sinceBoot.nanoseconds
             .addingReportingOverflow(wait.partialValue)
@@ -152,6 +188,6 @@ package struct WakeTimer: ~Copyable {
 }
 
 extension Instant {
-    /// The time until this instant; 0 if it has passed.
+    /// The number of microseconds from now until this instant, or 0 if the instant has passed.
     fileprivate var microsecondsLeft: UInt64 { microseconds - min(self, .now).microseconds }
 }

@@ -1,26 +1,28 @@
 import CRaftSystem
 import Glibc
 
-/// Many descriptors to wait for as one.
+/// An epoll instance, which lets an event loop wait for many descriptors as if they were one.
 ///
-/// ``descriptor`` is readable when any of them is ready. So the time for a wait does not grow with
-/// their number.
+/// ``descriptor`` is readable when any descriptor in the set is ready, so the cost of a wait does
+/// not grow with the size of the set.
 package struct ReadySet: ~Copyable, Sendable {
     private let owner: FileDescriptor
 
-    /// The descriptor of the set, to wait on with ``Poll``.
+    /// The descriptor to wait on with ``Poll``, which is readable when any descriptor in the set is
+    /// ready.
     package var descriptor: CInt { owner.rawValue }
 
-    /// A descriptor of the set that is ready.
+    /// A report that one of the descriptors in the set is ready.
     package struct Member: Hashable, Sendable {
-        /// The number under which it was added.
+        /// The number that the caller gave the descriptor when adding it to the set.
         package let number: Int
 
-        /// Whether a read does not block: there is data, or the end.
+        /// Whether a read would not block, because data is available, the stream has ended, or an
+        /// error is pending.
         package let canRead: Bool
     }
 
-    /// The events to wait for.
+    /// The kinds of readiness that the set watches a descriptor for.
     package struct Interest: OptionSet, Hashable, Sendable {
         package let rawValue: UInt8
 
@@ -31,21 +33,23 @@ package struct ReadySet: ~Copyable, Sendable {
         package static let writing = Interest(rawValue: 2)
     }
 
-    /// An empty set.
+    /// Creates an empty set.
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
         owner = try FileDescriptor("epoll_create1") { csystem_ready_set() }
     }
 
-    /// Adds an open descriptor under a number; closing the descriptor removes it.
+    /// Adds an open descriptor to the set, with a number that identifies it in events.
+    ///
+    /// Closing the descriptor removes it from the set.
     package borrowing func add(
         _ descriptor: CInt, as number: Int, for interest: Interest = .reading
     ) throws(SystemError) {
         try watch(descriptor, as: number, isNew: true, interest)
     }
 
-    /// Changes the events to wait for.
+    /// Changes the kinds of readiness to watch for on a descriptor that is already in the set.
     package borrowing func change(
         _ descriptor: CInt, as number: Int, to interest: Interest
     ) throws(SystemError) {
@@ -62,7 +66,9 @@ package struct ReadySet: ~Copyable, Sendable {
         }
     }
 
-    /// Some of the ready descriptors; the next call returns the others.
+    /// Returns events for up to 64 ready descriptors, without blocking.
+    ///
+    /// If more descriptors are ready, the next call returns them.
     package borrowing func next() throws(SystemError) -> [Member] {
         var ready = Array(repeating: csystem_ready(), count: 64)
         let count = try retrying("epoll_wait") {
