@@ -145,7 +145,7 @@ extension RaftNode {
             beginHistory(in: next.version.term, &step)
         }
         // A disk that is new to this cluster stays silent until the record is saved. Otherwise,
-        // after a restart, the peer would mistake this cluster's entries for entries of its
+        // after a restart, the peer would treat this cluster's entries as entries of its
         // previous cluster.
         guard !next.counts(id, disk: disk), old == nil || log.last != .zero else { return }
         roster?.awaitsRecordSave = true

@@ -96,7 +96,7 @@ extension ClusterMemory {
 extension ClusterMemory {
     /// Identifies the leader of a term, down to the process that led it.
     ///
-    /// Two values can be told apart even if the same peer led the same term twice, which can happen
+    /// Two values are distinct even if the same peer led the same term twice, which can happen
     /// after disks were rolled back.
     package struct Leadership: Hashable, Sendable {
         package let term: Term

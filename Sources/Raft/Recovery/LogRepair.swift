@@ -27,7 +27,7 @@ package struct LogRepair: Hashable, Sendable {
     /// The reasons for waiting that were last reported to the operator.
     private var reported: [NodeID: Wait] = [:]
 
-    /// The time before which no reasons are reported, so that the other peers have a chance to
+    /// The time before which no reasons are reported, so that the other peers have time to
     /// reply first.
     private let patientUntil: Instant
 

@@ -112,7 +112,7 @@ struct Progress: Hashable, Sendable {
         var last: LogIndex
 
         /// Whether another request was sent at the same instant, so that the two share a sequence
-        /// number and their replies cannot be told apart.
+        /// number and their replies cannot be distinguished.
         var isAmbiguous: Bool
 
         /// Whether the request is too long to be repeated in a heartbeat.
