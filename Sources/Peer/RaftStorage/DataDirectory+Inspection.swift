@@ -136,7 +136,7 @@ extension DataDirectory {
     /// Rewrites the stale files from the data in memory.
     ///
     /// The file `identity` is written first. If the peer crashes before the other files are
-    /// written, the next start therefore sees a damaged directory, and does not mistake it for a
+    /// written, the next start therefore sees a damaged directory, and does not treat it as a
     /// new one.
     private mutating func rewriteStaleFiles() throws(SystemError) {
         guard !stale.isEmpty else { return }
