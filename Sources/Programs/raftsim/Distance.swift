@@ -1,7 +1,8 @@
 import RaftCommandLine
 import RaftSimulation
 
-/// `raftsim distance`: how long a cluster is without a leader, by the distance of its peers.
+/// The `raftsim distance` command, which measures how long a cluster is without a leader at
+/// different round-trip times.
 enum Distance {
     static let peers = Flag(
         "--peers", .required("N,..."), "how many peers, 1 to 101 (default 3,5,7)")
@@ -28,7 +29,8 @@ enum Distance {
         flags: [peers, trial, roundTrip, flush, datagramCost, runs],
         examples: ["raftsim distance --peers 5 --trial kill --round-trip 20,50"])
 
-    /// Prints a line for each study, and returns whether every trial ended with a leader.
+    /// Prints a line of measurements for each combination of trial, cluster size and round-trip
+    /// time, and returns whether every run ended with a leader.
     static func measure(_ arguments: ParsedArguments) throws(UsageError) -> Bool {
         let sizes = try arguments.list(peers) { Int($0).flatMap { 1...101 ~= $0 ? $0 : nil } }
         let trials = try arguments.list(trial, Trial.init(rawValue:))
@@ -39,7 +41,7 @@ enum Distance {
         say(
             "trial                 peers  round trip      mean       p99     worst  "
                 + "one election  most  none in 30 s")
-        var isSound = true
+        var allSucceeded = true
         for trial in trials ?? [.kill, .silence, .firstStart] {
             for peers in sizes ?? [3, 5, 7] where trial.applies(toPeers: peers) {
                 for trip in roundTrips ?? [100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000] {
@@ -47,13 +49,15 @@ enum Distance {
                         trial, peers: peers, roundTrip: trip, flush: flush, datagramCost: cost,
                         runs: runs)
                     say(line(of: study, trial, peers: peers, roundTrip: trip))
-                    isSound = isSound && study.failures == 0
+                    allSucceeded = allSucceeded && study.failures == 0
                 }
             }
         }
-        return isSound
+        return allSucceeded
     }
 
+    /// Parses a time in milliseconds and returns it in microseconds, or returns `nil` unless it is
+    /// positive and at most 10 s.
     private static func microseconds(_ word: String) -> Int64? {
         guard let span = Duration(typed: word, inUnit: .milliseconds), span > .zero,
             span <= .seconds(10)
@@ -61,25 +65,26 @@ enum Distance {
         return Int64(span / .microseconds(1))
     }
 
-    /// The numbers in one line, times in milliseconds.
+    /// Formats one row of the table of results, with times in milliseconds.
     private static func line(
         of study: TrialStudy, _ trial: Trial, peers: Int, roundTrip: Int64
     ) -> String {
-        let single = study.elections.count { $0 <= 1 } * 1_000 / study.elections.count
+        let singleElectionPermille =
+            study.elections.count { $0 <= 1 } * 1_000 / study.elections.count
         let times = [study.mean, study.quantile(0.99), study.quantile(1)]
         return [
             trial.description.padded(to: -20), "\(peers)".padded(to: 5),
             Duration.microseconds(roundTrip).inMilliseconds.padded(to: 10),
             times.map { Duration.microseconds($0).inMilliseconds.padded(to: 8) }.joined(
                 separator: "  "),
-            "\(single / 10).\(single % 10) %".padded(to: 12),
+            "\(singleElectionPermille / 10).\(singleElectionPermille % 10) %".padded(to: 12),
             "\(study.elections.max() ?? 0)".padded(to: 4), "\(study.failures)".padded(to: 12),
         ].joined(separator: "  ")
     }
 }
 
 extension ParsedArguments {
-    /// The values that a flag was given, separated by commas.
+    /// Parses the comma-separated values of a flag, or returns `nil` if the flag is absent.
     fileprivate func list<Value>(
         _ flag: Flag, _ read: (String) -> Value?
     ) throws(UsageError) -> [Value]? {
@@ -92,7 +97,8 @@ extension ParsedArguments {
         return values
     }
 
-    /// A time that is typed in milliseconds; zero if the flag is missing.
+    /// Parses a flag whose value is in milliseconds and returns it in microseconds, or returns zero
+    /// if the flag is absent.
     fileprivate func microseconds(_ flag: Flag, upTo limit: Duration) throws(UsageError) -> Int64 {
         Int64(
             try (duration(flag, in: .zero...limit, unit: .milliseconds) ?? .zero) / .microseconds(1)

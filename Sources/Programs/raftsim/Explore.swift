@@ -2,7 +2,8 @@ import RaftCommandLine
 import RaftPOSIX
 import RaftExploration
 
-/// `raftsim explore`: every order of events within some bounds.
+/// The `raftsim explore` command, which takes a small cluster through every possible order of
+/// events within given bounds.
 enum Explore {
     static let peers = Flag("--peers", .required("N"), "how many peers, 1 to 7 (default 3)")
     static let terms = Flag("--terms", .required("N"), "the highest term, 1 to 12 (default 2)")
@@ -43,25 +44,25 @@ enum Explore {
             replace, thorough, seconds, memory,
         ], examples: ["raftsim explore --peers 3 --terms 2 --crashes 1"])
 
-    /// Explores, prints what was found, and returns the exit status.
+    /// Runs the exploration, prints its results, and returns the exit status.
     static func run(_ arguments: ParsedArguments) throws(UsageError) -> CInt {
         let timeLimit = try arguments.seconds(seconds) ?? 600
         let memoryLimit = try arguments.decimal(memory, upTo: 1_000_000) ?? 8
         let bounds = try bounds(arguments)
         let line = ProgressLine()
-        var lastLook = -Double.infinity
+        var lastProgressTime = -Double.infinity
         var peak = 0.0
-        var stop = String?.none
+        var stopReason = String?.none
         let report = Explorer.explore(bounds) { progress in
-            guard line.seconds - lastLook > 0.2 else { return true }
-            lastLook = line.seconds
+            guard line.seconds - lastProgressTime > 0.2 else { return true }
+            lastProgressTime = line.seconds
             peak = max(peak, residentGibibytes)
             line.show(
                 "\(progress.states) states, \(progress.waiting) still to explore, "
                     + "depth \(progress.depth) ")
-            if peak > memoryLimit { stop = "reached the limit of \(memoryLimit) GiB" }
-            if line.seconds > timeLimit { stop = "reached the limit of \(timeLimit) s" }
-            return stop == nil
+            if peak > memoryLimit { stopReason = "reached the limit of \(memoryLimit) GiB" }
+            if line.seconds > timeLimit { stopReason = "reached the limit of \(timeLimit) s" }
+            return stopReason == nil
         }
         line.clear()
         say(
@@ -75,7 +76,7 @@ enum Explore {
             time         \((line.seconds * 10).rounded() / 10) s
             memory       \(Int(max(peak, residentGibibytes) * 1_024)) MiB resident
             """)
-        return conclude(report.end, stoppedBecause: stop)
+        return conclude(report.end, stoppedBecause: stopReason)
     }
 
     private static func bounds(_ arguments: ParsedArguments) throws(UsageError) -> Explorer.Bounds {
@@ -104,6 +105,7 @@ enum Explore {
         return bounds
     }
 
+    /// Prints how the exploration ended, and returns the corresponding exit status.
     private static func conclude(_ end: Explorer.End, stoppedBecause reason: String?) -> CInt {
         switch end {
         case .exhausted:
@@ -111,7 +113,7 @@ enum Explore {
             return 0
         case .violation(let story):
             say("violation: \(story.violations.joined(separator: "; "))")
-            for (place, step) in story.lines.enumerated() { say("\(place + 1). \(step)") }
+            for (index, step) in story.lines.enumerated() { say("\(index + 1). \(step)") }
             return 1
         case .stopped:
             say("not exhausted: \(reason ?? "stopped")")

@@ -60,8 +60,9 @@ extension Flag {
     static let page = Flag("--page", .file, "write a page that plays the run, for a browser")
     static let picture = Flag("--svg", .file, "draw the run as an SVG image")
 
-    /// Ignored; accepted for compatibility with earlier releases.
+    /// A flag that is ignored, but is still accepted for compatibility with earlier releases.
     static let noBytes = Flag("--no-bytes", .none, "", isHidden: true)
+    /// A flag that is ignored, but is still accepted for compatibility with earlier releases.
     static let members = Flag("--members", .none, "", isHidden: true)
 }
 

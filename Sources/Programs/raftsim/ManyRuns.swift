@@ -2,7 +2,16 @@ import RaftPOSIX
 import Raft
 import RaftSimulation
 
-/// Many runs, shared by several processes.
+/// The coordinator for `raftsim --seeds`, which divides a range of seeds among worker processes and
+/// summarizes their results.
+///
+/// Each worker is another instance of `raftsim`, started with the hidden flag `--worker`. It prints
+/// one line when it begins a seed, one when it has finished that seed, and its statistics at the
+/// end. Workers send no traces. Because runs are deterministic, the coordinator repeats the first
+/// few failed seeds itself to print their violations.
+///
+/// If a worker dies, the summary is marked as incomplete and `run()` throws, so that a crash cannot
+/// pass for a run without violations.
 struct ManyRuns {
     let options: Options
     let seeds: Range<UInt64>
@@ -11,7 +20,8 @@ struct ManyRuns {
     var total = RunStatistics()
     let progress = ProgressLine()
 
-    /// Some runs did not finish, so violations might have been missed.
+    /// An error that indicates that some runs did not finish, so that violations might have been
+    /// missed.
     private struct Incomplete: Error, CustomStringConvertible {
         let reasons: [String]
 
@@ -38,7 +48,7 @@ struct ManyRuns {
         return failed.isEmpty
     }
 
-    /// Divides the seeds evenly among the processes.
+    /// Divides the seeds evenly into one range for each worker process.
     private func share() -> [Range<UInt64>] {
         let count = UInt64(seeds.count)
         let jobs = min(UInt64(options.jobs), count)
@@ -47,6 +57,7 @@ struct ManyRuns {
         }
     }
 
+    /// Updates the progress and the statistics from one line of a worker's output.
     private mutating func take(_ line: Substring, from worker: WorkerProcess) {
         let words = line.split(separator: " ", maxSplits: 1).map(String.init)
         guard words.count == 2 else { return }
@@ -61,7 +72,7 @@ struct ManyRuns {
         }
     }
 
-    /// The runs in a second.
+    /// The average number of runs that have finished per second.
     private var rate: Int { Int(Double(done) / max(progress.seconds, 0.001)) }
 
     /// Prints the statistics and the first few failed runs.

@@ -2,7 +2,8 @@ import Raft
 import RaftCommandLine
 import RaftSimulation
 
-/// The parsed arguments of a command line without a command.
+/// The flags of a `raftsim` invocation without a subcommand, which determine the simulation that
+/// each seed runs.
 struct Options {
     /// The cluster sizes, which successive seeds cycle through.
     let sizes: ClosedRange<Int>
@@ -11,16 +12,16 @@ struct Options {
     let seconds: Double
     let pace: Int
 
-    /// How many programs use the store; `nil` if each seed draws that.
+    /// The number of clients that use the store, or `nil` if each seed chooses that number.
     let clients: Int?
 
-    /// The most commands to propose at once; `nil` proposes one at a time.
+    /// The maximum number of commands to propose at once, or `nil` to propose one at a time.
     let burst: Int?
 
-    /// How often the members change in each run; `nil` if the machines stay the same.
+    /// The number of membership changes in each run, or `nil` if the machines stay the same.
     let changes: Int?
 
-    /// The shortest election timeout; `nil` if each seed draws a timing.
+    /// The minimum election timeout for all runs, or `nil` if each seed chooses its own timing.
     let timeout: Duration?
 
     let hasStandbys, hasResources, isFixed, checksVerdict, hasHiccups, hasDefects: Bool
@@ -52,11 +53,11 @@ struct Options {
         with = try arguments.faultKinds(.with)
         without = try arguments.faultKinds(.without)
         let ordinary: [Flag] = [.verdict, .resources, .with, .burst, .pace, .seconds]
-        let unfit: KeyValuePairs<Flag, [Flag]> = [
+        let incompatible: KeyValuePairs<Flag, [Flag]> = [
             .changes: [.fixed, .page, .picture], .hiccups: [.changes, .standby],
             .defects: [.changes, .standby, .hiccups],
         ]
-        for (mode, flags) in unfit where arguments.has(mode) {
+        for (mode, flags) in incompatible where arguments.has(mode) {
             guard let flag = (ordinary + flags).first(where: arguments.has) else { continue }
             throw UsageError("\(flag.name) does not work with \(mode.name)")
         }
@@ -68,13 +69,15 @@ extension ParsedArguments {
         try number(flag, in: range).map { Int($0) }
     }
 
-    /// The duration of a run, in simulated or real time.
+    /// Parses a flag that gives a duration of simulated or real time and returns it in seconds, or
+    /// returns `nil` if the flag is absent.
     func seconds(_ flag: Flag) throws(UsageError) -> Double? {
-        let spans = Duration.microseconds(1)...Duration.seconds(1_000_000)
-        return try duration(flag, in: spans, unit: .seconds).map { $0 / .seconds(1) }
+        let allowed = Duration.microseconds(1)...Duration.seconds(1_000_000)
+        return try duration(flag, in: allowed, unit: .seconds).map { $0 / .seconds(1) }
     }
 
-    /// The given size, or the usual sizes for `all`.
+    /// Returns the cluster sizes that `--peers` selects, which are 1 to 7 for `all` and otherwise a
+    /// single size.
     fileprivate func sizes() throws(UsageError) -> ClosedRange<Int> {
         guard value(.peers) != "all" else { return 1...7 }
         let size = try count(.peers, in: 1...101) ?? 5
@@ -111,7 +114,7 @@ extension ParsedArguments {
 }
 
 extension Options {
-    /// The run of a seed, with the options applied.
+    /// Returns the simulation for a seed, adjusted by these options.
     func simulation(of seed: UInt64) -> Simulation {
         let peers = sizes.lowerBound + Int(seed % UInt64(sizes.count))
         var simulation = drawn(peers: peers, seed: seed)
@@ -130,6 +133,8 @@ extension Options {
         return simulation
     }
 
+    /// Returns the simulation for a seed, of the kind that the options select but before their
+    /// adjustments.
     private func drawn(peers: Int, seed: UInt64) -> Simulation {
         if hasHiccups { return Simulation(hiccupsAmong: peers, seed: seed) }
         if hasDefects { return Simulation(defectsAmong: peers, seed: seed) }
@@ -137,19 +142,19 @@ extension Options {
             ?? Simulation(peers: peers, seed: seed, seconds: seconds)
     }
 
-    /// The command that reproduces a run.
+    /// Returns the command line that reproduces a simulation.
     func command(for simulation: Simulation) -> String {
         let peers = simulation.settings.peers
-        let drawn = drawn(peers: peers, seed: simulation.settings.seed).settings.mix
+        let baseMix = drawn(peers: peers, seed: simulation.settings.seed).settings.mix
         // The settings that `--with` enables remain even if `--without` disables the kind.
-        let kinds = FaultKind.allCases.filter { drawn[$0] > 0 || with.contains($0) }
+        let kinds = FaultKind.allCases.filter { baseMix[$0] > 0 || with.contains($0) }
         let without = kinds.filter { simulation.settings.mix[$0] == 0 }
         let seconds = Double(simulation.faultyMilliseconds) / 1_000
         let flags = flags(peers: "\(peers)", seconds: seconds, without: without)
         return "raftsim --seed \(simulation.settings.seed) " + flags.joined(separator: " ")
     }
 
-    /// The flags that shape a run, as words of a command line.
+    /// Returns the command-line arguments for all options that influence the course of a run.
     func flags(peers: String, seconds: Double, without: [FaultKind]) -> [String] {
         func list(_ kinds: [FaultKind]) -> String? {
             kinds.isEmpty ? nil : kinds.map(\.rawValue).joined(separator: ",")

@@ -2,6 +2,8 @@ import RaftCommandLine
 import RaftPOSIX
 import Raft
 
+/// The entry point of `raftsim`, which runs the requested task and maps its result to an exit
+/// status.
 enum Program {
     private static let success = ExitStatus.done.rawValue
     private static let violation = ExitStatus.no.rawValue
@@ -31,7 +33,8 @@ enum Program {
         }
     }
 
-    /// Executes the task of a command line without a command, and returns whether it succeeded.
+    /// Runs the task that the flags select when there is no subcommand, and returns whether it
+    /// succeeded.
     private static func carryOut(_ arguments: ParsedArguments) throws -> Bool {
         func options() throws -> Options { try Options(arguments) }
         if let seeds = try arguments.range(.worker) {
@@ -54,14 +57,15 @@ enum Program {
     }
 }
 
-/// Prints a line.
+/// Prints a line to standard output.
 func say(_ line: String) { StandardStream.output.write(line + "\n") }
 
-/// The line that shows progress on standard error, if that is a terminal.
+/// A progress indicator that overwrites a single line on standard error, and prints nothing unless
+/// that is a terminal.
 struct ProgressLine {
     private let start = Instant.now
 
-    /// The time since the work began.
+    /// The number of seconds since the progress line was created.
     var seconds: Double { (.now - start) / .seconds(1) }
 
     func show(_ text: String) {

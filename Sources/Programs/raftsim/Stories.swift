@@ -3,7 +3,9 @@ import RaftPage
 import RaftSimulation
 
 extension Options {
-    /// Writes a page for each lesson and an index page; returns `false` if a lesson has a gap.
+    /// Writes a web page for each lesson and an index page to a directory.
+    ///
+    /// The result is `false` if the narration of a lesson does not match its recorded runs.
     func writeLessons(to directory: String) throws -> Bool {
         let lessons = Lesson.all
         try makeDirectories(directory)
@@ -11,9 +13,9 @@ extension Options {
             try write(Page(playing: lesson.json).html, to: "\(directory)/\(lesson.name).html")
         }
         try write(startPage(of: lessons), to: "\(directory)/index.html")
-        let gaps = lessons.flatMap { lesson in lesson.gaps.map { "\(lesson.name): \($0)" } }
-        for gap in gaps { StandardStream.error.write("raftsim: a lesson is wrong: \(gap)\n") }
-        return gaps.isEmpty
+        let errors = lessons.flatMap { lesson in lesson.gaps.map { "\(lesson.name): \($0)" } }
+        for error in errors { StandardStream.error.write("raftsim: a lesson is wrong: \(error)\n") }
+        return errors.isEmpty
     }
 
     /// Creates a directory and its missing parents.

@@ -2,9 +2,10 @@ import RaftPOSIX
 import RaftPage
 import RaftSimulation
 
-// The tasks that need no command, except for `--seeds`.
+// The tasks of `raftsim` that need no subcommand. The exception is `--seeds`, which
+// `ParallelRunner` implements.
 extension Options {
-    /// Runs one seed and writes the requested output; returns `true` if there was no violation.
+    /// Runs one seed, writes the requested output, and returns `true` if there was no violation.
     func runOne(_ seed: UInt64) throws -> Bool {
         let simulation = simulation(of: seed)
         let cluster = simulation.run()
@@ -24,25 +25,30 @@ extension Options {
         return false
     }
 
-    /// Shrinks a failing run; returns `true` if the seed has no violation.
+    /// Searches for the simplest variant of a seed's run that still fails, and prints its
+    /// violations.
+    ///
+    /// The result is `true` if the seed has no violation.
     func shrink(_ seed: UInt64) -> Bool {
         let simplest = simulation(of: seed).shrunk { simpler in
-            let span = Double(simpler.faultyMilliseconds) / 1_000
-            StandardStream.error.write("still fails: \(span) s, \(simpler.settings.mix)\n")
+            let faultySeconds = Double(simpler.faultyMilliseconds) / 1_000
+            StandardStream.error.write("still fails: \(faultySeconds) s, \(simpler.settings.mix)\n")
         }
         let cluster = simplest.run()
-        let isKept = cluster.violations.isEmpty
-        if isKept {
+        let hasPassed = cluster.violations.isEmpty
+        if hasPassed {
             say("seed \(seed) keeps every promise")
         } else {
             report(on: cluster, of: simplest)
         }
-        return isKept
+        return hasPassed
     }
 
-    /// Runs these seeds as a worker, reporting to the parent line by line.
+    /// Runs these seeds in a worker process, and reports the progress to the parent on standard
+    /// output.
     ///
-    /// The lines are `begun SEED`, then `kept SEED` or `failed SEED`, and finally `statistics`.
+    /// For each seed, the worker prints `begun SEED` followed by `kept SEED` if there was no
+    /// violation or `failed SEED` otherwise. The last line begins with `statistics`.
     func work(on seeds: Range<UInt64>) {
         var total = RunStatistics()
         for seed in seeds {
@@ -56,21 +62,23 @@ extension Options {
 
     /// Measures how much faster than real time one core simulates a healthy cluster.
     ///
-    /// Takes the best of three, because other users of the core and its caches only slow it down.
+    /// The result is the best of three measurements, because other users of the core and its caches
+    /// can only slow the simulation down.
     func measureSpeed() throws {
         let peers = sizes.lowerBound
-        let span = seconds * 25
+        let simulatedSeconds = seconds * 25
         let speeds = try (0..<3).map { _ in
             var cluster = SimulatedCluster(Settings(peers: peers, seed: 1))
             let start = try ProcessStatistics(of: .current).processorMicroseconds
-            cluster.run(for: .seconds(span))
+            cluster.run(for: .seconds(simulatedSeconds))
             let used = try ProcessStatistics(of: .current).processorMicroseconds - start
-            return span * 1_000_000 / Double(max(1, used))
+            return simulatedSeconds * 1_000_000 / Double(max(1, used))
         }
         say("\(Int(speeds.max() ?? 0)) simulated seconds of \(peers) healthy peers per CPU second")
     }
 
-    /// Prints what is needed to understand and reproduce a violation.
+    /// Prints the violations of a run, the end of its trace, and the command line that reproduces
+    /// it.
     func report(on cluster: SimulatedCluster, of simulation: Simulation) {
         let settings = simulation.settings
         say("\nseed \(settings.seed) breaks a promise; its faults: \(settings.mix)")

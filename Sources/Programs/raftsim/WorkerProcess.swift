@@ -1,12 +1,13 @@
 import RaftPOSIX
 
-/// A worker process that executes some of the runs and reports through a pipe.
+/// A child process of `raftsim --seeds` that runs some of the seeds and reports its results through
+/// a pipe.
 final class WorkerProcess {
     private var child: ChildProcess
     private let reader: FileDescriptor
     private var unread: [UInt8] = []
 
-    /// The seed of the run that was begun last.
+    /// The seed that the worker started most recently, or `nil` if it has not started any.
     var seed: String?
 
     /// Whether the pipe has reached end of file.
@@ -15,7 +16,7 @@ final class WorkerProcess {
     /// The descriptor to poll for more output.
     var descriptor: CInt { reader.rawValue }
 
-    /// Starts this program again, for these seeds.
+    /// Starts another instance of `raftsim` as a worker for these seeds.
     init(_ options: Options, _ seeds: Range<UInt64>) throws(SystemError) {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
@@ -28,7 +29,8 @@ final class WorkerProcess {
                 diesWithParent: true))
     }
 
-    /// The lines received since the last call.
+    /// Returns the complete lines that the worker has printed since the last call, without
+    /// blocking.
     func newLines() throws(SystemError) -> [Substring] {
         reading: while !hasEnded {
             switch try reader.read(maximumBytes: 65_536) {
@@ -42,7 +44,8 @@ final class WorkerProcess {
         return String(decoding: unread[...end], as: UTF8.self).split(separator: "\n")
     }
 
-    /// Waits for the process to exit, and returns an error message if it failed.
+    /// Waits for the worker to exit, and returns an error message if it failed or `nil` if it
+    /// succeeded.
     func finish() throws(SystemError) -> String? {
         switch try child.wait() {
         case .status(0): nil

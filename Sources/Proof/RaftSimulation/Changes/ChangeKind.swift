@@ -1,33 +1,42 @@
-/// What an operator does to the members, or what happens to them.
+/// A scenario that changes the members of a simulated cluster, either on purpose or through a loss.
 ///
-/// The raw value is the name in a summary and in a trace.
+/// The raw value is the name that appears in summaries and traces.
 enum ChangeKind: String, Hashable, Sendable, CaseIterable {
-    /// Ids come and go; the newcomers may be a majority, and the file may go back.
+    /// Peer ids are added and removed.
+    ///
+    /// The new peers may be a majority, and the operator may return to the previous cluster file.
     case ids
-    /// A member gets an empty disk.
+    /// A member's disk is replaced by an empty disk.
     case disk
-    /// A new machine gets a member's id, by an address or by a name; the old one may run on.
+    /// A new machine takes over a member's id, under a new address or under the same host name.
+    ///
+    /// The old machine may keep running.
     case machine
-    /// A member's disk moves to another address.
+    /// A member moves to another address and keeps its disk.
     case move
-    /// The cluster grows with a file that also has other keys or another timing.
+    /// The cluster grows with a cluster file that also changes the keys or the timing.
     case settings
-    /// A majority is lost and the rest recovers. The lost machines return, perhaps beside successors.
+    /// A majority is lost, and the surviving peers recover without it.
+    ///
+    /// The lost machines then return, possibly after they have been replaced.
     case recovery
-    /// Some volumes are missing at a boot, and come back.
+    /// Some machines boot without their data volumes, which are mounted again later.
     case volumes
-    /// New machines get the ids of a majority, or of all members, while the old ones run on.
+    /// New machines take over the ids of a majority, or of all members, while the old machines keep
+    /// running.
     case majority
-    /// Two survivors go on alone, one after the other.
+    /// One survivor continues alone and is then lost, after which another member continues alone.
     case halves
-    /// A member drops its damaged log, and the others are gone for a while.
+    /// A member discards its damaged log, and the other members are then down for a while.
     case damage
-    /// The members shrink to drained peers, and the file goes back.
+    /// The cluster file is reduced to a drained peer, which must not lead, and is then restored.
     case drained
-    /// A template gives each address the id of its neighbour, and the file goes back.
+    /// A wrong template gives each address the id of its neighbour, and the cluster file is then
+    /// restored.
     case renumbering
 
-    /// How often it is drawn, and how many members it needs.
+    /// The relative frequency with which this kind of change is chosen, and the minimum number of
+    /// members that it needs.
     var demands: (weight: Int, members: Int) {
         switch self {
         case .ids: (10, 1)

@@ -1,8 +1,9 @@
 internal import Raft
 internal import RaftWire
 
-// The changes that an operator plans.
+// The membership changes that an operator makes on purpose.
 extension MembersOperator {
+    /// Runs the scenario for this kind of membership change.
     mutating func carryOut(_ kind: ChangeKind) {
         switch kind {
         case .ids:
@@ -26,58 +27,78 @@ extension MembersOperator {
         }
     }
 
-    /// Changes the ids; without a fault, a leader that stays keeps its command running.
+    /// Rolls out a cluster file with different peer ids, and checks that the service is not
+    /// restarted needlessly.
+    ///
+    /// If no fault is injected, a leader that remains a member must keep its service running.
     mutating func changeIDs(to file: SimulatedFile) {
         let old = wanted
         let leader = leader
-        let run = cluster.peers[leader].command?.run
-        // A fault of the last change may still cost a leader its lease, unless that was just renewed,
-        // and every member has heard a leader since its start.
-        let isSafe =
-            cluster.isServing(leader)
-            && cluster.peers[leader].lease(at: now) ?? .zero > .milliseconds(150)
+        let processNumber = cluster.peers[leader].command?.run
+        // A fault from the previous change may still cost the leader its lease. That is ruled out
+        // if the lease was just renewed and every member has heard from a leader since it started.
+        let remainingLease = cluster.peers[leader].lease(at: now) ?? .zero
+        let isLeaseSecure =
+            cluster.isServing(leader) && remainingLease > .milliseconds(150)
             && members.allSatisfy { cluster.peers[$0].node.leader != nil }
-        // A peer that was removed as a candidate returns with a later term, which deposes the leader.
-        let bringsTerm = cluster.machines(of: file).contains {
+        // A peer that was removed while it was a candidate returns with a later term, which
+        // deposes the leader.
+        let bringsLaterTerm = cluster.machines(of: file).contains {
             cluster.peers[$0].disk.state.term > cluster.peers[leader].node.durable.term
         }
-        let histories = cluster.checker.lineages.count
+        let clusterCount = cluster.checker.lineages.count
         roll(file)
         weather()
         let id = id(of: leader)
-        // A witness of either file hands over.
-        let stays = file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
-        if !isRough, isSafe, !bringsTerm, stays, isSound,
-            cluster.checker.lineages.count == histories, cluster.peers[leader].command?.run != run,
-            !cluster.settings.isStandby
-        {
+        // A leader that either file makes a witness (priority 0) hands over the leadership.
+        let staysLeader =
+            file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
+        let isSameCluster = cluster.checker.lineages.count == clusterCount
+        let mustKeepRunning =
+            !isRough && isLeaseSecure && !bringsLaterTerm && staysLeader && isSameCluster
+            && !cluster.settings.isStandby
+        if isSound, mustKeepRunning, cluster.peers[leader].command?.run != processNumber {
             cluster.report("the command was restarted without a fault")
         }
-        // A half of an even cluster may go on by itself, so two files must not name different halves.
+        // Half of an even-sized cluster may continue by itself, so two files must not list
+        // different halves. The change is therefore reverted only if it removed no id.
         guard isRough, old.ids.allSatisfy(file.ids.contains), chance.oneIn(4) else { return }
         goBack(to: old)
     }
 
+    /// Abandons the current change, and rolls out this earlier cluster file again.
     private mutating func goBack(to file: SimulatedFile) {
         dropAgenda()
         roll(file)
         weather()
     }
 
-    /// The ids in use: mostly five, because each machine costs processor time.
+    /// The range from which peer ids are chosen.
+    ///
+    /// It usually has only five ids, because each machine costs processor time.
     private var idRange: ClosedRange<Int> { 1...max(5, cluster.settings.peers) }
 
-    /// Other ids, of which one at least stays; an id that returns may have its old machine.
+    /// Returns a cluster file with a different random set of peer ids, which includes at least one
+    /// current member.
+    ///
+    /// An id that was removed earlier may return on its old machine.
     private mutating func nextIDs() -> SimulatedFile {
         var next = wanted
         while next.hosts == wanted.hosts {
             let kept = pick(wanted.ids)
-            let (staying, coming) = pick([(7, 4), (8, 7), (2, 8)])
+            // These are the probabilities, in tenths, that a member stays and that a new id joins.
+            let (staying, joining) = pick([(7, 4), (8, 7), (2, 8)])
             next = wanted.keeping([kept])
-            for id in idRange
-            where id != kept && chance.below(10) < (wanted.hosts[id] == nil ? coming : staying) {
-                next.hosts[id] =
-                    wanted.hosts[id] ?? (chance.oneIn(2) ? formerHosts[id] : nil) ?? newHost()
+            for id in idRange where id != kept {
+                let currentHost = wanted.hosts[id]
+                let tenths = currentHost == nil ? joining : staying
+                guard chance.below(10) < tenths else { continue }
+                if let currentHost {
+                    next.hosts[id] = currentHost
+                } else {
+                    let formerHost = chance.oneIn(2) ? formerHosts[id] : nil
+                    next.hosts[id] = formerHost ?? newHost()
+                }
             }
         }
         next.priorities = next.hosts.count > 2 && chance.oneIn(3) ? [pick(next.ids): 0] : [:]
@@ -105,7 +126,11 @@ extension MembersOperator {
         weather()
     }
 
-    /// The file with new machines in place of these; if it has names, they may move instead.
+    /// Returns a copy of the target cluster file in which new machines take over the ids of the
+    /// given machines.
+    ///
+    /// If the file lists host names, this method usually points the existing names at the new
+    /// machines instead of changing the file.
     mutating func replacing(_ machines: [Int]) -> SimulatedFile {
         var file = wanted
         let movesNames = file.usesNames && !chance.oneIn(4)
@@ -145,7 +170,11 @@ extension MembersOperator {
         pass(1_000...2_000)
     }
 
-    /// Starts new machines for a majority beside the old ones, which stop later, or stay after all.
+    /// Replaces a majority of the members with new machines while the old machines are still
+    /// running.
+    ///
+    /// Afterwards, the operator either completes the change, or powers off the new machines that
+    /// have no membership record and returns to the old cluster file.
     private mutating func replaceMajority() {
         let old = wanted
         let names = cluster.network.addresses.names
@@ -164,7 +193,8 @@ extension MembersOperator {
         for index in members where cluster.peers[index].disk.record == nil {
             cluster.powerOff(index)
         }
-        // Once the new machines have taken part in a recovery, the old ones are the outdated ones.
+        // Once the new machines have taken part in a recovery, the old machines are out of date, so
+        // the operator cannot go back to them.
         guard
             isEveryone || members.allSatisfy({ cluster.peers[$0].disk.record?.isUnanimous != true })
         else { return }
@@ -172,6 +202,8 @@ extension MembersOperator {
         roll(old)
     }
 
+    /// Rolls out a cluster file that lists only a drained follower, which must not lead, and then
+    /// restores the old file.
     private mutating func shrinkToDrained() {
         let old = wanted
         let leader = leader
@@ -185,6 +217,8 @@ extension MembersOperator {
         settle(undraining: false)
     }
 
+    /// Gives every member a wrong cluster file in which the ids are shifted by one host, and checks
+    /// that the service keeps running.
     private mutating func renumber() {
         let old = wanted
         let starts = cluster.statistics[.commands]

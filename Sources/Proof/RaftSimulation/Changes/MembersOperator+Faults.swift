@@ -1,36 +1,43 @@
 internal import Raft
 internal import RaftWire
 
-// Faults during a change. Most strike between a step and the departure of its datagrams, because a
-// record passes in a millisecond, which a fault at a random time would hardly ever hit.
+// The faults that are injected during a membership change. Most are injected after a peer's step
+// and before the datagrams of that step are sent. A membership record spreads within a millisecond,
+// so a fault at a random time would hardly ever hit it.
 extension MembersOperator {
-    /// The kinds of faults that a seed draws from.
+    /// The kinds of faults that a seed can enable in a run with membership changes.
     static let faults: [FaultKind] =
         [.loss, .delay, .duplication, .reordering, .slowDisk, .cut, .partition, .transfer] + blows
 
-    /// The faults that hit one machine, as in any other run.
+    /// The faults that affect a single machine, which are injected in the same way as in runs
+    /// without membership changes.
     private static let blows: [FaultKind] = [
         .drift, .pause, .crash, .tornStep, .guardCrash, .signal,
     ]
 
     func has(_ kind: FaultKind) -> Bool { cluster.settings.mix[kind] > 0 }
 
-    /// Runs until the change has ended and its faults are over, or for some seconds.
+    /// Runs the cluster until the current membership change is complete and its faults have ended.
+    ///
+    /// If the change injects faults, this method first schedules up to two of them at random times.
+    /// It stops waiting for the change after 3.5 s, and for the faults after 8 s.
     mutating func weather() {
         if isRough {
-            (cluster.isFaulty, cluster.network.isFaulty) = (true, chance.oneIn(2))
+            cluster.isFaulty = true
+            cluster.network.isFaulty = chance.oneIn(2)
             for _ in 0..<chance.below(3) { soon(0...2_500) { $0.hit($0.pick($0.involved)) } }
         }
         let end = now + 3_500_000
         pass(upTo: 8_000) { this in
-            this.now >= this.roughUntil
-                && (this.now >= end || this.cluster.hasSettled(on: this.wanted))
+            guard this.now >= this.roughUntil else { return false }
+            return this.now >= end || this.cluster.hasSettled(on: this.wanted)
         }
     }
 
-    /// Decides whether a fault strikes at this moment, or ends.
-    mutating func aim(at moment: Opening) {
-        switch moment {
+    /// Decides at random whether to inject a fault, or to restore a cut link, at a critical moment
+    /// of a membership change.
+    mutating func aim(at opportunity: Opening) {
+        switch opportunity {
         case .candidacy(let index):
             guard ambushes > 0, involved.contains(index), chance.oneIn(8) else { return }
             ambush(index)
@@ -40,10 +47,11 @@ extension MembersOperator {
             cluster.restart(index, after: .host)
         case .record(let index):
             guard involved.contains(index) else { return }
-            let isWriter = cluster.peers[index].node.isLeader
-            let isLast = cluster.recordInUse(at: index)?.phase == .settled
-            if isLast, chance.oneIn(2) { mendLinks(of: index) }
-            guard ambushes > 0, chance.oneIn(isWriter ? (isLast ? 4 : 2) : 12) else { return }
+            let isLeader = cluster.peers[index].node.isLeader
+            let isFinalRecord = cluster.recordInUse(at: index)?.phase == .settled
+            if isFinalRecord, chance.oneIn(2) { mendLinks(of: index) }
+            let leaderOdds = isFinalRecord ? 4 : 2
+            guard ambushes > 0, chance.oneIn(isLeader ? leaderOdds : 12) else { return }
             ambush(index)
         }
     }
@@ -58,13 +66,16 @@ extension MembersOperator {
         }
     }
 
-    /// Splits the network at a machine, troubles that machine, and later shifts the split.
+    /// Partitions the network around a machine, often injects a further fault there, and later
+    /// replaces the partition with a different one.
+    ///
+    /// Usually, the machine can then reach only the members that are joining.
     private mutating func divide(at index: Int) {
         let record = cluster.recordInUse(at: index)
         let newcomers = involved.filter { other in
             let member = record?[cluster.peers[other].id]
-            return member?.disk == cluster.peers[other].disk.id
-                && (member?.part == .joining || member?.part == .replacing)
+            let isNew = member?.part == .joining || member?.part == .replacing
+            return isNew && member?.disk == cluster.peers[other].disk.id
         }
         let side = chance.oneIn(3) ? involved.filter { _ in chance.oneIn(3) } : newcomers
         if chance.oneIn(2) { cluster.network.mendAll() }
@@ -83,8 +94,10 @@ extension MembersOperator {
             this.cluster.network.mendAll()
             let members = this.members
             let outsiders = this.involved.filter {
-                this.cluster.peers[$0].process == .paused
-                    || !members.contains($0) && this.wanted.lists(this.cluster.peers[$0].id)
+                let isSuspended = this.cluster.peers[$0].process == .paused
+                let isReplaced =
+                    !members.contains($0) && this.wanted.lists(this.cluster.peers[$0].id)
+                return isSuspended || isReplaced
             }
             let isRandom = outsiders.isEmpty || this.chance.oneIn(4)
             this.split(off: isRandom ? [this.pick(this.involved)] : outsiders)
@@ -92,6 +105,7 @@ extension MembersOperator {
         }
     }
 
+    /// Injects a fault at this machine, choosing its kind at random among the enabled kinds.
     mutating func hit(_ index: Int) {
         let kinds = (Self.blows + [.transfer, .cut]).filter(has)
         guard !kinds.isEmpty else { return }
@@ -99,13 +113,14 @@ extension MembersOperator {
         case .transfer: transfer(from: leader, to: index)
         case .cut: cut(index, pick(involved))
         case let kind:
-            Operator.errand {
+            let inject = Operator.errand {
                 if $0.cause(kind, index) { $0.cluster.statistics.faults[kind] += 1 }
-            }(
-                &cluster)
+            }
+            inject(&cluster)
         }
     }
 
+    /// Suspends a machine's daemon for five seconds.
     mutating func pause(_ index: Int) {
         cluster.statistics.faults[.pause] += 1
         cluster.pause(index, for: 5_000_000)
@@ -127,7 +142,7 @@ extension MembersOperator {
             .told(.linkFault, "loses its link to \(cluster.trace.subject(other))"), at: one)
     }
 
-    /// Lets these machines reach only each other.
+    /// Cuts all links between the given machines and the rest of the cluster.
     mutating func split(off side: [Int]) {
         cluster.statistics.faults[.partition] += 1
         for one in side {
@@ -139,12 +154,12 @@ extension MembersOperator {
         cluster.record(.told(.partition, "cuts off \(names)"))
     }
 
-    /// Lets a machine reach one that it could not, which goes on if it was paused.
-
+    /// Restores one of a machine's cut links, and soon afterwards resumes the daemon at the other
+    /// end if it is suspended.
     private mutating func mendLinks(of index: Int) {
-        let hidden = involved.filter { !cluster.network[index, $0].isOpen(at: now) }
-        guard !hidden.isEmpty else { return }
-        let other = pick(hidden)
+        let unreachable = involved.filter { !cluster.network[index, $0].isOpen(at: now) }
+        guard !unreachable.isEmpty else { return }
+        let other = pick(unreachable)
         mend(index, other)
         soon(0...20) { $0.cluster.resume(other) }
         roughUntil = max(roughUntil, now + 500_000)

@@ -3,9 +3,13 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-// The end of a change: the operator heals everything, and then does only what the manual asks for.
+// At the end of a membership change, the operator heals all faults and then does only what the
+// manual asks for.
 extension MembersOperator {
-    /// Heals all faults, gives every machine the wanted file, and expects the cluster to settle.
+    /// Heals all faults, gives every machine the target cluster file, and checks that the cluster
+    /// adopts that file within 30 s.
+    ///
+    /// Every 2.5 s without success, the operator applies the remedies that the manual describes.
     mutating func settle(undraining: Bool = true) {
         dropAgenda()
         isRough = false
@@ -16,7 +20,8 @@ extension MembersOperator {
         for index in involved { heal(index, isMember: members.contains(index), undraining) }
         for _ in 0..<12 {
             if pass(upTo: 2_500, until: { $0.cluster.hasSettled(on: $0.wanted) }) {
-                return cluster.checker.latestService = cluster.checker.service(of: members[0])
+                cluster.checker.latestService = cluster.checker.service(of: members[0])
+                return
             }
             guard isSound else { return }
             intervene()
@@ -24,6 +29,8 @@ extension MembersOperator {
         cluster.report("the members do not settle on \(wanted)")
     }
 
+    /// Ends the faults on a machine, and gives it the target cluster file unless another machine
+    /// has taken over its id.
     private mutating func heal(_ index: Int, isMember: Bool, _ isUndraining: Bool) {
         cluster.peers[index].crashPoint = nil
         cluster.resume(index)
@@ -37,22 +44,27 @@ extension MembersOperator {
         if isUndraining, peer.disk.isDrained { cluster.ask(.undrain, at: index) }
     }
 
-    /// Stops the machines that were replaced, empties those of another history, and recovers if a
-    /// majority of the disks is really gone.
+    /// Applies the manual's remedies to a cluster that does not settle by itself.
+    ///
+    /// The operator powers off the machines that were replaced, and wipes the members whose disks
+    /// belong to an unrelated cluster. If a majority of the disks is really gone, the operator also
+    /// requests a recovery.
     private mutating func intervene() {
         let members = members
         let checker = cluster.checker
         for index in cluster.peers.indices
-        where !members.contains(index) && cluster.peers[index].isUp
-            && (wanted.lists(cluster.peers[index].id) || !involved.contains(index))
-        {
-            cluster.powerOff(index)
+        where !members.contains(index) && cluster.peers[index].isUp {
+            let isReplaced = wanted.lists(cluster.peers[index].id)
+            if isReplaced || !involved.contains(index) { cluster.powerOff(index) }
         }
-        let lineages = members.map { checker.lineage(ofDiskAt: $0, cluster.peers[$0].disk) }
-        let own = lineages.compactMap(\.self).filter { checker.ancestry(of: $0).contains(0) }
-        let ancestry = checker.ancestry(of: own.max() ?? 0)
-        for (index, lineage) in zip(members, lineages)
-        where lineage.map({ !ancestry.contains($0) }) == true {
+        let diskClusters = members.map { checker.lineage(ofDiskAt: $0, cluster.peers[$0].disk) }
+        // Cluster 0 is the one with which the run began.
+        let descendants = diskClusters.compactMap(\.self).filter {
+            checker.ancestry(of: $0).contains(0)
+        }
+        let ancestry = checker.ancestry(of: descendants.max() ?? 0)
+        for (index, diskCluster) in zip(members, diskClusters) {
+            guard let diskCluster, !ancestry.contains(diskCluster) else { continue }
             cluster.powerOff(index)
             cluster.replaceDisk(of: index)
             cluster.start(index)
@@ -60,10 +72,14 @@ extension MembersOperator {
         if hasLostMajority(of: ancestry[0]) { askForRecovery() }
     }
 
-    /// Whether the disks that run are no quorum of the newest record of a history.
-    private func hasLostMajority(of lineage: Int) -> Bool {
+    /// Returns whether the running machines fail to form a quorum of the newest membership record
+    /// that any of them has saved.
+    ///
+    /// Only records of the cluster at `clusterIndex` in `SimulationChecker.clusters` are
+    /// considered.
+    private func hasLostMajority(of clusterIndex: Int) -> Bool {
         let running = involved.filter { cluster.peers[$0].isRunning }
-        let record = running.filter { cluster.checker.lineage(of: $0) == lineage }
+        let record = running.filter { cluster.checker.lineage(of: $0) == clusterIndex }
             .compactMap { cluster.peers[$0].disk.record }.max { $0.version < $1.version }
         guard let record else { return false }
         return !record.membership().isQuorum { id in
@@ -73,16 +89,18 @@ extension MembersOperator {
         }
     }
 
-    /// Types `raftctl recover` on a member, with the members that its file lacks.
+    /// Simulates `raftctl recover` on a random member, and declares the voters that the target
+    /// cluster file no longer lists to be gone.
     ///
-    /// If no member is left, a removed peer has to do.
+    /// If no running machine counts as a member in its own membership record, a removed peer is
+    /// used instead.
     mutating func askForRecovery() {
         let peers = cluster.peers
-        let able = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }
-        let counted = able.filter {
+        let candidates = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }
+        let counted = candidates.filter {
             peers[$0].disk.record?.counts(peers[$0].id, disk: peers[$0].disk.id) == true
         }
-        let removed = able.filter { peers[$0].node.isRemoved }
+        let removed = candidates.filter { peers[$0].node.isRemoved }
         guard !counted.isEmpty || !removed.isEmpty else { return }
         let index = pick(counted.isEmpty ? removed : counted)
         let gone = cluster.peers[index].disk.record?.members.filter {

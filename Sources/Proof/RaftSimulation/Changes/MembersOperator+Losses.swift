@@ -3,30 +3,34 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-// The changes that befall an operator.
+// The membership changes that are forced by lost machines and disks.
 extension MembersOperator {
-    /// Loses a majority and recovers; the lost machines return, and must give way to the survivors.
+    /// Loses a majority of the members, recovers without them, and then brings the lost machines
+    /// back.
+    ///
+    /// The returning machines must yield to the cluster that the survivors have recovered.
     mutating func loseMajority() {
         let all = shuffled(members)
         let lost = Array(all.prefix((all.count + 1) / 2 + chance.below(all.count / 2)))
         let old = wanted
         let isCutOff = chance.oneIn(2)
-        var rest = old.keeping(all.dropFirst(lost.count).map(id(of:)))
-        rest.priorities = [:]
+        var survivorsFile = old.keeping(all.dropFirst(lost.count).map(id(of:)))
+        survivorsFile.priorities = [:]
         involved.removeAll(where: lost.contains)
         if isCutOff { split(off: lost) } else { for index in lost { cluster.powerOff(index) } }
         pass(600...1_000)
-        roll(rest)
+        roll(survivorsFile)
         for attempt in 0..<Int64(3) {
-            soon(1_000 + 700 * attempt...1_500 + 700 * attempt) { $0.askForRecovery() }
+            let offset = 700 * attempt
+            soon(offset + 1_000...offset + 1_500) { $0.askForRecovery() }
         }
         weather()
-        if !cluster.hasSettled(on: rest) { for index in lost { cluster.powerOff(index) } }
+        if !cluster.hasSettled(on: survivorsFile) { for index in lost { cluster.powerOff(index) } }
         settle()
         if chance.oneIn(2) {
-            for index in lost { rest.hosts[id(of: index)] = newHost() }
+            for index in lost { survivorsFile.hosts[id(of: index)] = newHost() }
             for index in lost { cluster.powerOff(index) }
-            want(rest)
+            want(survivorsFile)
             settle()
         }
         for index in lost { cluster.start(index) }
@@ -34,28 +38,35 @@ extension MembersOperator {
         involved += lost
     }
 
-    /// Expects that machines of an earlier history stop leading within 3 s of reaching a member.
+    /// Checks that machines which missed a recovery stop leading their outdated cluster within 3 s
+    /// of reaching a current member.
     private mutating func awaitYield(of lost: [Int]) {
         let members = members
         let checker = cluster.checker
         let ancestry = checker.ancestry(of: checker.lineage(of: members[0]))
-        // A lost machine that has recovered by itself has a history of its own, which nothing ends.
+        // A lost machine that has recovered by itself belongs to a separate cluster, which nothing
+        // forces to end.
         let outdated = lost.filter { index in
             ancestry.contains(checker.lineage(of: index))
                 && cluster.machines(of: cluster.peers[index].file).contains(where: members.contains)
         }
-        func isApart(_ index: Int, in this: MembersOperator) -> Bool {
+        func isInOutdatedCluster(_ index: Int, in this: MembersOperator) -> Bool {
             ancestry.dropFirst().contains(this.cluster.checker.lineage(of: index))
         }
-        pass(upTo: 3_000) { this in !outdated.contains { isApart($0, in: this) } }
+        pass(upTo: 3_000) { this in !outdated.contains { isInOutdatedCluster($0, in: this) } }
         if isSound,
-            let index = outdated.first(where: { isApart($0, in: self) && cluster.isServing($0) })
+            let index = outdated.first(where: {
+                isInOutdatedCluster($0, in: self) && cluster.isServing($0)
+            })
         {
             cluster.report("it was lost, and goes on apart although it reaches a member", by: index)
         }
     }
 
-    /// Boots all machines, some without their volumes; the others may have missed the last entries.
+    /// Reboots all machines, some of them without their data volumes, and later mounts those
+    /// volumes again.
+    ///
+    /// The machines that keep their volumes may have missed the last log entries.
     mutating func missVolumes() {
         let all = shuffled(members)
         let unmounted = Array(all.prefix(1 + chance.below(all.count - 1)))
@@ -80,7 +91,8 @@ extension MembersOperator {
         weather()
     }
 
-    /// Lets one survivor go on alone, loses it too, and goes on with another.
+    /// Lets one member continue alone after all others are lost, then loses that member too and
+    /// continues with a different one.
     mutating func goOnInTurn() {
         let old = wanted
         let all = shuffled(members)
@@ -98,7 +110,10 @@ extension MembersOperator {
         formerHosts[id(of: all[0])] = nil
     }
 
-    /// Damages a log, and stops the other members when it is dropped; the file may omit them then.
+    /// Damages a member's log, and powers off all other members as soon as that member has
+    /// discarded the log.
+    ///
+    /// In half of the cases, the member then gets a cluster file that lists only itself.
     mutating func damageLog() {
         let old = wanted
         let victim = pick(members)

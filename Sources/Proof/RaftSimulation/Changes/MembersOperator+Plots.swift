@@ -3,17 +3,28 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-// Chains of four or five faults, each at its moment, which single faults would hardly ever form. They
-// make an old disk, an old campaign or an old leader meet a new record. Victims and times are random.
+// Chains of four or five precisely timed faults, which independent random faults would hardly ever
+// form. Each chain confronts an old disk, an old election or an old leader with a new membership
+// record. The victims and the delays are random.
 extension MembersOperator {
-    /// Whether a change among faults has a chain of them, instead of faults that strike one by one.
+    /// Decides at random whether the current membership change gets a scripted chain of faults
+    /// instead of independent faults.
+    ///
+    /// If the result is `true`, independent faults are switched off for the rest of the change.
     mutating func beginsPlot() -> Bool {
         guard isRough, has(.partition), members.count > 2, chance.oneIn(3) else { return false }
         isRough = false
         return true
     }
 
-    /// Lets a replaced machine and its successor stand in the same term, on two sides of a split.
+    /// Makes a replaced machine and its replacement become candidates in the same term, on opposite
+    /// sides of a partition.
+    ///
+    /// Suppose that peer 1 leads peers 1, 2 and 3, and that a new machine takes over id 3. As soon
+    /// as peer 1 has created the joint membership record, the network splits. Peer 2 and the old
+    /// peer 3 are on one side and never see that record, so they can elect the old peer 3. On the
+    /// other side, peer 1 hands over to the new peer 3. If the votes of peer 1 and the new peer 3
+    /// were enough to win, the term would have two leaders.
     mutating func raceTwins(replacing old: Int) {
         let leader = leader
         let id = id(of: old)
@@ -38,9 +49,16 @@ extension MembersOperator {
         pass(500...1_000)
     }
 
-    /// Gives one term two candidates, replaces a disk of the winner's majority, and lets the loser ask it.
+    /// Makes the loser of an election ask for the vote of a peer whose disk has been replaced since
+    /// it voted for the winner.
     ///
-    /// The loser has restarted behind a cut link, so it never knew the disk that is replaced.
+    /// Suppose that peer 1 leads term 4 and hands over to peer 2, which is cut off just after it
+    /// has become a candidate in term 5. Peers 1 and 3 elect a different leader for term 5. Peer 3
+    /// then gets an empty disk, and its link to peer 2 is restored. If peer 3 now voted for peer 2,
+    /// term 5 would have two leaders.
+    ///
+    /// The loser has restarted while its link to the victim was cut. It has therefore never seen
+    /// the victim's old disk, and cannot notice the replacement by itself.
     mutating func outliveCampaign() {
         let leader = leader
         let others = shuffled(members.filter { $0 != leader })
@@ -67,7 +85,8 @@ extension MembersOperator {
         }
     }
 
-    /// Pauses a leader whose joint record only the newcomers have, until the others end the change.
+    /// Suspends a leader whose joint membership record has reached only the new members, and
+    /// resumes it after the other peers have completed the change.
     mutating func pauseInJointConsensus(towards file: SimulatedFile) {
         let leader = leader
         let old = members
@@ -88,7 +107,11 @@ extension MembersOperator {
         cluster.resume(leader)
     }
 
-    /// Runs until one of these machines takes such a record, and stops before its datagrams leave.
+    /// Runs until one of `machines` creates or adopts a membership record in this phase with a
+    /// version number above `number`.
+    ///
+    /// The run stops before that machine has sent any datagram about the record. The result is
+    /// `false` if no such record appears within 4 s.
     private mutating func awaitRecord(
         _ phase: MembershipRecord.Phase, after number: UInt64 = 0, among machines: [Int]
     ) -> Bool {

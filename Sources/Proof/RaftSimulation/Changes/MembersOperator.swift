@@ -1,26 +1,45 @@
 internal import Raft
 internal import RaftWire
 
-/// Changes the members at random, as carelessly as the manual allows, and among faults.
+/// A simulation driver that makes random membership changes amid faults, as carelessly as the
+/// manual allows.
 ///
-/// Each change begins in a settled cluster. Files arrive late, by reload or restart, and go back.
-/// Faults strike when a record passes. Then everything is healed, and the cluster must settle again.
+/// `raftsim --changes` uses this driver instead of `Operator`. It calls `bootstrapCluster()` once,
+/// and then `makeRandomChange()` for each change. A change has four phases:
+///
+/// 1. The cluster is settled, which means that all members have adopted the same cluster file and
+///    the service works.
+/// 2. The scenario for one `MembershipChangeKind` runs. New cluster files reach the machines at
+///    different times, by a reload or a restart, and are sometimes reverted. Three out of four
+///    changes also get faults, mostly at the moment when a peer adopts a membership record.
+/// 3. All faults are healed, and the cluster must settle on `targetFile`.
+/// 4. The cluster is left alone for a moment, and its members must not change by themselves.
+///
+/// To inject a fault at exactly the right moment, the driver dispatches the peers' datagrams itself
+/// in `runNextEvent(dueBy:)`. A scenario must therefore let time pass through the methods of this
+/// type, and not through those of `cluster`.
+///
+/// Methods identify a machine by its index in `cluster.peers`, which is unrelated to its peer id.
 struct MembersOperator: Sendable {
     var cluster: SimulatedCluster
 
-    /// The machines that take part in the present change.
+    /// The indices of the machines that take part in the current membership change.
     var involved: [Int] = []
 
-    /// The machines that are no members, and may return with their old files and disks.
+    /// The indices of the machines that are no longer members, but may start again with their old
+    /// cluster files and disks.
     var retired: [Int] = []
 
-    /// The hosts of the ids that have left.
+    /// The host on which each removed peer last ran, by peer id.
     var formerHosts: [Int: Int] = [:]
 
-    /// Whether faults strike in the present change, and how many more are aimed at its moments.
-    var isRough = false, ambushes = 0
+    /// Whether random faults are injected during the current membership change.
+    var isRough = false
 
-    /// Until when the present faults last at least.
+    /// The number of faults that may still be injected at critical moments of the current change.
+    var ambushes = 0
+
+    /// The earliest time at which the current faults may be healed.
     var roughUntil = TrueTime.zero
 
     private var agenda = EventQueue<Task>()
@@ -36,7 +55,9 @@ struct MembersOperator: Sendable {
     }
 
     var now: TrueTime { cluster.now }
+    /// The cluster file that the operator wants all machines to use.
     var wanted: SimulatedFile { cluster.file }
+    /// The indices of the machines that the target cluster file lists.
     var members: [Int] { cluster.machines(of: wanted) }
     var isSound: Bool { cluster.violations.isEmpty }
 
@@ -45,7 +66,8 @@ struct MembersOperator: Sendable {
         set { cluster.chance.faults = newValue }
     }
 
-    /// The member that leads the latest term, or else any member.
+    /// The index of the involved machine that leads the highest term, or of the first member if no
+    /// machine leads.
     var leader: Int {
         involved.filter { cluster.peers[$0].isLeading }
             .max { cluster.peers[$0].disk.state.term < cluster.peers[$1].disk.state.term }
@@ -69,22 +91,26 @@ struct MembersOperator: Sendable {
 
     // MARK: Time
 
-    /// Does something after a number of milliseconds in this range, unless the change is over.
-    mutating func soon(_ range: ClosedRange<Int64>, _ task: @escaping Task) {
+    /// Schedules an action after a random number of milliseconds in this range.
+    ///
+    /// The action is cancelled if the membership change ends or is reverted first.
+    mutating func soon(_ range: ClosedRange<Int64>, _ action: @escaping Task) {
         agenda.plan(
-            task,
+            action,
             at: now + chance.number(in: range.lowerBound * 1_000...range.upperBound * 1_000))
     }
 
     mutating func dropAgenda() { agenda = EventQueue() }
 
-    /// Runs for a number of milliseconds in this range.
+    /// Runs the cluster for a random number of milliseconds in this range.
     mutating func pass(_ range: ClosedRange<Int64>) {
         let end = now + chance.number(in: range) * 1_000
         while isSound, now < end { step(until: end) }
     }
 
-    /// Runs until a condition holds; false if it does not within this many milliseconds.
+    /// Runs the cluster until a condition holds, checking the condition every 40 ms.
+    ///
+    /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
     mutating func pass(upTo limit: Int64, until isDone: (MembersOperator) -> Bool) -> Bool {
         let end = now + limit * 1_000
@@ -95,7 +121,9 @@ struct MembersOperator: Sendable {
         return false
     }
 
-    /// Runs event by event until a condition holds; false if it does not within this many milliseconds.
+    /// Runs the cluster until a condition holds, checking the condition after every event.
+    ///
+    /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
     mutating func step(upTo limit: Int64, until isDone: (MembersOperator) -> Bool) -> Bool {
         let end = now + limit * 1_000
@@ -106,18 +134,24 @@ struct MembersOperator: Sendable {
         return false
     }
 
-    /// Runs one event; the datagrams of the last one leave after the faults that it has provoked.
+    /// Runs the next event or scheduled action, or moves the time forward to `end` if none is due
+    /// by then.
+    ///
+    /// Before that, this method injects any faults that the previous event has triggered, and only
+    /// then sends that event's datagrams, so that the faults affect them.
     mutating func step(until end: TrueTime) {
-        while let moment = cluster.openings.popLast() { if isRough { aim(at: moment) } }
-        for flight in cluster.departures { cluster.dispatch(flight) }
+        while let opportunity = cluster.openings.popLast() { if isRough { aim(at: opportunity) } }
+        for packet in cluster.departures { cluster.dispatch(packet) }
         cluster.departures.removeAll(keepingCapacity: true)
-        if let (_, task) = agenda.next(by: now) { return task(&self) }
+        if let (_, action) = agenda.next(by: now) { return action(&self) }
         cluster.advance(orReach: min(end, agenda.nextTime ?? end))
     }
 
     // MARK: Changes
 
-    /// Waits for the first record; then some operators forbid any further bootstrap.
+    /// Waits until the new cluster has saved its first membership record.
+    ///
+    /// In a third of the runs, the operator then sets `"bootstrap": false` in the cluster file.
     mutating func found() {
         involved = members
         settle()
@@ -132,15 +166,17 @@ struct MembersOperator: Sendable {
         make(kind, isRough: !chance.oneIn(4)) { $0.carryOut(kind) }
     }
 
-    /// Makes one change, and counts it when the cluster has settled again.
+    /// Runs one membership change, waits for the cluster to settle again, and counts the change in
+    /// the statistics.
     mutating func make(_ kind: ChangeKind, isRough: Bool, _ change: (inout MembersOperator) -> Void)
     {
-        let words = "sees a change: \(kind.rawValue)" + (isRough ? ", among faults" : "")
-        cluster.record(.told(.members, words))
+        let text = "sees a change: \(kind.rawValue)" + (isRough ? ", among faults" : "")
+        cluster.record(.told(.members, text))
         involved = members
         self.isRough = isRough
         ambushes = 1 + chance.below(3)
-        // While clients write, a machine that was cut off has an old log and wins no election.
+        // While clients keep writing, a machine that was cut off has an outdated log and cannot win
+        // an election. Some changes therefore run without clients.
         cluster.areClientsIdle = chance.oneIn(3)
         change(&self)
         cluster.areClientsIdle = false
@@ -149,9 +185,10 @@ struct MembersOperator: Sendable {
         if isSound { cluster.statistics.changes[kind] += 1 }
     }
 
-    /// Makes a file the wanted one, and brings it to the machines of both files, each in its time.
+    /// Makes this cluster file the target, and delivers it to the members and to the removed
+    /// machines after random delays.
     ///
-    /// A machine whose id the file gives to another one keeps its own file.
+    /// A machine whose id the file gives to another machine keeps its old file.
     mutating func roll(_ file: SimulatedFile) {
         let leavers = involved.filter { !file.lists(cluster.peers[$0].id) }
         want(file)
@@ -159,7 +196,8 @@ struct MembersOperator: Sendable {
         for index in members + leavers { soon(0...spread) { $0.bring(file, to: index) } }
     }
 
-    /// Makes a file the wanted one, and sets up the machines that it lacks.
+    /// Makes this cluster file the target, and creates the machines that it lists and that do not
+    /// exist yet.
     mutating func want(_ file: SimulatedFile) {
         for (id, host) in wanted.hosts where file.hosts[id] == nil { formerHosts[id] = host }
         cluster.file = file
@@ -169,16 +207,19 @@ struct MembersOperator: Sendable {
         }
     }
 
+    /// Installs a cluster file on a machine, whose daemon either reloads the file or starts with
+    /// it.
     private mutating func bring(_ file: SimulatedFile, to index: Int) {
         let needsRestart = file.needsRestart(after: cluster.peers[index].firstFile)
-        if isRough && chance.oneIn(6) || needsRestart && chance.oneIn(3) {
-            cluster.crash(index, .process)
-        }
+        var restarts = isRough && chance.oneIn(6)
+        if !restarts, needsRestart { restarts = chance.oneIn(3) }
+        if restarts { cluster.crash(index, .process) }
         cluster.install(file, at: index)
         cluster.start(index)
     }
 
-    /// Expects that nothing changes by itself, while machines that are no members stop or start.
+    /// Starts and stops former members at random, and checks that this does not change the members
+    /// of the cluster.
     private mutating func rest() {
         let members = members
         retired = (retired + involved.filter { !retired.contains($0) }).filter {
@@ -200,7 +241,8 @@ struct MembersOperator: Sendable {
         guard isSound, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before else {
             return
         }
-        // A change that was taken back may still replace a member that the leader does not hear yet.
+        // After a reverted change, the leader may still replace a member that it has not heard from
+        // yet.
         if hearsAll { cluster.report("the members change by themselves") } else { settle() }
     }
 }

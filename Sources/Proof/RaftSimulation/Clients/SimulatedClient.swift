@@ -4,66 +4,87 @@ internal import RaftClient
 internal import RaftStore
 internal import RaftSafetyChecker
 
-/// A program that uses the store: one operation after the other, each on one of a few keys.
+/// A simulated program that uses the key-value store, and performs one operation at a time on a
+/// small set of keys.
 ///
-/// Some clients are a leader's service and write through its socket; others use `raftctl`.
+/// Some clients play the role of the leader's service, and send HTTP requests to that leader's
+/// local socket. The other clients send datagrams as `raftctl` does. Every operation and its
+/// outcome is passed to the `StoreChecker`, which checks that each key is linearizable.
 struct SimulatedClient: Sendable {
+    /// A read, a write or a deletion of one key.
     struct Operation: Hashable {
         let key: StoreKey
         var effect = KeyOperation.Effect.none
 
-        /// The state that the key must have for the change to take effect; `nil` if unconditional.
+        /// The state that the key must have for the change to take effect.
+        ///
+        /// This is `nil` if the change is unconditional.
         var expected: Known?
 
-        /// The service whose key it is.
+        /// The index of the checker's service to which the key belongs.
+        ///
+        /// A new service, with its own keys, begins after each recovery that may have lost entries
+        /// (see `TrackedCluster`).
         var service = 0
 
-        /// When the client asked.
+        /// The time at which the client started the operation.
         var start = TrueTime.zero
     }
 
-    /// What a client has seen of a key.
+    /// The revision and the value that a key had when a client last saw it.
     struct Known: Hashable {
-        /// Zero if the key is missing.
+        /// The log index of the key's last change, or zero if the key does not exist.
         let revision: LogIndex
         let value: String?
 
         static let missing = Known(revision: .zero, value: nil)
     }
 
-    /// Whether it is a service, which runs on the leader's machine.
+    /// Whether the client plays the role of the service, which runs on the leader's machine and
+    /// uses the local socket.
     let isService: Bool
 
-    /// The leadership that has started it, if it is a service.
+    /// The leader and term under which this client was started as the service.
+    ///
+    /// This is `nil` if the client is not a service, or is waiting to be started by a leader.
     var home: Leadership?
 
+    /// The operation in progress, or `nil` if the client is idle.
     var operation: Operation?
 
-    /// The connection to the socket on which it waits.
+    /// The number of the socket connection on which the client is waiting for a response, or `nil`
+    /// if there is none.
     var connection: Int?
 
-    /// The pending exchange with the peers; `requests` signs its requests.
+    /// The datagram exchange for the current operation, or `nil` if there is none.
     var exchange: StoreExchange?
+    /// The signer for the requests of `exchange`, or `nil` before the first exchange.
     var requests: SignedRequests?
+    /// The time at which the client next checks `exchange` for retries and timeouts.
     var wakeTime = TrueTime.never
 
-    /// The machines of its file, by their places in the exchange.
+    /// The indices of the machines in the client's cluster file, in the order in which `exchange`
+    /// numbers the peers.
     var machines: [Int] = []
 
-    /// The peer that answered last, as far as it knows.
+    /// The position in `machines` of the peer that the client believes to be the leader, or `nil`
+    /// if it knows no leader.
     var leader: Int?
 
-    /// What it has seen of each key, for conditional changes.
+    /// The state in which the client last saw each key, on which it bases conditional changes.
     var known: [StoreKey: Known] = [:]
 
-    /// The keys that clients use: only a few, to cause contention.
+    /// Returns the keys that the clients of a service use, which are few so that the clients
+    /// contend for them.
     ///
-    /// Each service has its own, because nobody knows which values a recovery has kept.
+    /// A recovery that may lose entries begins a new service (see `TrackedCluster`). Each service
+    /// has its own keys, because nobody knows which values survived the recovery.
     static func keys(of service: Int) -> [StoreKey] {
         ["a", "b/1", "cursor"].compactMap { StoreKey(service == 0 ? $0 : "\($0)-\(service)") }
     }
 
-    /// Picks the next operation at random; `number` makes the written value unique.
+    /// Returns a random operation, in which any written value begins with `number` so that it is
+    /// unique.
     func next(_ number: Int, in service: Int, using chance: inout SeededGenerator) -> Operation {
         let key = chance.pick(Self.keys(of: service))
         let known = known[key]
@@ -78,10 +99,13 @@ struct SimulatedClient: Sendable {
         }
     }
 
-    /// Most values are short; some take several datagrams, and several entries of the log.
+    /// Returns the effect of writing a value that begins with `number`.
+    ///
+    /// Most values are short, but some are padded so that they need several datagrams and several
+    /// log entries.
     private func put(_ number: Int, _ chance: inout SeededGenerator) -> KeyOperation.Effect {
-        let rest = chance.oneIn(32) ? chance.below(4_000) : 0
-        return .value("\(number)" + String(repeating: ".", count: rest))
+        let paddingLength = chance.oneIn(32) ? chance.below(4_000) : 0
+        return .value("\(number)" + String(repeating: ".", count: paddingLength))
     }
 }
 

@@ -3,23 +3,27 @@ internal import RaftStore
 internal import RaftSafetyChecker
 internal import RaftStoreHTTP
 
-// The store's clients, which keep running whatever happens to the cluster.
+// The clients of the key-value store, which keep running whatever happens to the cluster.
 extension SimulatedCluster {
-    /// Starts the programs that use the store: every other one is a service.
+    /// Starts the clients of the key-value store, half of which play the role of the leader's
+    /// service.
     mutating func startClients() {
         clients = (0..<settings.storeClients).map { SimulatedClient(isService: $0 % 2 == 0) }
         for client in clients.indices { planOperation(of: client) }
     }
 
-    /// Schedules the next operation, occasionally after a stall of several seconds.
+    /// Schedules a client's next operation, which is occasionally delayed by up to several seconds.
     private mutating func planOperation(of client: Int) {
         let isFrozen = chance.clients.oneIn(64)
-        let pause = chance.clients.longTailed(
+        let delay = chance.clients.longTailed(
             from: isFrozen ? 500_000 : settings.clientPause, doublings: 4)
-        plan(after: pause) { $0.beginOperation(of: client) }
+        plan(after: delay) { $0.beginOperation(of: client) }
     }
 
-    /// Starts the next operation, unless the cluster is healed.
+    /// Starts a random operation for a client.
+    ///
+    /// Once faults are no longer injected, the client stops unless `runsClientsWithoutFaults` is
+    /// set.
     private mutating func beginOperation(of client: Int) {
         guard isFaulty || keepsClients else { return }
         guard !areClientsIdle else { return planOperation(of: client) }
@@ -32,37 +36,44 @@ extension SimulatedCluster {
         begin(operation, of: client)
     }
 
-    /// Begins an operation.
+    /// Makes a client start the given operation, over the leader's socket or by datagram.
     ///
-    /// A service whose socket is gone tries `raftctl`, which names the term of its leadership. Then it ends.
+    /// If a client that acts as the service finds its leader's socket gone, it makes one last
+    /// attempt through `raftctl` with that leader's term as the fencing token. It then waits to be
+    /// started by a leader again.
     mutating func begin(_ operation: SimulatedClient.Operation, of client: Int) {
         statistics[.operations] += 1
         clients[client].operation = operation
         clients[client].operation?.start = now
         clients[client].operation?.service = checker.latestService
-        guard let home = clients[client].home else { return converse(client, in: nil) }
-        guard !connect(client, to: home) else { return }
+        guard let leadership = clients[client].home else { return converse(client, in: nil) }
+        guard !connect(client, to: leadership) else { return }
         clients[client].home = nil
-        converse(client, in: home.term)
+        converse(client, in: leadership.term)
     }
 
-    /// The leadership of a peer that believes that it leads.
+    /// Returns a random peer that considers itself the leader, together with its term, or `nil` if
+    /// there is no such peer.
     private mutating func randomLeadership() -> Leadership? {
-        let homes = peers.indices.compactMap { index in
+        let leaders = peers.indices.compactMap { index in
             peers[index].storeService?.term.map { Leadership(peer: index, term: $0) }
         }
-        return homes.isEmpty ? nil : chance.clients.pick(homes)
+        return leaders.isEmpty ? nil : chance.clients.pick(leaders)
     }
 
-    /// Ends all operations, and checks that each key is linearizable.
+    /// Abandons the clients' pending operations, and checks that the history of each key is
+    /// linearizable.
     mutating func checkOperations() {
         for client in clients.indices { end(.unknown, of: client) }
         if violations.isEmpty { report(checker.lineages.flatMap { $0.store.contradictions() }) }
     }
 
-    /// Completes a client's operation with this outcome, which can be `unknown`.
+    /// Ends a client's current operation, passes the outcome to the checker, and schedules the next
+    /// operation.
     ///
-    /// The answer of another service says nothing about the key.
+    /// `index` is the machine that replied, or `nil` if none did. If that machine belongs to a
+    /// different service than the key (see `TrackedCluster`), its reply says nothing about the key,
+    /// and the outcome counts as unknown.
     mutating func end(_ outcome: StoreChecker.Outcome, of client: Int, by index: Int? = nil) {
         guard let operation = clients[client].operation else { return }
         let service = index.map { checker.commands.services[$0] ?? 0 } ?? operation.service

@@ -6,35 +6,45 @@ internal import RaftStore
 internal import RaftWire
 internal import RaftSafetyChecker
 
-// Store access through `raftctl`, which tries peers until it finds the leader.
+// Store clients that behave like `raftctl`, which sends datagrams to the peers until it finds the
+// leader.
 extension SimulatedCluster {
-    /// How long `raftctl` waits for an answer.
+    /// The time for which a simulated `raftctl` waits for a response from the store.
     ///
-    /// Among changes of the members, its retries would otherwise take a third of the processor time.
+    /// The timeout is short in runs with membership changes, where the retries would otherwise take
+    /// a third of the processor time.
     private var patience: Duration { .milliseconds(settings.changesMachines ? 100 : 2_000) }
 
-    /// The first client port; each client has its own.
+    /// The UDP port of the first store client.
+    ///
+    /// The other clients use the ports that follow it.
     private static let firstPort = 50_000
 
-    /// Begins to ask the peers, perhaps the wrong one first.
+    /// Starts sending a client's current operation to the peers by datagram, sometimes to the wrong
+    /// peer first.
+    ///
+    /// If `term` is not `nil`, a change carries that term as its fencing token.
     mutating func converse(_ client: Int, in term: Term?) {
         guard let operation = clients[client].operation else { return }
         let machines = machines(of: file)
         if machines != clients[client].machines { clients[client].leader = nil }
         clients[client].machines = machines
-        let believed = chance.clients.oneIn(4) ? chance.clients.below(machines.count) : nil
+        let guessedLeader = chance.clients.oneIn(4) ? chance.clients.below(machines.count) : nil
         clients[client].requests = SignedRequests(
             to: machines.map { peers[$0].id }, of: Wire.cluster, ring(of: 0, for: file),
             using: &chance.clients)
         clients[client].exchange = StoreExchange(
             operation.goal(in: term), of: machines.count,
-            leader: believed ?? clients[client].leader,
+            leader: guessedLeader ?? clients[client].leader,
             patience: patience, at: Instant(now), using: &chance.clients)
         clients[client].wakeTime = .never
         advanceExchange(of: client)
     }
 
-    /// Sends what is due.
+    /// Sends the requests that are due in a client's exchange, and then finishes the operation or
+    /// schedules the client's next wake-up.
+    ///
+    /// `replier` is the machine whose reply has just arrived, if any.
     private mutating func advanceExchange(of client: Int, after replier: Int? = nil) {
         let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
         for request in requests {
@@ -82,7 +92,9 @@ extension SimulatedCluster {
 
     // MARK: The network between clients and peers
 
-    /// When a datagram between a client and a peer arrives: once, more than once, or never.
+    /// Returns the times at which a datagram between a client and a peer arrives.
+    ///
+    /// The result is empty if the datagram is lost, and has two elements if it is duplicated.
     private mutating func arrivals() -> [TrueTime] {
         let time = now + chance.clients.number(in: settings.latency)
         guard isFaulty else { return [time] }
@@ -98,7 +110,10 @@ extension SimulatedCluster {
         for time in arrivals() { plan(at: time) { $0.deliver(bytes, from: client, to: index) } }
     }
 
-    /// Delivers a request: later if the peer is paused, and refused if its process is down.
+    /// Delivers a client's request datagram to a peer.
+    ///
+    /// The delivery is postponed while the daemon is suspended or exiting. If the daemon is down
+    /// but its host is up, the host refuses the datagram.
     private mutating func deliver(_ bytes: [UInt8], from client: Int, to index: Int) {
         switch peers[index].process {
         case .running:
@@ -111,15 +126,16 @@ extension SimulatedCluster {
                 $0.deliver(bytes, from: client, to: index)
             }
         case .down(let isHostUp):
-            guard isHostUp, let place = clients[client].machines.firstIndex(of: index) else {
+            guard isHostUp, let position = clients[client].machines.firstIndex(of: index) else {
                 return
             }
-            clients[client].exchange?.handle(.unreachable(.refused, place), at: Instant(now))
+            clients[client].exchange?.handle(.unreachable(.refused, position), at: Instant(now))
             advanceExchange(of: client)
         }
     }
 
-    /// Routes a reply to a store client, and returns whether it is addressed to one.
+    /// Sends a peer's datagram to the store client to which it is addressed, and returns `false` if
+    /// it is not addressed to a store client.
     mutating func reply(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
         let client = Int(datagram.destination.port) - Self.firstPort
         guard datagram.destination.isLoopback, clients.indices.contains(client)
@@ -131,12 +147,12 @@ extension SimulatedCluster {
     }
 
     private mutating func receive(_ bytes: [UInt8], at client: Int, from index: Int) {
-        guard let place = clients[client].machines.firstIndex(of: index) else { return }
-        switch clients[client].requests?.receive(bytes, from: place) {
+        guard let position = clients[client].machines.firstIndex(of: index) else { return }
+        switch clients[client].requests?.receive(bytes, from: position) {
         case .taken:
             guard let (reply, sequence) = Wire.reply(in: bytes) else { return }
             clients[client].exchange?.handle(
-                .reply(reply, from: place, sequence: sequence), at: Instant(now))
+                .reply(reply, from: position, sequence: sequence), at: Instant(now))
             advanceExchange(of: client, after: index)
         case .challenged(let answer): send(answer, from: client, to: index)
         case .unsigned, .dropped, nil: break
@@ -145,12 +161,13 @@ extension SimulatedCluster {
 }
 
 extension Instant {
-    /// Converts true time to a client's clock.
+    /// Creates the reading of a client's clock, which always shows the true simulation time.
     fileprivate init(_ time: TrueTime) { self.init(microseconds: UInt64(time.microseconds)) }
 }
 
 extension SimulatedClient.Operation {
-    /// The operation as a `raftctl` request.
+    /// Returns the request that `raftctl` would make for this operation, with `term` as the fencing
+    /// token of a change.
     fileprivate func goal(in term: Term?) -> StoreExchange.Goal {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {

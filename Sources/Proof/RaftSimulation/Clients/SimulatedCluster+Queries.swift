@@ -6,13 +6,17 @@ internal import RaftWire
 internal import RaftService
 internal import RaftStore
 
-// Requests that clients and operators send to a peer.
+// The queries and proposals that clients and operators send directly to a peer.
 extension SimulatedCluster {
-    /// Sends a query to a peer; a client with the key signs it, and retries once if challenged.
+    /// Delivers a query to a peer immediately, as if a client had sent it.
+    ///
+    /// If the cluster uses keys, a client on the peer's own machine signs the query, and sends it
+    /// again if the peer replies with a challenge.
     mutating func ask(
         _ query: Query, at index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
-        // A peer takes a second request for a recovery with the same number for a repetition.
+        // Each query needs a new sequence number, because a peer treats a recovery request that
+        // repeats the previous number as a retransmission.
         questions += 1
         let plain = Wire.bytes(of: .query(query, sequence: questions))
         switch query {
@@ -25,18 +29,19 @@ extension SimulatedCluster {
         else {
             return take(.datagram(ArrivedDatagram(plain, from: client)), at: index)
         }
-        let room = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
-        let roomy = plain + repeatElement(UInt8(ascii: " "), count: room)
+        let paddingLength = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
+        let padded = plain + repeatElement(UInt8(ascii: " "), count: paddingLength)
         var session = ClientSession(
             with: peers[index].id.number, cluster: Wire.cluster, ring: ring,
             using: &chance.processes)
         lastReply = []
-        take(.datagram(ArrivedDatagram(session.sign(roomy), from: client)), at: index)
+        take(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
         guard session.receive(lastReply) == .challenged, peers[index].isRunning else { return }
-        take(.datagram(ArrivedDatagram(session.sign(roomy), from: client)), at: index)
+        take(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
     }
 
-    /// Sometimes vouches that a peer starting for the first time has never run before.
+    /// Decides at random whether to simulate `raftctl vouch`, which assures a newly started peer
+    /// that it has never run before and may vote.
     mutating func vouch(for index: Int) {
         let strength = settings.mix[.vouch]
         guard strength > 0, chance.faults.below(FaultMix.greatestStrength) < strength,
@@ -46,7 +51,7 @@ extension SimulatedCluster {
         ask(.vouch, at: index)
     }
 
-    /// Proposes this many new commands in one step.
+    /// Makes a peer propose `count` new commands in a single step.
     mutating func propose(_ count: Int = 1, at index: Int) {
         guard peers[index].isRunning else { return }
         statistics[.proposals] += count
@@ -57,7 +62,8 @@ extension SimulatedCluster {
         takeTurn(at: index)
     }
 
-    /// Adds an entry to a leader's log, whichever state machine it has.
+    /// Makes a leader append an entry to its log, with a command that suits the state machine of
+    /// this run.
     mutating func write(at index: Int) {
         guard !clients.isEmpty, let key = StoreKey("unread") else { return propose(at: index) }
         let value = newProposal()
@@ -65,16 +71,20 @@ extension SimulatedCluster {
         take(.command(request.encoded, ticket: ticket), at: index)
     }
 
-    /// Numbers a proposal, and returns the prefix by which the checker identifies its command.
+    /// Assigns the next proposal number, and returns it as the four-byte prefix by which the
+    /// checker identifies a command.
     mutating func newProposal() -> [UInt8] {
         proposals += 1
         return (0..<4).map { UInt8(truncatingIfNeeded: proposals >> ($0 * 8)) }
     }
 
-    /// The last proposal's ticket, distinct from the tickets of store clients.
+    /// The ticket by which a peer identifies the simulation's most recent proposal or read.
+    ///
+    /// Bit 62 is set so that it never equals the ticket of a store client's request.
     var ticket: UInt64 { proposals | 1 << 62 }
 
-    /// Returns padding for a command: usually none, sometimes of random or maximum length.
+    /// Returns padding for a command, which is usually empty but sometimes has a random length or
+    /// the maximum length.
     private mutating func randomPadding() -> [UInt8] {
         let longest = settings.longestCommand - 4
         guard longest > 0, chance.faults.oneIn(4) else { return [] }

@@ -6,36 +6,40 @@ internal import RaftStore
 internal import RaftSafetyChecker
 internal import RaftStoreHTTP
 
-// Store access for the service: HTTP on a socket tied to one leadership, as in the daemon.
+// Store clients that act as the service. As in `raftd`, they send HTTP requests to a local socket
+// that exists only as long as the peer leads a particular term.
 extension SimulatedCluster {
-    /// Sends an operation to the socket of a leadership, and returns whether the socket still exists.
-    mutating func connect(_ client: Int, to home: Leadership) -> Bool {
-        guard peers[home.peer].storeService?.term == home.term,
+    /// Sends a client's current operation to the local socket of a leader, and returns `false` if
+    /// the socket for that term no longer exists.
+    mutating func connect(_ client: Int, to leadership: Leadership) -> Bool {
+        guard peers[leadership.peer].storeService?.term == leadership.term,
             let operation = clients[client].operation
         else { return false }
         serial += 1
         let connection = serial
         clients[client].connection = connection
-        // Now and then a client does not wait for the answer.
+        // Occasionally, a client hangs up without waiting for the response.
         if chance.clients.oneIn(32) {
-            let pause = chance.clients.longTailed(from: 50, doublings: 14)
-            plan(after: pause) { $0.hangUp(client, connection) }
+            let delay = chance.clients.longTailed(from: 50, doublings: 14)
+            plan(after: delay) { $0.hangUp(client, connection) }
         }
-        deliver(operation.request, on: connection, of: client, to: home)
+        deliver(operation.request, on: connection, of: client, to: leadership)
         return true
     }
 
-    /// Delivers a request; a paused peer reads it later, even if the client has gone by then.
+    /// Delivers an HTTP request to a leader's local socket.
+    ///
+    /// A suspended daemon reads the request later, even if the client has hung up by then.
     private mutating func deliver(
-        _ request: [UInt8], on connection: Int, of client: Int, to home: Leadership
+        _ request: [UInt8], on connection: Int, of client: Int, to leadership: Leadership
     ) {
-        let index = home.peer
-        guard peers[index].storeService?.term == home.term else {
+        let index = leadership.peer
+        guard peers[index].storeService?.term == leadership.term else {
             return hangUp(client, connection)
         }
         guard peers[index].isRunning else {
             return plan(inIncarnationOf: index, after: 5_000) {
-                $0.deliver(request, on: connection, of: client, to: home)
+                $0.deliver(request, on: connection, of: client, to: leadership)
             }
         }
         let time = clock(index)
@@ -58,7 +62,10 @@ extension SimulatedCluster {
         if clients[client].connection == connection { end(.unknown, of: client) }
     }
 
-    /// Answers the clients of a leadership, and opens or closes its socket.
+    /// Passes the results of a peer's proposals and reads to the clients of its local socket.
+    ///
+    /// This method also closes the socket when the peer's leadership ends, and opens a new socket
+    /// when a leadership begins.
     mutating func serve(_ answers: [ClientAnswer], at index: Int) {
         guard !clients.isEmpty, let store = look(at: index, { $0.server.peer.machine?.store })
         else {
@@ -74,7 +81,7 @@ extension SimulatedCluster {
         peers[index].storeService = node.isLeader ? StoreService(in: node.durable.term) : nil
     }
 
-    /// Delivers responses to the clients, which then close their connections.
+    /// Delivers a peer's pending HTTP responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
         let time = clock(index)
         for number in look(at: index, { $0.storeService?.server.numbers }) ?? [] {
@@ -98,7 +105,8 @@ extension SimulatedCluster {
         }
     }
 
-    /// Drops all connections of a process that has ended.
+    /// Closes the local socket of a daemon that has ended, and ends its clients' pending operations
+    /// with an unknown outcome.
     mutating func closeSocket(of index: Int) {
         peers[index].storeService = nil
         peers[index].standbySocket = nil
@@ -110,7 +118,7 @@ extension SimulatedCluster {
 }
 
 extension SimulatedClient.Operation {
-    /// The request as `curl` would send it.
+    /// The HTTP request for this operation, as `curl` would send it.
     fileprivate var request: [UInt8] {
         let fields = expected.map {
             [$0.revision == .zero ? "If-None-Match: *" : "If-Match: \"\($0.revision)\""]
@@ -126,7 +134,9 @@ extension SimulatedClient.Operation {
 }
 
 extension ReceivedResponse {
-    /// What a client learns from it; `nil` if the status is not one of the store's.
+    /// The outcome that this HTTP response reports to a store client.
+    ///
+    /// This is `nil` if the store never uses the response's status code.
     fileprivate var outcome: StoreChecker.Outcome? {
         let revision = tag.flatMap { UInt64($0) }.map { LogIndex($0) }
         return switch status {

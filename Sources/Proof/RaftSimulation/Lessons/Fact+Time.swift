@@ -1,18 +1,18 @@
 internal import Raft
 
-// The figures that lessons name, all in milliseconds.
+// Facts about the durations that the lessons mention, all of which are in milliseconds.
 extension Fact {
     private static func figure(
-        _ words: String, _ isSo: @escaping @Sendable (Scene) -> Bool
+        _ words: String, _ holds: @escaping @Sendable (Scene) -> Bool
     ) -> Fact {
-        Fact(words: words) { isSo($0) ? $0.time : nil }
+        Fact(words: words) { holds($0) ? $0.time : nil }
     }
 
     static func timeouts(_ shortest: Int64, _ longest: Int64) -> Fact {
         figure("election timeouts are between \(shortest) and \(longest) ms") { scene in
             let timeout = scene.recording.timing.electionTimeout
-            return (timeout.lowerBound.milliseconds, timeout.upperBound.milliseconds)
-                == (shortest, longest)
+            return timeout.lowerBound.milliseconds == shortest
+                && timeout.upperBound.milliseconds == longest
         }
     }
 
@@ -22,27 +22,34 @@ extension Fact {
         }
     }
 
-    /// The election timer of a peer ends before those of these others.
+    /// Returns a fact that holds if the election timer of `peer` expires before the timers of all
+    /// `others`.
     static func timer(of peer: Int, endsBefore others: [Int]) -> Fact {
         let names = others.map { "peer \($0)" }.joined(separator: ", ")
         return figure("the timer of peer \(peer) ends before that of \(names)") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
-            return others.allSatisfy { (scene.state(of: $0)?.electionDeadline ?? .zero) > end }
-        }
-    }
-
-    /// One of these peers asks for pre-votes, and no other peer's timer ends within this span.
-    static func oneAsks(of peers: [Int], by span: Int64) -> Fact {
-        figure("one candidate asks again, \(span) ms or more before any other peer") { scene in
-            guard let first = scene.peer, peers.contains(first), scene.event.says(.preVoteStarted)
-            else { return false }
-            return scene.peers.filter { $0 != first }.allSatisfy {
-                (scene.state(of: $0)?.electionDeadline ?? .never) >= scene.time + span * 1_000
+            return others.allSatisfy { other in
+                let otherEnd = scene.state(of: other)?.electionDeadline ?? .zero
+                return otherEnd > end
             }
         }
     }
 
-    /// The turn of a peer comes about so much later, give or take a fifth.
+    /// Returns a fact that holds if one of `peers` is starting a pre-vote, and no other peer's
+    /// election timer expires within the given number of milliseconds.
+    static func oneAsks(of peers: [Int], by span: Int64) -> Fact {
+        figure("one candidate asks again, \(span) ms or more before any other peer") { scene in
+            guard let first = scene.peer, peers.contains(first), scene.event.says(.preVoteStarted)
+            else { return false }
+            return scene.peers.filter { $0 != first }.allSatisfy { other in
+                let deadline = scene.state(of: other)?.electionDeadline ?? .never
+                return deadline >= scene.time + span * 1_000
+            }
+        }
+    }
+
+    /// Returns a fact that holds if a peer's election timer expires in the given number of
+    /// milliseconds, with a tolerance of 20 percent.
     static func turn(of peer: Int, isIn span: Int64) -> Fact {
         figure("the turn of peer \(peer) is in about \(span) ms") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
@@ -50,7 +57,8 @@ extension Fact {
         }
     }
 
-    /// A peer won its election so long ago.
+    /// Returns a fact that holds if a peer won its last election the given number of milliseconds
+    /// ago.
     static func won(_ peer: Int, ago span: Int64) -> Fact {
         figure("peer \(peer) won its election \(span) ms ago") { scene in
             let win = scene.last(of: peer) { $0.says(.leadershipWon) }
@@ -58,7 +66,8 @@ extension Fact {
         }
     }
 
-    /// The last lease of a peer ends so long after one of its heartbeats.
+    /// Returns a fact that holds if a peer's last lease ends exactly the given number of
+    /// milliseconds after one of its heartbeats was sent.
     static func lease(of peer: Int, lasts span: Int64) -> Fact {
         figure("the lease of peer \(peer) lasts for \(span) ms from a heartbeat") { scene in
             scene.recording.datagrams.contains {
@@ -68,7 +77,8 @@ extension Fact {
         }
     }
 
-    /// The network was cut so long ago, give or take a heartbeat.
+    /// Returns a fact that holds if links were last cut the given number of milliseconds ago, with
+    /// a tolerance of one heartbeat interval.
     static func cut(ago span: Int64) -> Fact {
         figure("the network was cut about \(span) ms ago") { scene in
             guard let cut = scene.last(of: nil, where: { $0.cause.kind == .linksCut }) else {

@@ -1,39 +1,46 @@
 internal import Raft
 
-/// A condition that must hold in a recording for a lesson's sentence to be true.
+/// A condition that must hold in a recorded run for a sentence of a `Lesson` to be true.
+///
+/// Facts identify peers by their ids, which begin at 1.
 struct Fact: Sendable {
-    /// The fact in a fixed wording that names every peer and term.
+    /// A description of the fact in a fixed wording, which names every peer and term that the fact
+    /// involves.
     let words: String
 
-    /// Returns when the fact is visible, at or before the scene; `nil` if it does not hold.
+    /// Checks the fact in a scene, and returns the time of the evidence for it, which the lesson's
+    /// page must keep visible.
+    ///
+    /// That time is at or before the scene. The result is `nil` if the fact does not hold.
     let check: @Sendable (Scene) -> TrueTime?
 
-    /// All of these facts hold.
+    /// Returns a fact that holds if all the given facts hold.
     static func all(_ facts: [Fact]) -> Fact {
         Fact(words: facts.map(\.words).joined(separator: "; ")) { scene in
             facts.allSatisfy { $0.check(scene) != nil } ? scene.time : nil
         }
     }
 
-    /// A fact about the state of a peer.
+    /// Returns a fact that holds if a peer's state in the scene satisfies a predicate.
     private static func state(
-        of peer: Int, _ words: String, _ isSo: @escaping @Sendable (Inspection) -> Bool
+        of peer: Int, _ words: String, _ holds: @escaping @Sendable (Inspection) -> Bool
     ) -> Fact {
         Fact(words: "peer \(peer) \(words)") { scene in
-            scene.state(of: peer).map { isSo($0.inspection) } == true ? scene.time : nil
+            scene.state(of: peer).map { holds($0.inspection) } == true ? scene.time : nil
         }
     }
 
     // MARK: Elections
 
-    /// A peer is in this term, and leads, follows or stands for election.
+    /// Returns a fact that holds if a peer has this role in this term.
     static func `is`(_ peer: Int, _ role: Inspection.RoleName, in term: UInt64) -> Fact {
         state(of: peer, "is a \(role) in term \(term)") {
             $0.role == role && $0.term.number == term
         }
     }
 
-    /// A peer asks for votes or pre-votes, and has exactly these answers so far.
+    /// Returns a fact that holds if a peer is collecting votes or pre-votes, and exactly these
+    /// peers have granted and refused them so far.
     static func votes(for peer: Int, by voters: [Int], against refusers: [Int] = []) -> Fact {
         let yes = voters.sorted()
         let no = refusers.sorted()
@@ -60,14 +67,15 @@ struct Fact: Sendable {
 
     // MARK: Earlier events
 
-    /// A peer has reported this, in the words of its log.
+    /// Returns a fact that holds if a peer has logged a message that begins with `line`.
     static func said(_ peer: Int, _ line: String) -> Fact {
         Fact(words: "peer \(peer) \(line)") { scene in
             scene.last(of: peer) { $0.observations.contains { "\($0)".hasPrefix(line) } }?.time
         }
     }
 
-    /// Two peers have reported the same kind of thing at nearly the same time.
+    /// Returns a fact that holds if two peers last logged an event of this kind within the given
+    /// time of each other.
     static func bothSaid(
         _ one: Int, _ other: Int, _ kind: Observation.Kind, within span: Duration
     ) -> Fact {
@@ -79,7 +87,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// The world has done this to a peer, or to the network.
+    /// Returns a fact that holds if an event of this kind has happened to a peer or, if `peer` is
+    /// `nil`, to the network.
     static func done(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Fact {
         let subject = peer.map { "peer \($0)" } ?? "the network"
         return Fact(words: "\(kind) happened to \(subject)") { scene in
@@ -87,14 +96,15 @@ struct Fact: Sendable {
         }
     }
 
-    /// The guard of a dead leader has told this peer to take over.
+    /// Returns a fact that holds if the guard process of a dead leader has ordered `peer` to take
+    /// over.
     static func guardOrders(of leader: Int, to peer: Int) -> Fact {
         Fact(words: "the guard of peer \(leader) orders peer \(peer) to take over") { scene in
             scene.last(of: leader) { $0.cause == .world(.willSent(to: NodeID(UInt64(peer)))) }?.time
         }
     }
 
-    /// No datagram reaches a peer, or comes from it.
+    /// Returns a fact that holds if all links to and from a peer are cut.
     static func isCutOff(_ peer: Int) -> Fact {
         Fact(words: "peer \(peer) is cut off") { scene in
             let last = scene.last(of: nil) { [.linksCut, .linksMended].contains($0.cause.kind) }
@@ -104,19 +114,21 @@ struct Fact: Sendable {
         }
     }
 
-    /// A peer has sent this many probes to another peer since the last one that was answered.
+    /// Returns a fact that holds if exactly the last `count` probes from `sender` were never read
+    /// by `receiver`.
     static func unanswered(_ count: Int, from sender: Int, to receiver: Int) -> Fact {
         Fact(words: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
-            let questions = scene.recording.datagrams.filter {
+            let probes = scene.recording.datagrams.filter {
                 $0.sender + 1 == sender && $0.receiver + 1 == receiver
                     && $0.isOf("Probe") && $0.departure <= scene.time
             }
-            let open = questions.reversed().prefix { $0.reading == nil }
-            return open.count == count ? open.last?.departure : nil
+            let unread = probes.reversed().prefix { $0.reading == nil }
+            return unread.count == count ? unread.last?.departure : nil
         }
     }
 
-    /// The newest record on a peer's disk has these members.
+    /// Returns a fact that holds if the membership record that a peer saved last lists these ids,
+    /// written as in the trace.
     static func members(of peer: Int, _ ids: String) -> Fact {
         let saving = "saves the members: "
         return Fact(words: "peer \(peer) \(saving)\(ids)") { scene in
@@ -140,21 +152,25 @@ struct Fact: Sendable {
         }
     }
 
-    /// A peer held the lease, and holds it no longer.
+    /// Returns a fact that holds if a peer has held a lease, and its last lease has expired.
     static func leaseEnded(of peer: Int) -> Fact {
         Fact(words: "the lease of peer \(peer) has ended") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 <= scene.time ? $0 : nil }
         }
     }
 
-    /// The last lease of a peer has not run out, whatever has become of the peer.
+    /// Returns a fact that holds if a peer's last lease has not expired yet, even if the peer has
+    /// died or stepped down since.
     static func leaseRuns(of peer: Int) -> Fact {
         Fact(words: "the last lease of peer \(peer) has not run out") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 > scene.time ? scene.time : nil }
         }
     }
 
-    /// The service runs beside this peer, and nowhere else; on a frozen machine nothing runs.
+    /// Returns a fact that holds if the service runs only on this peer's machine, and was started
+    /// there with this fencing token.
+    ///
+    /// A service on a frozen machine does not count as running.
     static func service(on peer: Int, token: UInt64) -> Fact {
         Fact(words: "the service runs on peer \(peer) with token \(token), the term \(token)") {
             scene in
@@ -173,7 +189,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// The service ended beside this peer, and has not begun again there.
+    /// Returns a fact that holds if the service has ended on this peer's machine, and has not
+    /// started there again.
     static func serviceEnded(on peer: Int) -> Fact {
         Fact(words: "the service has ended on peer \(peer)") { scene in
             let last = scene.last(of: peer) { $0.cause.kind == .command }
@@ -181,7 +198,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// A write with this token has left a peer, and has reached another one.
+    /// Returns a fact that holds if a store write with this fencing token has travelled from
+    /// `sender` to `receiver`.
     static func write(withToken token: UInt64, from sender: Int, to receiver: Int) -> Fact {
         Fact(words: "peer \(sender) sent peer \(receiver) a write with token \(token)") { scene in
             scene.arrived(from: sender, to: receiver).last {
@@ -190,7 +208,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// The store's refusal of a write has reached the peer that sent it.
+    /// Returns a fact that holds if `receiver` has got a reply from `sender` that refuses a store
+    /// write because of its fencing token.
     static func refusal(from sender: Int, to receiver: Int) -> Fact {
         Fact(words: "peer \(sender) told peer \(receiver) that its write is refused") { scene in
             scene.arrived(from: sender, to: receiver).last {
@@ -201,14 +220,16 @@ struct Fact: Sendable {
 
     // MARK: The log
 
-    /// A peer has applied entries that give its store this content; `nil` for an empty store.
+    /// Returns a fact that holds if a peer's store has this content, such as `x=1, y=2`, or is
+    /// empty if `content` is `nil`.
     static func store(of peer: Int, _ content: String?) -> Fact {
         Fact(words: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
             scene.state(of: peer)?.store == content ? scene.time : nil
         }
     }
 
-    /// This many AppendEntries of a leader have reached a peer in the last milliseconds, or more.
+    /// Returns a fact that holds if a peer has received at least `count` AppendEntries requests
+    /// that the leader sent within the given number of milliseconds.
     static func heard(_ count: Int, from leader: Int, by peer: Int, within span: Int64) -> Fact {
         Fact(words: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
             let calls = scene.arrived(from: leader, to: peer).filter {
@@ -218,7 +239,8 @@ struct Fact: Sendable {
         }
     }
 
-    /// A peer's log has entries of these terms, and this many are committed.
+    /// Returns a fact that holds if the entries in a peer's log have exactly these terms, and its
+    /// commit index is `committed`.
     static func log(of peer: Int, _ terms: [UInt64], committed: UInt64) -> Fact {
         let entries = terms.map { "term \($0)" }.joined(separator: ", ")
         return state(of: peer, "has entries of \(entries), and \(committed) are committed") {

@@ -11,7 +11,7 @@ extension Lesson {
             $0 = $0.plain(from: TrueTime(microseconds: 60_000), hasTimers: false)
             $0.commands = cluster.commands(of: 1)
         }
-        // The whole lesson plays in one term.
+        // The whole lesson takes place in one term, so the picture does not show terms.
         lesson.untaught = [.terms]
         lesson.tellChange()
         lesson.tellCatchingUp()
@@ -19,7 +19,8 @@ extension Lesson {
         return lesson
     }
 
-    /// One change reaches all peers, one misses a follower, and one at first reaches none.
+    /// Returns a run with three writes, of which the first reaches all peers, the second misses a
+    /// follower, and the third initially reaches no follower.
     private static func threeChanges() -> ScriptedCluster {
         var cluster = ScriptedCluster(peers: 3, seed: nil) { settings in
             settings.latency = 2_000...2_000

@@ -73,7 +73,8 @@ extension Lesson {
         return lesson
     }
 
-    /// The figure up to (c): the entry of term 1 is on three peers, and the leader is in term 3.
+    /// Returns a run that follows Figure 8 of the Raft paper up to part (c), where the entry of
+    /// term 1 is on three peers and peer 1 leads term 3.
     private static func untilC() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 5, hasService: false)
         cluster.run(for: .milliseconds(50))
@@ -82,7 +83,7 @@ extension Lesson {
         cluster.connectOnly([(1, 2), (2, 3), (2, 4), (2, 5), (3, 4), (3, 5), (4, 5)])
         cluster.propose(at: 1)
         cluster.run(for: .milliseconds(20))
-        // (b)
+        // Part (b) of the figure begins here.
         cluster.kill(1)
         cluster.connectOnly([(3, 4), (3, 5), (4, 5)])
         for peer in [2, 3, 4] { cluster.coolDown(peer, for: .seconds(2)) }
@@ -90,7 +91,7 @@ extension Lesson {
         cluster.isolate(5)
         cluster.propose(at: 5)
         cluster.run(for: .milliseconds(20))
-        // (c)
+        // Part (c) of the figure begins here.
         cluster.kill(5)
         cluster.start(1)
         cluster.connectOnly([(1, 2), (1, 3), (2, 3)])
@@ -98,7 +99,8 @@ extension Lesson {
         return cluster
     }
 
-    /// The figure up to (d): peer 5 leads again and overwrites the entry.
+    /// Returns a run that follows Figure 8 of the Raft paper to part (d), where peer 5 leads again
+    /// and overwrites the entry of term 1.
     private static func overwritten() -> ScriptedCluster {
         var cluster = untilC()
         cluster.kill(1)
@@ -109,7 +111,8 @@ extension Lesson {
         return cluster
     }
 
-    /// The figure up to (e): the leader commits an entry of its own, and the older one with it.
+    /// Returns a run that follows Figure 8 of the Raft paper to part (e), where the leader commits
+    /// an entry of its own term and thereby also the older entry.
     private static func kept() -> ScriptedCluster {
         var cluster = untilC()
         cluster.propose(at: 1)

@@ -66,7 +66,8 @@ extension Lesson {
         return lesson
     }
 
-    /// A run in which an isolated follower keeps raising its term.
+    /// Returns a run in which an isolated follower skips the pre-vote, and therefore keeps raising
+    /// its term.
     private static func withoutPreVote() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(136))

@@ -88,15 +88,21 @@ extension Lesson {
     }
 }
 
-/// Five peers whose leader dies, and two of which stand for election at nearly the same time.
+/// A run in which the leader of five peers dies, and two followers become candidates at nearly the
+/// same time.
 private struct Race {
     private let cluster: ScriptedCluster
 
-    /// The first seed that produces the race.
+    /// The first seed with which two followers' election timers expire less than a millisecond
+    /// apart.
     let seed: UInt64
 
-    /// The two peers whose timers expire first, in order; `voters` are the other followers.
-    let first, second: Int
+    /// The id of the follower whose election timer expires first.
+    let first: Int
+
+    /// The id of the follower whose election timer expires just after that of `first`.
+    let second: Int
+    /// The ids of the two followers that do not become candidates.
     let voters: [Int]
 
     var names: String { "\(min(first, second)) and \(max(first, second))" }
@@ -119,14 +125,17 @@ private struct Race {
         }
     }
 
-    /// A candidate has its own vote and that of one voter; the two others have refused.
+    /// Returns a fact that holds if a candidate has its own vote and one voter's, while the other
+    /// candidate and the other voter have refused.
     func tally(of candidate: Int) -> Fact {
-        let (rival, side) = candidate == first ? (second, 0) : (first, 1)
+        let opponent = candidate == first ? second : first
+        let side = candidate == first ? 0 : 1
         return .votes(
-            for: candidate, by: [candidate, voters[side]], against: [rival, voters[1 - side]])
+            for: candidate, by: [candidate, voters[side]], against: [opponent, voters[1 - side]])
     }
 
-    /// The run with two faults: a pre-vote request is lost, and vote requests are late.
+    /// Kills the leader and returns the resulting run, in which a lost pre-vote request and two
+    /// late vote requests split the vote.
     func split() -> ScriptedCluster {
         var cluster = cluster
         cluster.powerOff(1)

@@ -123,12 +123,19 @@ extension Lesson {
     }
 }
 
-/// A run in which peer 2 is elected after a timeout and dies, and the timers leave no doubt.
+/// A run in which peer 2 is elected after a timeout, dies, and is replaced.
+///
+/// In both elections, one timer expires well before the others, so that the picture is easy to
+/// follow.
 private struct TwoElections {
-    /// The new peers have met by then, and only their timers run.
+    /// The time at which the lesson's picture begins.
+    ///
+    /// By then, the new peers have contacted each other and are only waiting for their election
+    /// timers.
     static let start = TrueTime(microseconds: 40_000)
 
-    /// The run of the first seed that fits; about one in thirty does.
+    /// The run of the first seed whose election timers are far enough apart, which is true of about
+    /// one seed in thirty.
     static var first: TwoElections {
         guard let run = (1...5_000).lazy.compactMap({ TwoElections(seed: $0) }).first else {
             preconditionFailure("no seed has two clear elections")
@@ -147,12 +154,13 @@ private struct TwoElections {
                 heartbeatInterval: .milliseconds(20),
                 electionTimeout: .milliseconds(60) ... .milliseconds(120), isProbing: false)
         }
-        // The peers of a new cluster would take turns at once, instead of waiting for a timeout.
+        // Without a cooldown, the peers of a new cluster would start elections right away instead
+        // of waiting for a timeout.
         for peer in 1...3 { cluster.coolDown(peer, for: .microseconds(Self.start.microseconds)) }
         cluster.run(for: .microseconds(Self.start.microseconds))
         let wait = cluster.timeLeft(of: 2)
-        let rival = min(cluster.timeLeft(of: 1), cluster.timeLeft(of: 3))
-        guard wait > .milliseconds(40), rival > wait + .milliseconds(20) else { return nil }
+        let otherWait = min(cluster.timeLeft(of: 1), cluster.timeLeft(of: 3))
+        guard wait > .milliseconds(40), otherWait > wait + .milliseconds(20) else { return nil }
         cluster.run(for: wait + .milliseconds(78))
         cluster.powerOff(2)
         let one = cluster.timeLeft(of: 1)

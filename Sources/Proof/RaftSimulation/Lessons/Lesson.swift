@@ -3,82 +3,106 @@ internal import RaftGuard
 internal import RaftService
 internal import RaftServer
 
-/// One or more recorded runs, with a narration that explains them.
+/// A tutorial about Raft that consists of one or more recorded runs and a narration that explains
+/// them.
 ///
-/// Lessons are run on demand, so they show the current algorithm. Every step states facts that must
-/// hold in the recording at its moment; otherwise the lesson has a gap.
+/// `raftsim --stories` writes each lesson as a web page. The runs are simulated whenever a lesson
+/// is created, so they always show the current algorithm.
+///
+/// To build a lesson, script a `ScriptedCluster` and pass it to `addRun(_:as:edit:)`. Then call
+/// `narrate(_:_:_:_:view:notes:)` for each step of the narration, which is called a passage. A
+/// passage has a `SceneFinder` that locates its moment in the run, a sentence for the reader, and
+/// the `Fact` values on which that sentence relies.
+///
+/// The facts keep the narration from going stale. Suppose that a sentence says that peer 2 leads
+/// term 2, but after a change to the algorithm peer 3 wins that election. The passage then adds a
+/// message to ``unsupportedClaims``, and `raftsim` reports that the lesson is wrong.
 package struct Lesson: Sendable, CustomStringConvertible {
-    /// The name of its file.
+    /// The name of the lesson's HTML file, without the extension.
     package let name: String
 
     package let title, introduction: String
 
     private(set) var recordings: [Recording] = []
 
-    /// The narration, in order.
+    /// The steps of the narration, in order.
     private(set) var passages: [Passage] = []
 
-    /// The lesson that is best read after this one.
+    /// The lesson that should be read after this lesson, or `nil` if this is the last.
     private(set) var next: (name: String, title: String)?
 
-    /// The statements that the recordings do not support.
+    /// A message for each statement of the narration that the recorded runs do not support, and for
+    /// each violation in those runs.
     package private(set) var gaps: [String] = []
 
-    /// The scene of the last step in the current run.
+    /// The scene of the most recent passage, or `nil` if the current run has no passage yet.
     private var last: Scene?
 
-    /// The parts of the picture that the following steps leave out, because none has explained them.
+    /// The parts of the picture that are hidden in the following passages, because the narration
+    /// has not explained them yet.
     var untaught: [Topic] = []
 
-    /// A part of the picture; the words are those of the JSON.
+    /// A part of a lesson's picture that can be hidden until the narration has explained it.
+    ///
+    /// The raw values appear in the page's JSON.
     enum Topic: String, Sendable { case roles, timers, terms }
 
-    /// How much of the time before it a step shows.
+    /// The stretch of time before a passage's moment that the page shows.
     enum View: Sendable {
-        /// Everything since the last step, with the rests folded.
+        /// The page shows everything since the previous passage, but compresses the idle periods.
         case sinceLastStep
-        /// The same, with the rests in full.
+        /// The page shows everything since the previous passage, including the idle periods at full
+        /// length.
         case unfolded
-        /// Only the last moments, so that each arrow can be read.
+        /// The page shows only the last few milliseconds, so that the arrow of each datagram is
+        /// legible.
         case close
 
-        /// The longest time that a close view shows, in microseconds.
+        /// The longest time that the page shows for `close`, in microseconds.
         static let closeSpan: Int64 = 15_000
     }
 
-    /// A sentence about a moment.
+    /// One step of a lesson's narration, which is a sentence about a moment in a recorded run.
     struct Passage: Sendable {
-        /// The run, and the event in it, by their indices.
-        let recording, event: Int
+        /// The index of the run in the lesson's `recordings`.
+        let recording: Int
 
-        /// The moment: that of the event, or a later one before the next event.
+        /// The index of the last event that has happened by the passage's moment.
+        let event: Int
+
+        /// The moment that the passage describes, which is the time of `event` or a later time
+        /// before the next event.
         let time: TrueTime
 
-        /// The sentence, and further explanation that is shown on request.
-        let text: String, details: String?
+        /// The sentence that the page displays.
+        let text: String
+
+        /// A longer explanation that the page shows on request, or `nil` if there is none.
+        let details: String?
 
         let view: View
 
-        /// The moments that the sentence refers to, which must be visible.
+        /// The times that the sentence refers to, which the page must keep visible.
         let sights: [TrueTime]
 
-        /// Words beside the lanes of the peers with these ids.
+        /// The labels that the page writes next to the peers' timelines, each with the id of its
+        /// peer.
         let notes: [(peer: Int, words: String)]
 
         let untaught: [Topic]
 
-        /// The verified facts, in their fixed wording.
+        /// The texts of the facts that were checked for this passage.
         let facts: [String]
     }
 
-    /// All lessons, in the order in which they are best read.
+    /// All lessons, in the recommended reading order.
     package static let all: [Lesson] = {
         var lessons: [Lesson] = [
             .whatIsRaft, .commit, .firstElection, .splitVote, .deadLeader, .partition, .preVote,
             .lease, .fencingToken, .figure8, .figure10,
         ]
-        for (place, next) in lessons.enumerated().dropFirst() {
-            lessons[place - 1].next = (next.name, next.title)
+        for (index, next) in lessons.enumerated().dropFirst() {
+            lessons[index - 1].next = (next.name, next.title)
         }
         return lessons
     }()
@@ -91,7 +115,9 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
     package var description: String { name }
 
-    /// Adds the run that the following steps narrate; `edit` can leave things out.
+    /// Adds the recording of a scripted run, which the following passages then describe.
+    ///
+    /// `edit` can modify the recording first, for example to leave out details.
     mutating func play(
         _ scenario: ScriptedCluster, as title: String, edit: (inout Recording) -> Void = { _ in }
     ) {
@@ -104,15 +130,18 @@ package struct Lesson: Sendable, CustomStringConvertible {
         last = nil
     }
 
-    /// Says a sentence, which rests on these facts, about the next moment of this kind in the run.
+    /// Adds a passage about the next moment that `finder` locates in the current run, and checks
+    /// the facts on which its text relies.
     ///
-    /// The `notes` stand beside the lanes of the peers with these ids.
+    /// If there is no such moment, or if a fact does not hold, a message is added to
+    /// `unsupportedClaims`. The `notes` are labels for the timelines of the peers with the given
+    /// ids.
     mutating func say(
-        _ moment: Moment, _ text: String, _ facts: [Fact], _ details: String? = nil,
+        _ finder: Moment, _ text: String, _ facts: [Fact], _ details: String? = nil,
         view: View = .sinceLastStep, notes: KeyValuePairs<Int, Note> = [:]
     ) {
         let run = recordings.count - 1
-        guard let scene = moment.find(recordings[run], last) else {
+        guard let scene = finder.find(recordings[run], last) else {
             return gaps.append("\(text) (This does not happen.)")
         }
         for fact in facts where fact.check(scene) == nil {
@@ -127,24 +156,26 @@ package struct Lesson: Sendable, CustomStringConvertible {
         last = scene
     }
 
-    /// Shows a part of the picture from the next step on.
+    /// Stops hiding a part of the picture, beginning with the next passage.
     mutating func teach(_ topic: Topic) { untaught.removeAll { $0 == topic } }
 
     private func sights(of facts: [Fact], in scene: Scene, _ view: View) -> [TrueTime] {
-        let sights = facts.compactMap { $0.check(scene) } + [scene.time]
+        let times = facts.compactMap { $0.check(scene) } + [scene.time]
         switch view {
-        case .sinceLastStep: return sights
-        case .close: return sights.filter { scene.time - $0 <= View.closeSpan }
+        case .sinceLastStep: return times
+        case .close: return times.filter { scene.time - $0 <= View.closeSpan }
         case .unfolded:
+            // Requiring a moment every 10 ms keeps the page from compressing idle periods.
             let start = last?.time ?? scene.recording.begin
-            let rest = stride(from: start.microseconds, to: scene.time.microseconds, by: 10_000)
-            return sights + rest.map(TrueTime.init)
+            let ticks = stride(from: start.microseconds, to: scene.time.microseconds, by: 10_000)
+            return times + ticks.map(TrueTime.init)
         }
     }
 }
 
 extension ScriptedCluster {
-    /// A new cluster for a lesson, with the defaults of `raftd` and, usually, a service.
+    /// Creates a new cluster for a lesson, which has the default timing of `raftd` and runs a
+    /// service unless `hasService` is false.
     init(
         lessonOf peers: Int, newcomers: Int = 0, hasService: Bool = true, isProbing: Bool = true,
         seed: UInt64? = nil
@@ -161,7 +192,8 @@ extension ScriptedCluster {
         }
     }
 
-    /// How long the election timer of a peer still runs; zero for a leader.
+    /// Returns the time until a peer's election timer expires, or zero if the peer has no timer
+    /// because it is the leader.
     func timeLeft(of peer: Int) -> Duration {
         node(peer).electionDeadline.map { $0 - cluster.clock(index(peer)) } ?? .zero
     }

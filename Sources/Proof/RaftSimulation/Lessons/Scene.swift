@@ -1,38 +1,46 @@
 internal import Raft
 
-/// A recorded run at one of its events.
+/// One moment in a recorded run, at which a lesson can inspect the peers' states and the earlier
+/// events.
+///
+/// Methods identify peers by their ids, which begin at 1.
 struct Scene {
     let recording: Recording
 
-    /// The event, by its index.
+    /// The index in `recording.events` of the last event that has happened by this moment.
     let place: Int
 
-    /// How long after the event the scene is, in microseconds.
+    /// The time from that last event to this scene, in microseconds.
     var delay: Int64 = 0
 
     var time: TrueTime { event.time + delay }
 
     var event: Recording.Event { recording.events[place] }
 
-    /// The peer that the event happens to, by its id; `nil` if it happens to the network.
+    /// The id of the peer to which the scene's event happens, or `nil` if it happens to the
+    /// network.
     var peer: Int? { event.peer.map { $0 + 1 } }
 
     var peers: ClosedRange<Int> { 1...recording.peers.count }
 
-    /// The newest event up to this scene that happens to a peer, or to the network, and matches.
+    /// Returns the most recent matching event, up to this scene, that happened to a peer or, if
+    /// `peer` is `nil`, to the network.
     func last(of peer: Int?, where matches: (Recording.Event) -> Bool) -> Recording.Event? {
         recording.events[...place].last { $0.peer.map { $0 + 1 } == peer && matches($0) }
     }
 
-    /// A peer's state; `nil` before its first event.
+    /// Returns a peer's state in this scene, or `nil` if no state has been recorded for the peer
+    /// yet.
     func state(of peer: Int) -> Recording.State? { last(of: peer) { $0.state != nil }?.state }
 
-    /// When the last lease of a peer runs out; `nil` if it never had one.
+    /// Returns the time at which a peer's most recent lease expires, or `nil` if the peer has not
+    /// had a lease.
     func leaseEnd(of peer: Int) -> TrueTime? {
         last(of: peer) { $0.state?.lease != nil }?.state?.lease?.upperBound
     }
 
-    /// The datagrams of one peer that have reached another one, in the order sent.
+    /// Returns the datagrams from `sender` that have reached `receiver` by this scene, in the order
+    /// in which they were sent.
     func arrived(from sender: Int, to receiver: Int) -> [Recording.Datagram] {
         recording.datagrams.filter {
             $0.sender + 1 == sender && $0.receiver + 1 == receiver && ($0.arrival ?? .never) <= time
@@ -40,14 +48,17 @@ struct Scene {
     }
 }
 
-/// A kind of moment that a step may be about.
+/// A rule that locates the moment in a recorded run that the next passage of a lesson describes.
 struct Moment: Sendable {
-    /// Finds the scene in a run, after that of the last step.
+    /// Returns the first matching scene after `last`, or `nil` if the run has none.
+    ///
+    /// `last` is the scene of the previous passage, or `nil` to search from the beginning of the
+    /// run.
     let find: @Sendable (Recording, _ last: Scene?) -> Scene?
 
     static let beginning = Moment.first { _ in true }
 
-    /// The next event that matches.
+    /// Returns a finder for the next event whose scene satisfies a predicate.
     private static func first(_ matches: @escaping @Sendable (Scene) -> Bool) -> Moment {
         Moment { recording, last in
             recording.events.indices.dropFirst(last.map { $0.place + 1 } ?? 0).lazy
@@ -55,39 +66,44 @@ struct Moment: Sendable {
         }
     }
 
-    /// So long after the last step, or after the beginning, whether or not anything happens then.
+    /// Returns a finder for the moment that lies this long after the previous passage, whether or
+    /// not an event happens then.
+    ///
+    /// For the first passage, the time counts from the beginning of the recording.
     static func after(_ span: Duration) -> Moment {
         Moment { recording, last in
             let time = (last?.time ?? recording.begin) + span.microseconds
             guard time <= recording.end,
-                let place = recording.events.lastIndex(where: { $0.time <= time })
+                let index = recording.events.lastIndex(where: { $0.time <= time })
             else { return nil }
             return Scene(
-                recording: recording, place: place, delay: time - recording.events[place].time)
+                recording: recording, place: index, delay: time - recording.events[index].time)
         }
     }
 
-    /// A peer reports something of this kind.
+    /// Returns a finder for the next step in which this peer logs an event of this kind.
     static func says(_ peer: Int, _ kind: Observation.Kind) -> Moment {
         first { $0.peer == peer && $0.event.says(kind) }
     }
 
     static func anySays(_ kind: Observation.Kind) -> Moment { first { $0.event.says(kind) } }
 
-    /// This happens to a peer, or to the network.
+    /// Returns a finder for the next event of this kind that happens to a peer or, if `peer` is
+    /// `nil`, to the network.
     static func world(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Moment {
         first { $0.peer == peer && $0.event.cause.kind == kind }
     }
 
-    /// The fact holds for the first time since the last step.
+    /// Returns a finder for the first event after the previous passage at which this fact holds.
     static func once(_ fact: Fact) -> Moment { first { fact.check($0) != nil } }
 }
 
-/// A few words that a step writes beside the lane of a peer.
+/// A short label that a lesson's page writes next to the timeline of a peer.
 struct Note: ExpressibleByStringInterpolation, Sendable {
+    /// The fixed text of the label, or `nil` if the label describes the peer's election timer.
     private let text: String?
 
-    /// When the election timer of the peer runs out.
+    /// A label that says when the peer's election timer expires.
     static let timer = Note(nil)
 
     private init(_ text: String?) { self.text = text }
@@ -97,7 +113,8 @@ struct Note: ExpressibleByStringInterpolation, Sendable {
     func words(about peer: Int, in scene: Scene) -> String {
         let state = scene.state(of: peer)
         if text == nil, state?.inspection.votes != nil { return "timer has run out" }
-        // The clock of a plain run starts where its picture does.
+        // In a recording that is simplified for beginners, times count from the start of the
+        // picture.
         let origin = scene.recording.isPlain ? scene.recording.begin : .zero
         let end = state?.electionDeadline.map { ($0 - origin) / 1_000 }
         return text ?? end.map { "timer ends at \($0) ms" } ?? "no timer"

@@ -1,38 +1,40 @@
-/// Everything that can go wrong, or that somebody may ask for at a bad moment.
+/// A kind of failure, or of badly timed request, that the simulator can inject into a run.
 ///
-/// The raw value is the name that commands and summaries use.
+/// The raw value is the name that appears on the command line and in summaries.
 package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
-    /// A datagram disappears.
+    /// A datagram is lost.
     case loss
-    /// A datagram is delayed, at worst by seconds.
+    /// A datagram is delayed by up to several seconds.
     case delay
     /// A datagram arrives twice.
     case duplication
     /// A datagram is overtaken by later ones.
     case reordering
-    /// A reply about a vote arrives again: seconds later, or when its receiver has just started.
+    /// A reply to a vote request is delivered again, either seconds later or just after its
+    /// receiver has restarted.
     case staleReply = "stale-reply"
-    /// Two peers do not hear each other.
+    /// The link between two peers is cut in both directions.
     case cut
     /// A link is cut in one direction only.
     case oneWayCut = "one-way-cut"
-    /// The peers split into groups, or are connected only in a chain or over one bridge.
+    /// The peers are split into groups, or are connected only in a chain or through a single peer.
     case partition
-    /// A link holds back everything for a while and then delivers it at once.
+    /// A link holds back all datagrams for a while, and then delivers them at once.
     case clog
-    /// A link goes up and down all the time.
+    /// A link goes down and comes back up repeatedly.
     case flapping
-    /// A flush takes long.
+    /// A disk flush takes a long time.
     case slowDisk = "slow-disk"
-    /// A flush fails, and the process ends.
+    /// A disk flush fails, which makes the daemon exit.
     case failingDisk = "failing-disk"
-    /// A clock changes its rate.
+    /// A machine's clock changes its rate.
     case drift
-    /// A process is stopped for a while, then reads its full inbox.
+    /// A daemon is suspended for a while, and then reads the datagrams that have piled up.
     case pause
-    /// A process is killed, or a host loses power.
+    /// A daemon is killed, or its machine loses power.
     case crash
-    /// A process dies between two effects of a step: what was not flushed is forgotten.
+    /// A daemon dies in the middle of a step, between two of its writes or sends, and loses
+    /// whatever it has not flushed.
     case tornStep = "torn-step"
     /// A peer's disk is replaced by an empty one, or its log is damaged.
     case wipe
@@ -40,49 +42,62 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     case forgottenVote = "forgotten-vote"
     /// One peer, or every peer at once, gets a false report that another peer's process is gone.
     case forgedRefusal = "forged-refusal"
-    /// Somebody asks a leader to hand over.
+    /// An operator asks the leader to hand over the leadership.
     case transfer
-    /// A peer is asked not to stand for election for a while.
+    /// A peer is asked not to start elections for a while.
     case cooldown
-    /// A guard's process is killed, with its peer or alone.
+    /// The guard process, which runs the service for a daemon, is killed alone or together with the
+    /// daemon.
     case guardCrash = "guard-crash"
-    /// A guard is paused for a while.
+    /// The guard process, which runs the service for a daemon, is suspended for a while.
     case guardPause = "guard-pause"
-    /// A command exits by itself, ignores the stop signal, or cannot be killed for a while.
+    /// The service's command exits by itself, ignores the stop signal, or cannot be killed for a
+    /// while.
     case commandEnd = "command-end"
-    /// A peer is asked to stop, perhaps twice.
+    /// A daemon gets a signal to shut down, and sometimes a second signal.
     case signal
-    /// A host gets another address; its peers look its name up.
+    /// A machine gets a new address, so the other peers must resolve its host name again.
     case move
     /// Another machine asks a peer for its state, lease, history or metrics.
     case query
-    /// A host outside the cluster sends peer messages.
+    /// A host outside the cluster sends datagrams that pretend to come from a peer.
     case stranger
     /// An eavesdropper without the key replays datagrams, intact or altered.
     case adversary
-    /// A check of the command's health fails, takes long, never ends, or cannot be started.
+    /// The service's health check fails, is slow, hangs, or cannot be started.
     case check
-    /// The peers have different priorities; counted each time a leader yields.
+    /// The peers have different priorities.
+    ///
+    /// The statistics count this fault each time that a leader yields to a peer of higher priority.
     case priority
-    /// A peer is asked to reload its files, which might have changed.
+    /// A peer is asked to reload its cluster file and key file, which might have changed.
     case reload
-    /// The leader-change hook is slow, hangs, or fails to start; only runs with this kind have a
-    /// hook.
+    /// The leader-change hook is slow, hangs, or fails to start.
+    ///
+    /// Only runs that enable this fault have a hook.
     case hook
-    /// A peer is drained or undrained; one with a unit or an address is also paused or resumed.
+    /// A peer is drained, so that it avoids leading, or is undrained.
+    ///
+    /// If the service is a systemd unit or a floating address, the operator may instead pause or
+    /// resume the service's supervision.
     case drain
     /// A machine restarts with an old `cluster.json` that has fewer peers or a different timing.
     case staleConfiguration = "stale-configuration"
-    /// An operator vouches for a peer that starts for the first time, later than others.
+    /// An operator runs `raftctl vouch` for a peer that starts later than the others, which asserts
+    /// that the peer has never run before.
     case vouch
-    /// A disk has no room for the log for a while, or only none for a snapshot.
+    /// A disk temporarily has no room for log entries, or has room for entries but not for a
+    /// snapshot.
     case fullDisk = "full-disk"
-    /// All machines get another timing, one restart at a time; some ran an earlier release before.
+    /// All machines get a different timing in a rolling restart.
+    ///
+    /// Some of them behave as if they had run an earlier release before.
     case timingChange = "timing-change"
 
     package var description: String { rawValue }
 
-    /// Whether it is scheduled independently, rather than triggered by a datagram or a flush.
+    /// Whether faults of this kind are scheduled at random times, instead of being triggered by an
+    /// event such as a datagram or a disk flush.
     var strikes: Bool {
         switch self {
         case .cut, .oneWayCut, .partition, .clog, .flapping, .drift, .pause, .crash, .tornStep,
@@ -97,20 +112,22 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
     }
 }
 
-/// Which faults a run has, and how many of each.
+/// The kinds of faults that are enabled in a simulation run, each with a strength that determines
+/// how often it occurs.
 package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
-    /// How much of each kind: 0 is none, 64 is as bad as it gets.
+    /// The strength of each kind of fault, from 0 for disabled to 64 for the most frequent.
     private var strengths = Counts<FaultKind>()
 
     static let none = FaultMix()
 
-    /// Every strength is from 0 to this.
+    /// The maximum strength that a kind of fault can have.
     static let greatestStrength = 64
 
-    /// A mix of its own for each seed: about half of the kinds, at strengths that differ widely.
+    /// Enables a random half of the kinds of faults, at strengths that differ widely.
     ///
-    /// Runs that have everything at once all look alike; bugs hide behind the faults that are not
-    /// there (Groce et al., "Swarm Testing", 2012).
+    /// Runs that have every fault at once all look alike, and one fault can hide a bug that another
+    /// fault would expose. Each seed therefore gets its own mix (Groce et al., "Swarm Testing",
+    /// 2012).
     mutating func draw(using chance: inout SeededGenerator) {
         for kind in FaultKind.allCases {
             let strength = 1 << chance.below(7)
@@ -126,10 +143,10 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The enabled kinds.
+    /// The kinds of faults whose strength is above zero.
     var kinds: [FaultKind] { FaultKind.allCases.filter { self[$0] > 0 } }
 
-    /// For example `loss 4, crash 16`.
+    /// The enabled kinds of faults with their strengths, such as `loss 4, crash 16`.
     package var description: String {
         kinds.isEmpty ? "no faults" : kinds.map { "\($0) \(self[$0])" }.joined(separator: ", ")
     }

@@ -2,30 +2,35 @@ internal import Raft
 internal import RaftGuard
 internal import RaftService
 
-/// How the service fails on a machine, each time.
+/// A way in which the service fails every time that it is started on a particular machine.
 enum Defect: Hashable {
     case failsCheck, hangsCheck, lacksProgram
     case exits(afterMicroseconds: Int64)
 }
 
-// If the service works on one peer that may lead, and a majority can talk, it ends up there.
+// The tests of `raftsim --defects`. If the service works on only one peer that may lead, and a
+// majority can communicate, the service must end up on that peer.
 extension Operator {
-    /// The longest try on a machine with a defect, with the pause before it, in microseconds.
+    /// The longest time that an attempt to run the service on a defective machine can take,
+    /// including the preceding backoff, in microseconds.
     private static let longestTry: Int64 = 40_000_000
 
-    /// Breaks the service on all machines except one, and perhaps switches a follower off.
+    /// Makes the service fail on all machines except one, and checks that the service moves to that
+    /// machine.
+    ///
+    /// Sometimes a follower is also powered off.
     mutating func provePlacement() {
         guard isSound else { return }
         for index in peers.indices { cluster.peers[index].defect = nil }
         healEverybody()
         guard isSound, levelLogs() else { return }
-        let good = chance.pick(peers.indices.filter { settings.priority(of: $0) > 0 })
-        let others = peers.indices.filter { $0 != good }
+        let working = chance.pick(peers.indices.filter { settings.priority(of: $0) > 0 })
+        let others = peers.indices.filter { $0 != working }
         if peers.count > 2, chance.oneIn(3) {
             cluster.powerOff(chance.pick(others.filter { $0 != cluster.leader }))
         }
         for index in others { breakService(at: index) }
-        proveService(staysAt: good)
+        proveService(staysAt: working)
     }
 
     private mutating func breakService(at index: Int) {
@@ -37,28 +42,37 @@ extension Operator {
         if !hasCheck { cluster.planCommandEnd(of: index, after: 1_000) }
     }
 
-    /// Checks that the service comes to this machine, and leaves it only for a retry of `preempt`.
-    mutating func proveService(staysAt good: Int) {
-        awaitService(at: good)
-        guard cluster.run(within: 45_000_000, until: { !$0.hasWorkingService(good) }) else {
+    /// Checks that the service moves to the only machine on which it works, and then stays there
+    /// for 45 s.
+    ///
+    /// The service may leave only because `preempt` gives a peer of higher priority another try,
+    /// and must then come back.
+    mutating func proveService(staysAt working: Int) {
+        awaitService(at: working)
+        guard cluster.run(within: 45_000_000, until: { !$0.hasWorkingService(working) }) else {
             return
         }
-        guard mayGiveWay(good), !settings.checksMachines else {
-            return cluster.report("the service leaves the only machine where it works", by: good)
+        guard mayGiveWay(working), !settings.checksMachines else {
+            return cluster.report("the service leaves the only machine where it works", by: working)
         }
-        awaitService(at: good)
+        awaitService(at: working)
     }
 
-    /// Each machine gets one try; if all run the check, its three failures and one election must do.
-    private mutating func awaitService(at good: Int) {
+    /// Waits for the service to run on the only machine on which it works, and reports a violation
+    /// if that takes too long or needs too many elections.
+    ///
+    /// Each machine may get one attempt. If the health check runs on all machines, the time for
+    /// three failed checks and a single election must be enough.
+    private mutating func awaitService(at working: Int) {
         let tries = settings.checksMachines ? 1 : peers.count
         let won = cluster.statistics[.won]
         let limit = settings.checksMachines ? 4_500_000 : Self.longestTry * Int64(tries)
-        let works = cluster.run(within: limit) { $0.hasWorkingService(good) }
+        let works = cluster.run(within: limit) { $0.hasWorkingService(working) }
         let moves = cluster.statistics[.won] - won
-        guard isSound, !works || moves > tries && !settings.preempts else { return }
+        let hasTooManyMoves = moves > tries && !settings.preempts
+        guard isSound, !works || hasTooManyMoves else { return }
         cluster.report(
             "only its service works, but \(works ? "needs" : "does not run after") \(moves) moves",
-            by: good)
+            by: working)
     }
 }

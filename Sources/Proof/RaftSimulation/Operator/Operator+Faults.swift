@@ -5,20 +5,25 @@ internal import RaftWire
 internal import RaftService
 
 extension Operator {
-    /// Schedules the next fault: on average `pace` per second at the greatest strength.
+    /// Schedules the next fault of this kind after a random delay.
+    ///
+    /// At the greatest strength, a kind of fault occurs `settings.pace` times per second on
+    /// average.
     mutating func planNext(_ kind: FaultKind) {
         let mean = 1_000_000 * FaultMix.greatestStrength / settings.mix[kind] / settings.pace
         cluster.plan(after: Int64(1 + chance.below(2 * mean)), Self.errand { $0.strike(kind) })
     }
 
-    /// A fault strikes, unless the cluster is being healed.
+    /// Injects a fault of this kind at a random peer and schedules the next such fault, unless the
+    /// healing has begun.
     private mutating func strike(_ kind: FaultKind) {
         guard cluster.isFaulty else { return }
         if cause(kind, randomVictim()) { cluster.statistics.faults[kind] += 1 }
         planNext(kind)
     }
 
-    /// Injects a fault, and returns whether it hit anything.
+    /// Injects a fault of this kind at the machine `victim`, and returns whether the fault should
+    /// be counted as having occurred.
     mutating func cause(_ kind: FaultKind, _ victim: Int) -> Bool {
         let isUp = peers[victim].isUp
         let isRunning = peers[victim].isRunning
@@ -29,7 +34,7 @@ extension Operator {
         case .pause where isRunning: cluster.pause(victim, for: randomSpan())
         case .crash where isUp: cluster.restart(victim, after: chance.oneIn(3) ? .host : .process)
         case .tornStep where isUp, .forgottenVote where isUp:
-            // The fault is counted when the process gets to that point.
+            // This fault is counted later, when the daemon reaches the crash point.
             cluster.peers[victim].crashPoint =
                 kind == .tornStep ? randomCrashPoint() : .forgettingVote
             return false
@@ -64,13 +69,14 @@ extension Operator {
         return true
     }
 
-    /// Picks the leader one time in three, and otherwise any peer.
+    /// Returns the index of a random peer, but deliberately chooses the leader one time in three.
     mutating func randomVictim() -> Int {
         let victim = chance.below(peers.count)
         return chance.oneIn(3) ? cluster.leader ?? victim : victim
     }
 
-    /// From ten milliseconds to ten seconds, mostly short.
+    /// Returns a random duration for a fault in microseconds, which is between 10 ms and about 10 s
+    /// and is usually short.
     mutating func randomSpan() -> Int64 { chance.longTailed(from: 10_000, doublings: 9) }
 
     private mutating func randomCrashPoint() -> CrashPoint {
@@ -97,14 +103,17 @@ extension Operator {
         return true
     }
 
-    /// Tells one peer, or every peer, that another peer's process is gone.
+    /// Falsely reports to one peer, or to all peers, that another peer's host has refused a
+    /// datagram because its daemon is gone.
+    ///
+    /// Returns whether any peer got the report.
     private mutating func forgeRefusal(_ victim: Int) -> Bool {
         let other = randomVictim()
-        let words = "is told falsely that nobody listens at peer \(NodeID(at: other))"
+        let text = "is told falsely that nobody listens at peer \(NodeID(at: other))"
         var isForged = false
         for victim in chance.oneIn(4) ? Array(peers.indices) : [victim]
         where peers[victim].isRunning && victim != other {
-            cluster.record(.told(.forgedRefusal, words), at: victim)
+            cluster.record(.told(.forgedRefusal, text), at: victim)
             cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
             isForged = true
         }
@@ -118,7 +127,8 @@ extension Operator {
         cluster.plan(after: Int64(1 + chance.below(2 * mean)), Self.errand { $0.propose() })
     }
 
-    /// A client proposes a command to a peer that believes it leads, or wants to read there.
+    /// Sends new commands or a read to a peer that considers itself the leader, and schedules the
+    /// next such request.
     private mutating func propose() {
         guard cluster.isFaulty else { return }
         planProposal()

@@ -4,59 +4,74 @@ internal import RaftService
 internal import RaftServer
 
 extension Operator {
-    /// The fate of the peers that are not healed, in the words of the trace.
+    /// What happens to the peers outside the healed majority.
+    ///
+    /// The raw value is the text for the trace.
     private enum Outside: String {
         case dead = "are dead"
-        /// They can send but not receive; their messages must not disrupt the others.
+        /// The peers can send but not receive, and their messages must not disrupt the healed
+        /// majority.
         case deaf = "hear nothing"
-        /// They can receive but not send.
+        /// The peers can receive but not send.
         case mute = "are heard by nobody"
-        /// They run, behind links that stay severed.
+        /// The peers run normally, but the links that were severed at the start of the run stay
+        /// severed.
         case severed = "have severed links"
     }
 
-    /// How long a leader must keep its lease, in microseconds.
+    /// The time for which a leader must keep its lease to count as stable, in microseconds.
     ///
-    /// Within the bound, datagrams sent before the healing may still depose a leader.
+    /// Until `recoveryTimeLimit` has passed, datagrams that were sent before the healing may still
+    /// depose a leader.
     private static let tenure: Int64 = 3_000_000
 
-    /// Within this many microseconds there is a leader: ten times the longest election timeout, or
-    /// 5 s, whichever is longer.
+    /// The time within which a healed majority must have a leader with a lease, in microseconds.
     ///
-    /// Some settings add time. With host names, a peer that moved is found only by the next lookup.
-    /// With the `resign` policy, every peer might pause after a failure. With the `exit` policy, a
-    /// peer that is needed might be exiting and waiting for a hook that hangs. After a change of
-    /// the timing, peers first keep their earlier promises.
+    /// The basic limit is ten times the longest election timeout, but at least 5 s. Some settings
+    /// add to it:
+    ///
+    /// - With host names, a peer that has moved is found only by the next lookup.
+    /// - With the `resign` policy or a floating address, every peer might avoid leading for a while
+    ///   after a failure.
+    /// - With the `exit` policy, a peer that the majority needs might be exiting and waiting for a
+    ///   hook that hangs.
+    /// - After a change of the timing, the peers first honour the promises that they made under the
+    ///   earlier timing.
+    /// - With slow disks, an election has to wait for several flushes.
     var bound: Int64 {
         let elections = max(5_000_000, settings.longestTimeout * 10)
         let names: Int64 = settings.usesNames ? 6_000_000 : 0
         let policy = settings.command?.exitPolicy
         let mayResign = policy == .resign || settings.command?.plan.holdsAddress == true
-        let isWaiting = mayResign || policy == .exit && settings.mix[.hook] > 0
+        let mayWaitForHook = policy == .exit && settings.mix[.hook] > 0
+        let waiting: Int64 = mayResign || mayWaitForHook ? 11_000_000 : 0
         let isRetimed = settings.mix[.staleConfiguration] + settings.mix[.timingChange] > 0
         let promises = isRetimed ? Timing.longestPromise.microseconds : 0
-        return elections + names + promises + (isWaiting ? 11_000_000 : 0) + 4 * settings.voteFlush
+        return elections + names + promises + waiting + 4 * settings.voteFlush
     }
 
-    /// Heals a majority, and checks that it gets a leader with a lease in time and keeps both.
+    /// Heals a majority of the peers, and checks that it elects a leader in time and that this
+    /// leader keeps its lease.
     ///
-    /// No leader is guaranteed if the timing does not fit the distance.
+    /// If the timeouts are too short for the network's latency, no leader is guaranteed, and only
+    /// safety is checked.
     mutating func proveLiveness() {
         guard isSound else { return }
         cluster.isFaulty = false
         cluster.network.heal()
-        let (healed, outside) = chooseHealed()
-        for index in peers.indices where !healed.contains(index) { exclude(index, outside) }
+        let (healed, condition) = chooseHealed()
+        for index in peers.indices where !healed.contains(index) { exclude(index, condition) }
         for index in healed { heal(index) }
         endWaitForUnsavedEntry()
         guard settings.isTimingFit else { return cluster.run(for: .microseconds(bound)) }
         let wait = awaitLeader(among: healed) { cluster in
-            outside == .severed ? cluster.anyLeader : cluster.agreedLeader(among: healed)
+            condition == .severed ? cluster.anyLeader : cluster.agreedLeader(among: healed)
         }
         if let wait { cluster.statistics.recoveries[Int(wait / 1_000)] += 1 }
     }
 
-    /// Heals all peers: they agree on a leader as before, and every one may vote again.
+    /// Heals all peers, and checks that they agree on a stable leader and that every peer may vote
+    /// again.
     mutating func healEverybody() {
         guard isSound, settings.isTimingFit else { return }
         cluster.network.joinSevered()
@@ -74,28 +89,35 @@ extension Operator {
         awaitCleanups()
     }
 
-    /// Checks that every failed clean-up succeeds, after one attempt that hangs and the longest pause.
+    /// Checks that every failed cleanup command eventually succeeds.
+    ///
+    /// The time limit allows for one attempt that hangs, followed by the longest backoff.
     private mutating func awaitCleanups() {
         let limit = now + 25_000_000
-        while isSound, case let dirty = cluster.dirtyPeers, !dirty.isEmpty {
-            guard now < limit else { return cluster.report("\(list(dirty)) never clean up") }
+        while isSound, case let pending = cluster.dirtyPeers, !pending.isEmpty {
+            guard now < limit else { return cluster.report("\(list(pending)) never clean up") }
             cluster.advance()
         }
     }
 
-    /// Waits for a stable leader with a lease, and returns how long it took to come.
+    /// Waits until the same leader has held its lease for `stableLeaseDuration`, and returns how
+    /// many microseconds passed before that period began.
+    ///
+    /// If no such leader appears within `recoveryTimeLimit`, this method reports a violation and
+    /// returns `nil`.
     private mutating func awaitLeader(
         among healed: [Int], _ leader: (SimulatedCluster) -> Leadership?
     ) -> Int64? {
         let start = now
-        let bound = bound
+        let limit = bound
         var current = nil as Leadership?
         var since = now
         while isSound, current == nil || now - since < Self.tenure {
-            guard current != nil && since - start <= bound || now - start <= bound else {
+            let hasTimelyLeader = current != nil && since - start <= limit
+            guard hasTimelyLeader || now - start <= limit else {
                 cluster.report(
                     "\(list(healed)) are healed but have no stable leader with a lease within "
-                        + "\(bound / 1_000) ms")
+                        + "\(limit / 1_000) ms")
                 return nil
             }
             cluster.advance()
@@ -112,36 +134,42 @@ extension Operator {
         "peers " + indices.map { "\(NodeID(at: $0))" }.joined(separator: ", ")
     }
 
-    /// Chooses a majority of peers that are able to vote, or any majority of a new cluster.
+    /// Chooses which peers to heal, and what happens to the remaining peers.
     ///
-    /// If there is no such majority, chooses all peers, because a peer that forgot its promises
-    /// must hear from all others.
+    /// The result is a majority of peers that are able to vote, or any majority in a new cluster.
+    /// If there is no such majority, all peers are healed, because a peer that has forgotten its
+    /// promises must hear from all other peers.
     private mutating func chooseHealed() -> ([Int], Outside) {
         let isNew = cluster.statistics[.elections] == 0
-        let able = peers.indices.filter {
-            isNew || peers[$0].disk.canElect && cluster.hasSettledMembers
+        let voters = peers.indices.filter {
+            if isNew { return true }
+            return peers[$0].disk.canElect && cluster.hasSettledMembers
         }
         let core = cluster.network.core
-        if settings.severedShare > 0, core.allSatisfy(able.contains) {
-            let words = "is healed, but for links that are severed; \(list(core)) hear each other"
-            cluster.record(.told(.healing, words))
+        if settings.severedShare > 0, core.allSatisfy(voters.contains) {
+            let text = "is healed, but for links that are severed; \(list(core)) hear each other"
+            cluster.record(.told(.healing, text))
             return (core, .severed)
         }
         cluster.network.joinSevered()
-        let healed = able.count >= quorum ? chooseMajority(of: able) : Array(peers.indices)
-        let outside = chance.pick([Outside.dead, .deaf, .mute])
+        let healed = voters.count >= quorum ? chooseMajority(of: voters) : Array(peers.indices)
+        let condition = chance.pick([Outside.dead, .deaf, .mute])
         let rest =
-            healed.count < peers.count ? " for \(list(healed)); the others \(outside.rawValue)" : ""
+            healed.count < peers.count
+            ? " for \(list(healed)); the others \(condition.rawValue)" : ""
         cluster.record(.told(.healing, "is healed" + rest))
-        return (healed, outside)
+        return (healed, condition)
     }
 
-    private mutating func chooseMajority(of able: [Int]) -> [Int] {
-        let count = quorum + chance.below(able.count - quorum + 1)
-        return able.shuffled(using: &chance).prefix(count).sorted()
+    private mutating func chooseMajority(of voters: [Int]) -> [Int] {
+        let count = quorum + chance.below(voters.count - quorum + 1)
+        return voters.shuffled(using: &chance).prefix(count).sorted()
     }
 
-    /// Returns a peer to normal, restarting it if it is stopping, drained, paused or misconfigured.
+    /// Ends all faults on a machine and makes sure that its daemon runs.
+    ///
+    /// The daemon is restarted if it is stopping, drained, paused by the operator, or using a wrong
+    /// cluster file.
     private mutating func heal(_ index: Int) {
         cluster.peers[index].crashPoint = nil
         let hasOwnFile = peers[index].file != settings.file(of: index)
@@ -150,16 +178,18 @@ extension Operator {
         {
             cluster.crash(index, .process)
         }
-        // Two peers in trouble wait for each other. Their files must be untouched then, so that
-        // flipping the bit back loses nothing.
-        // A fixed peer also waits if the others have crashed before they saved their memory of it.
+        // A peer with a damaged log has to wait if another peer has lost state too, because the two
+        // wait for each other. In a cluster with fixed members, it also waits if the other peers
+        // crashed before they saved what they knew about it. A waiting peer must leave its files
+        // untouched, so that repairing the damaged bit here loses nothing.
         let isForgotten =
             peers[index].disk.record == nil
             && peers.allSatisfy { $0.disk.memory.latestTerm(of: peers[index].id) == nil }
-        if peers[index].disk.isLogDamaged,
-            peers.indices.contains(where: { $0 != index && !peers[$0].disk.hasRecovered })
-                || !cluster.hasSettledMembers || isForgotten
-        {
+        let isOtherPeerRecovering = peers.indices.contains {
+            $0 != index && !peers[$0].disk.hasRecovered
+        }
+        let mustWait = isOtherPeerRecovering || !cluster.hasSettledMembers || isForgotten
+        if peers[index].disk.isLogDamaged, mustWait {
             cluster.crash(index, .process)
             cluster.peers[index].disk.isLogDamaged = false
         }
@@ -181,9 +211,10 @@ extension Operator {
         }
     }
 
-    /// Empties one of two peers if it waits for an entry that the other one has lost in a crash.
+    /// In a cluster of two peers, wipes a peer that is waiting for a log entry which the other peer
+    /// has lost in a crash.
     ///
-    /// "Replace a disk" in the manual asks for that.
+    /// This is the remedy that the manual gives under "Replace a disk".
     private mutating func endWaitForUnsavedEntry() {
         guard peers.count == 2 else { return }
         for index in peers.indices where peers[1 - index].disk.hasRecovered {
@@ -196,7 +227,8 @@ extension Operator {
         }
     }
 
-    /// Makes a command respond to signals from now on.
+    /// Makes the service's command on a machine respond promptly to signals again, and ends any
+    /// running health check or cleanup.
     mutating func calmCommand(of index: Int) {
         cluster.releaseShell(of: index)
         guard let command = peers[index].command else { return }
@@ -205,16 +237,18 @@ extension Operator {
         cluster.peers[index].command?.rest?.terminationDelay = 1_000
     }
 
-    private mutating func exclude(_ index: Int, _ outside: Outside) {
+    /// Puts a peer outside the healed majority into the given condition.
+    private mutating func exclude(_ index: Int, _ condition: Outside) {
         cluster.peers[index].crashPoint = nil
-        switch outside {
+        switch condition {
         case .dead:
             cluster.crash(index, .process)
             cluster.peers[index].incarnation += 1
             cluster.peers[index].awaitsGuard = false
         case .deaf, .mute:
             for other in peers.indices where other != index {
-                let (sender, receiver) = outside == .deaf ? (other, index) : (index, other)
+                let sender = condition == .deaf ? other : index
+                let receiver = condition == .deaf ? index : other
                 cluster.network[sender, receiver].cutUntil = .never
             }
         case .severed: heal(index)
@@ -223,7 +257,8 @@ extension Operator {
 }
 
 extension SimulatedCluster {
-    /// The peer with the highest term among those that believe they lead.
+    /// The peer with the highest term among the peers that consider themselves the leader, or `nil`
+    /// if there is none.
     fileprivate var anyLeader: Leadership? {
         peers.indices.filter { peers[$0].isLeading }
             .map { Leadership(peer: $0, term: peers[$0].node.durable.term) }

@@ -4,7 +4,9 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-/// A disturbance that must not cost the service, in the words of the trace.
+/// A brief disturbance that must neither restart the service nor cause an election.
+///
+/// The raw value is the text for the trace.
 enum Hiccup: String, CaseIterable {
     case network = "a silent network"
     case machine = "a pause of the leader's machine"
@@ -15,12 +17,13 @@ enum Hiccup: String, CaseIterable {
     case narrowPath = "a path that drops long datagrams"
 }
 
-// Silence waits, and proof of death acts at once.
+// The tests of `raftsim --hiccups`. The cluster must wait out a leader that is merely silent for a
+// moment, but must act at once when it has proof that the leader is gone.
 extension Operator {
-    /// The machine whose service works, if there is one.
+    /// The index of the machine on which the service works, or `nil` if it works nowhere.
     var holder: Int? { peers.indices.first(where: cluster.hasWorkingService) }
 
-    /// Lets a cluster without faults start its service.
+    /// Runs a new cluster without faults, and checks that its service starts.
     mutating func startInPeace() {
         cluster.isFaulty = false
         cluster.keepsClients = true
@@ -30,7 +33,10 @@ extension Operator {
         if isSound, holder == nil { cluster.report("the service does not start") }
     }
 
-    /// Causes each kind of hiccup, half of the time with a follower down, and then moves the service.
+    /// Checks that the service survives each kind of hiccup, and then that it moves promptly when
+    /// the leader really goes away.
+    ///
+    /// With three or more peers, a follower is down during the hiccups in half of the runs.
     mutating func proveHiccups() {
         if let holder, peers.count > 2, chance.oneIn(2) {
             cluster.crash((holder + 1) % peers.count, chance.oneIn(2) ? .host : .process)
@@ -47,39 +53,41 @@ extension Operator {
         }
     }
 
-    /// Checks that the same run of the service works after a hiccup and a calm, in the same term.
+    /// Injects a hiccup, waits two to three seconds, and checks that the service was not restarted
+    /// and that no election took place.
     mutating func survive(_ hiccup: Hiccup) {
         guard isSound, let holder else { return }
         let term = cluster.highestTerm
-        let starts = starts
+        let startsBefore = starts
         let limit = settings.timing.survivedPause.microseconds
-        let pause = chance.oneIn(2) ? limit : chance.number(in: 0...limit >> chance.below(5))
-        let span = hiccup == .narrowPath ? 2 * settings.longestTimeout : pause
-        // A check is so short that a pause would rarely hit one by chance.
+        let outage = chance.oneIn(2) ? limit : chance.number(in: 0...limit >> chance.below(5))
+        let span = hiccup == .narrowPath ? 2 * settings.longestTimeout : outage
+        // A health check is so short that a suspension at a random time would rarely interrupt one,
+        // so sometimes wait for a check to start.
         if cluster.guardPlan.check != nil, chance.oneIn(2) {
             cluster.run(within: 2_000_000) { $0.peers[holder].guardian?.shell != nil }
         }
-        let words = "\(hiccup.rawValue) for \(span / 1_000) ms"
-        cluster.record(.told(.trial, "goes through \(words)"))
+        let text = "\(hiccup.rawValue) for \(span / 1_000) ms"
+        cluster.record(.told(.trial, "goes through \(text)"))
         if span > 0 { cause(hiccup, at: holder, for: span) }
         cluster.run(for: .microseconds(span + chance.number(in: 2_000_000...3_000_000)))
         guard isSound else { return }
-        if self.holder != holder || self.starts != starts {
-            cluster.report("\(words) ends the service")
+        if self.holder != holder || starts != startsBefore {
+            cluster.report("\(text) ends the service")
         } else if cluster.highestTerm != term {
-            cluster.report("\(words) causes an election")
+            cluster.report("\(text) causes an election")
         }
     }
 
-    /// A number that grows whenever a peer or systemd starts a service.
+    /// A counter that increases whenever a peer or systemd starts the service.
     private var starts: Int { cluster.checker.commands.startOrders + cluster.statistics[.commands] }
 
     private mutating func cause(_ hiccup: Hiccup, at leader: Int, for span: Int64) {
         let end = now + span
         switch hiccup {
         case .network:
-            let fate = chance.pick([\Link.cutUntil, \.cloggedUntil])
-            for index in peers.indices { setLinks(of: index, fate, to: end) }
+            let fault = chance.pick([\Link.cutUntil, \.cloggedUntil])
+            for index in peers.indices { setLinks(of: index, fault, to: end) }
         case .machine: pauseMachine(leader, for: span)
         case .daemon: cluster.pause(leader, for: span)
         case .guardian: _ = cluster.stopGuard(of: leader, for: span)
@@ -95,30 +103,41 @@ extension Operator {
         }
     }
 
+    /// Applies a fault until `end` to all links to and from a machine.
+    ///
+    /// `fault` selects the property of `Link` that holds the end time of that kind of fault.
     mutating func setLinks(
-        of index: Int, _ fate: WritableKeyPath<Link, TrueTime>, to end: TrueTime
+        of index: Int, _ fault: WritableKeyPath<Link, TrueTime>, to end: TrueTime
     ) {
         for other in peers.indices {
-            cluster.network[index, other][keyPath: fate] = end
-            cluster.network[other, index][keyPath: fate] = end
+            cluster.network[index, other][keyPath: fault] = end
+            cluster.network[other, index][keyPath: fault] = end
         }
     }
 
-    /// Pauses the daemon, the guard and its check, which wake in any order; datagrams may get lost.
+    /// Suspends a machine's daemon, its guard process and any running health check, which then
+    /// resume in random order.
+    ///
+    /// In half of the cases, the machine's datagrams are lost during that time.
     private mutating func pauseMachine(_ index: Int, for span: Int64) {
-        let spans = (0..<3).map { _ in max(0, span - chance.number(in: 0...5_000)) }
-        cluster.pause(index, for: spans[0])
-        _ = cluster.stopGuard(of: index, for: spans[1])
-        cluster.pauseShell(of: index, for: spans[2])
+        let durations = (0..<3).map { _ in max(0, span - chance.number(in: 0...5_000)) }
+        cluster.pause(index, for: durations[0])
+        _ = cluster.stopGuard(of: index, for: durations[1])
+        cluster.pauseShell(of: index, for: durations[2])
         if chance.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + span) }
     }
 
-    /// Checks that only silence waits for the lease, although a monitor asks and a command dies slowly.
+    /// Ends the leadership with a crash, a transfer or a power loss, and checks that the service
+    /// works on another machine within one second.
+    ///
+    /// After a power loss, the limit also includes the time for the lease to expire. The limit
+    /// applies even if a monitor has just asked for the lease, and the service needs up to half a
+    /// second to exit.
     mutating func proveMove(after trial: Trial) {
         guard isSound, let old = holder else { return }
-        let death = chance.number(in: 0...500_000)
-        cluster.peers[old].command?.death = death
-        cluster.peers[old].command?.terminationDelay = death
+        let exitDelay = chance.number(in: 0...500_000)
+        cluster.peers[old].command?.death = exitDelay
+        cluster.peers[old].command?.terminationDelay = exitDelay
         cluster.record(.told(.trial, "goes through the trial \(trial)"))
         if chance.oneIn(2) { cluster.ask(.lease, at: old) }
         begin(trial, old)

@@ -5,26 +5,27 @@ internal import RaftService
 
 // Checks of log replication in a healthy cluster.
 extension Operator {
-    /// How long to wait for the logs to converge, in microseconds.
+    /// The time within which the logs of a healthy cluster must converge, in microseconds.
     private static let leveling: Int64 = 30_000_000
 
-    /// Waits for every peer to catch up with the leader, and returns whether all did in time.
+    /// Waits for every peer to catch up with the leader, and returns whether all did so in time.
     ///
-    /// A follower keeps entries beyond the leader's last until a new entry conflicts with them.
+    /// This method first proposes a command, because a follower keeps any entries beyond the
+    /// leader's last entry until a new entry conflicts with them.
     mutating func levelLogs() -> Bool {
         if let leader = cluster.leader { cluster.propose(at: leader) }
-        let isLevel = cluster.run(within: Self.leveling) { cluster in
+        let haveConverged = cluster.run(within: Self.leveling) { cluster in
             guard let leader = cluster.agreedLeader?.peer else { return false }
             let last = cluster.peers[leader].node.log.last
             return cluster.peers.allSatisfy { $0.disk.log.last == last && $0.disk.canElect }
         }
-        if !isLevel, isSound, settings.oldPeers == 0 {
+        if !haveConverged, isSound, settings.oldPeers == 0 {
             cluster.report("the logs do not converge within \(Self.leveling / 1_000) ms")
         }
-        return isLevel
+        return haveConverged
     }
 
-    /// Checks that a leader promptly commits a command that it accepts.
+    /// Checks that the leader promptly commits a command that it has accepted.
     mutating func proveCommit() {
         guard isSound, let leader = cluster.leader else { return }
         let length = min(max(4, settings.longestCommand), 4_000)
@@ -33,7 +34,7 @@ extension Operator {
         let incarnation = peers[leader].incarnation
         cluster.take(.command(command, ticket: cluster.ticket), at: leader)
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
-        // A restarted process does not know the commit index yet, and a leader that is handing off
+        // A restarted daemon does not know the commit index yet, and a leader that is handing over
         // accepts no commands.
         guard isSound, peers[leader].incarnation == incarnation,
             peers[leader].node.log.last.index > before,
@@ -44,7 +45,8 @@ extension Operator {
             by: leader)
     }
 
-    /// Reads each key once more in the healed cluster, then checks the history of all operations.
+    /// Reads each key of the store once more in the healed cluster, and then checks that the
+    /// history of all operations is linearizable.
     mutating func proveStore() {
         guard isSound, !cluster.clients.isEmpty else { return }
         if settings.isTimingFit, cluster.agreedLeader != nil {
@@ -55,6 +57,7 @@ extension Operator {
         cluster.checkOperations()
     }
 
+    /// Reads a key with a new client, and runs the cluster until the read has finished.
     private mutating func readInPeace(_ key: StoreKey) {
         let reader = cluster.clients.count
         cluster.clients.append(SimulatedClient(isService: false))

@@ -3,13 +3,15 @@ internal import RaftService
 internal import RaftServer
 internal import RaftWire
 
-// Checks of old files and old disks in a healthy cluster. They are slow, so only a few runs include
-// one, and no run includes both.
+// Tests in which peers of a healthy cluster restart with an old cluster file or an old disk. The
+// tests are slow, so only a few runs include one of them, and no run includes both.
 extension Operator {
-    /// How long the cluster is observed, in microseconds: enough for several elections.
+    /// The time for which the cluster is observed, in microseconds, which is enough for several
+    /// elections.
     private static let patience: Int64 = 10_000_000
 
-    /// Runs one of the two checks, if the seed selects one.
+    /// In one of four runs, tests that the peers detect either an outdated cluster file or a disk
+    /// that was rolled back.
     mutating func proveMemory() {
         var chance = SeededGenerator(seed: settings.seed ^ 0x4D45_4D4F_0000_0000)
         switch chance.below(8) {
@@ -19,8 +21,13 @@ extension Operator {
         }
     }
 
-    /// Checks that no peer leads under the file from before the cluster grew, even if a majority of
-    /// that file's peers restart with it.
+    /// Checks that no peer leads with a cluster file from before the cluster grew, even if a
+    /// majority of that file's peers restart with it.
+    ///
+    /// Suppose that a cluster with fixed members has grown from peers 1 to 3 to peers 1 to 5, and
+    /// that peers 1 and 2 restart with the old file. They are a majority of the old three, while
+    /// peers 3, 4 and 5 are a majority of the current five. If peers 1 and 2 trusted their file,
+    /// both groups could elect a leader.
     mutating func proveOldFiles(_ chance: inout SeededGenerator) {
         healEverybody()
         guard isSound, settings.isTimingFit, peers.count > 4, !settings.recordsMembers else {
@@ -42,9 +49,10 @@ extension Operator {
         healEverybody()
     }
 
-    /// Rolls a follower's disk back to before the last election.
+    /// Restores a follower's disk to its state before the last election, and checks that the
+    /// follower detects the rollback.
     ///
-    /// The follower must notice, and votes again once all other peers have answered.
+    /// The follower must also be able to vote again once all other peers have replied to it.
     mutating func proveRollback(_ chance: inout SeededGenerator) {
         healEverybody()
         guard isSound, settings.isTimingFit, let before = cluster.agreedLeader else { return }

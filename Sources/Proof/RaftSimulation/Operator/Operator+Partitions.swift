@@ -1,20 +1,23 @@
 internal import Raft
 
 extension Operator {
-    /// Injects a fault into one link, or into both directions between two peers.
+    /// Injects a fault into the link between `victim` and a random peer, and returns `false` if
+    /// that peer happens to be `victim` itself.
+    ///
+    /// Every kind of fault except `oneWayCut` affects both directions.
     mutating func strikeLink(_ kind: FaultKind, _ victim: Int) -> Bool {
         let other = chance.below(peers.count)
         guard other != victim else { return false }
         let end = now + randomSpan()
-        let flapSpan = chance.longTailed(from: 5_000, doublings: 6)
-        for (sender, receiver) in [(victim, other), (other, victim)].prefix(
-            kind == .oneWayCut ? 1 : 2)
-        {
+        let flapInterval = chance.longTailed(from: 5_000, doublings: 6)
+        var directions = [(victim, other)]
+        if kind != .oneWayCut { directions.append((other, victim)) }
+        for (sender, receiver) in directions {
             if kind == .clog {
                 cluster.network[sender, receiver].cloggedUntil = end
             } else if kind == .flapping {
                 cluster.network[sender, receiver].flapsUntil = end
-                cluster.network[sender, receiver].flapSpan = flapSpan
+                cluster.network[sender, receiver].flapSpan = flapInterval
             } else {
                 cluster.network[sender, receiver].cutUntil = end
             }
@@ -23,14 +26,16 @@ extension Operator {
         return true
     }
 
-    /// How a network falls apart.
+    /// The pattern of links that a network partition cuts.
+    ///
+    /// The names of the cases appear in the trace.
     private enum Shape: CaseIterable { case halves, isolation, chain, bridge, deafness }
 
     mutating func strikePartition() {
         let end = now + chance.longTailed(from: 50_000, doublings: 8)
         let shape = chance.pick(Shape.allCases)
         var order = Array(peers.indices).shuffled(using: &chance)
-        // Often it is the leader that is cut off.
+        // The first position is the one that is cut off, and it often goes to the leader.
         if let victim = order.firstIndex(of: randomVictim()) { order.swapAt(0, victim) }
         for (one, sender) in order.enumerated() {
             for (other, receiver) in order.enumerated()
@@ -41,7 +46,9 @@ extension Operator {
         cluster.record(.partitioned("\(shape)", until: end))
     }
 
-    /// Whether the link between the peers at these positions stays open in this shape.
+    /// Returns whether a partition of this shape leaves the link between two peers open.
+    ///
+    /// `sender` and `receiver` are positions in the shuffled order of the peers.
     private func isOpen(_ shape: Shape, _ sender: Int, _ receiver: Int) -> Bool {
         let middle = peers.count / 2
         return switch shape {

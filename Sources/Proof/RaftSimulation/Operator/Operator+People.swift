@@ -5,14 +5,15 @@ internal import RaftGuard
 internal import RaftServer
 internal import RaftWire
 
-// Actions of operators, clients and strangers.
+// Faults that are caused by operators, clients, attackers and hosts outside the cluster.
 extension Operator {
+    /// Makes an eavesdropper without the key send a burst of replayed, altered or forged datagrams.
     mutating func strikeWithAdversary() {
         let adversary = cluster.network.adversary
         let addresses = cluster.network.addresses
         for _ in 0..<(1 << chance.below(6)) {
-            guard let flight = adversary.attack(addresses, using: &chance) else { continue }
-            cluster.plan(flight, at: now + chance.longTailed(from: 10, doublings: 10))
+            guard let packet = adversary.attack(addresses, using: &chance) else { continue }
+            cluster.plan(packet, at: now + chance.longTailed(from: 10, doublings: 10))
         }
     }
 
@@ -23,9 +24,11 @@ extension Operator {
         return true
     }
 
-    /// Pauses or resumes a peer, and later stops and starts its unit by hand.
+    /// Simulates maintenance, in which an operator pauses or resumes the service's supervision and
+    /// later stops and starts its systemd unit by hand.
     ///
-    /// The peer may have lost its lease by then, so this also tests the gate.
+    /// The peer may have lost its lease by then. This therefore also tests the gate, which keeps
+    /// the unit from starting without a lease.
     mutating func workOnService(at index: Int) {
         cluster.ask(.pause(!chance.oneIn(3)), at: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
@@ -41,38 +44,43 @@ extension Operator {
         cluster.ask(query, at: victim, from: client)
     }
 
-    /// Changes a peer's key file, and tells it to read its files again.
+    /// Sends `SIGHUP` to a peer so that it reloads its files, and in half of the cases changes its
+    /// key file first.
     mutating func askToReadFiles(_ victim: Int) {
         if cluster.chance.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
         cluster.take(.signal(.hangUp), at: victim)
     }
 
-    /// Asks a peer to stop, and half of the time asks again a moment later.
+    /// Sends a daemon a signal to shut down, and in half of the cases sends a second signal a
+    /// moment later.
     mutating func askToStop(_ victim: Int) {
         cluster.record(.told(.stopRequest, "is asked to stop"), at: victim)
         let grace = settings.command?.plan.grace ?? .zero
-        let hindrances = peers[victim].hindrances
-        cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, hindrances)
+        let stallCount = peers[victim].hindrances
+        cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, stallCount)
         if chance.oneIn(2) {
             cluster.plan(
                 inIncarnationOf: victim, after: chance.longTailed(from: 1_000, doublings: 10),
-                Self.errand { $0.signalAgain(victim, hindrances) })
+                Self.errand { $0.signalAgain(victim, stallCount) })
         }
         cluster.take(.signal(chance.oneIn(2) ? .terminate : .interrupt), at: victim)
     }
 
-    /// The second signal kills the command, or ends the wait for the hook.
+    /// Sends a second stop signal to a daemon, which must then kill the service or stop waiting for
+    /// the hook.
     ///
-    /// If the peer is still handing off, the hook reports that change first.
-    private mutating func signalAgain(_ index: Int, _ hindrances: Int) {
+    /// If the peer is still handing over the leadership, the hook reports that change first, so the
+    /// exit may take longer.
+    private mutating func signalAgain(_ index: Int, _ stallCount: Int) {
         guard peers[index].isRunning else { return }
         cluster.record(.told(.stopRequest, "is asked to stop once more"), at: index)
         let span = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
-        cluster.expectExit(of: index, after: span, hindrances)
+        cluster.expectExit(of: index, after: span, stallCount)
         cluster.take(.signal(.terminate), at: index)
     }
 
-    /// Kills a guard, and half of the time its peer in the same instant.
+    /// Kills a machine's guard process, and in half of the cases kills its daemon at the same
+    /// instant.
     mutating func strikeGuard(_ victim: Int) {
         cluster.record(.told(.guardFault, "'s guard is killed"), at: victim)
         guard peers[victim].isUp, peers[victim].process != .leaving, chance.oneIn(2) else {
@@ -83,14 +91,16 @@ extension Operator {
         cluster.restart(victim)
     }
 
-    /// Gives a host a new address, reusing that of a dead host if there is one.
+    /// Gives a machine a new address, reusing the address of a machine that is powered off if there
+    /// is one.
     mutating func move(_ victim: Int) {
         let gone = peers.indices.first { $0 != victim && cluster.isHostGone($0) }
         cluster.network.addresses.move(victim, inPlaceOf: gone)
         cluster.record(.told(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
     }
 
-    /// Sends a peer message, or garbage, from a stranger.
+    /// Delivers a datagram that the peer must reject, such as a Raft message from a host outside
+    /// the cluster.
     mutating func strangerWrites(to victim: Int) {
         let input = ServerInput.datagram(strangersDatagram(for: victim))
         cluster.peers[victim].inbox.append(Flight(sender: -1, receiver: victim, input: input))
@@ -108,12 +118,13 @@ extension Operator {
         ]
         let envelope = Envelope(to: NodeID(at: victim), sequence: 1, message: chance.pick(messages))
         let bytes = Wire.bytes(of: envelope, from: id)
-        let stranger = SocketAddress(.ipv4(0xC0A8_0100 | UInt32(chance.below(256))), port: 7_001)
+        let foreignAddress = SocketAddress(
+            .ipv4(0xC0A8_0100 | UInt32(chance.below(256))), port: 7_001)
         switch chance.below(4) {
-        case 0: return ArrivedDatagram(bytes, from: stranger)
-        // The other cases: a peer impersonates another, a peer of another cluster, a truncated
-        // datagram. If hosts move, the impersonator can have the other peer's old address, and only
-        // keys would expose it.
+        case 0: return ArrivedDatagram(bytes, from: foreignAddress)
+        // In the remaining cases, one peer impersonates another, the datagram comes from a
+        // different cluster, or it is truncated. If hosts can move, an impersonator may have the
+        // other peer's old address, and only keys would expose it.
         case 1 where !settings.usesNames || settings.hasKeys:
             let speaker = (other + 1) % peers.count
             return ArrivedDatagram(bytes, from: cluster.network.addresses[speaker])
@@ -128,9 +139,11 @@ extension Operator {
 
     // MARK: Old files
 
-    /// Restarts a machine with an old file; the next call restores the right file.
+    /// Restarts a machine with an outdated cluster file, and returns whether it did.
     ///
-    /// Only one machine at a time, because several could form a majority under the same old file.
+    /// If a machine already has such a file, this method restores the correct file instead. Only
+    /// one machine may have an outdated file at a time, because several could form a majority under
+    /// it.
     mutating func bringStaleConfiguration(to victim: Int) -> Bool {
         if let index = peers.indices.first(where: { peers[$0].file != settings.file(of: $0) }) {
             replaceFile(of: index, by: settings.file(of: index))
@@ -141,26 +154,31 @@ extension Operator {
         return true
     }
 
-    /// Restarts some of the machines that lack the wanted timing, mostly the leader last.
+    /// Continues a rolling change of the timing, and returns whether any machine was restarted for
+    /// it.
     ///
-    /// When all have it, the operator later wants another one; not too often, because each change
-    /// leaves the cluster without a leader for seconds.
+    /// Each call restarts some of the machines that do not have the target timing yet, usually
+    /// leaving the leader for last. Once all machines have it, the operator occasionally picks a
+    /// new timing. That must be rare, because each change leaves the cluster without a leader for
+    /// seconds.
     mutating func changeTiming() -> Bool {
         guard settings.timing.electionTimeout.lowerBound <= Timing.longestPromise else {
             return false
         }
-        let wanted = cluster.file
+        let targetFile = cluster.file
         let leader = cluster.leader
-        var rest = peers.indices.filter { peers[$0].file != wanted }.shuffled(
+        var pending = peers.indices.filter { peers[$0].file != targetFile }.shuffled(
             using: &chance)
-        let isUsual = wanted.timing == settings.timing
-        if rest.isEmpty, chance.oneIn(isUsual ? 4 * settings.pace : 2) {
+        let isUsual = targetFile.timing == settings.timing
+        if pending.isEmpty, chance.oneIn(isUsual ? 4 * settings.pace : 2) {
             cluster.file.timing = isUsual ? randomOtherTiming() : settings.timing
         }
-        guard !rest.isEmpty else { return false }
-        if !chance.oneIn(4) { rest = rest.filter { $0 != leader } + rest.filter { $0 == leader } }
-        for index in rest.prefix(1 + chance.below(rest.count)) {
-            replaceFile(of: index, by: wanted)
+        guard !pending.isEmpty else { return false }
+        if !chance.oneIn(4) {
+            pending = pending.filter { $0 != leader } + pending.filter { $0 == leader }
+        }
+        for index in pending.prefix(1 + chance.below(pending.count)) {
+            replaceFile(of: index, by: targetFile)
             if chance.oneIn(4) { cluster.peers[index].disk.promiseSpan = nil }
         }
         return true
@@ -173,9 +191,11 @@ extension Operator {
         cluster.planRestart(of: index)
     }
 
-    /// Picks a stale configuration with at least two peers.
+    /// Returns an outdated cluster file for a machine, which has either a different timing or fewer
+    /// peers.
     ///
-    /// A peer that is alone in its file needs no votes, so nothing could stop it from leading.
+    /// The file lists at least two peers. A peer that is alone in its file needs no votes, so
+    /// nothing could stop it from leading.
     private mutating func randomFile(of victim: Int) -> SimulatedFile {
         var file = settings.file(of: victim)
         guard peers.count > 2, chance.oneIn(2) else {
@@ -188,11 +208,11 @@ extension Operator {
     }
 
     private mutating func randomOtherTiming() -> Timing {
-        let spans: [(heartbeat: Int64, shortest: Int64, longest: Int64)] = [
+        let milliseconds: [(heartbeat: Int64, shortest: Int64, longest: Int64)] = [
             (100, 200, 400), (100, 300, 600), (200, 1_000, 2_000), (500, 3_000, 5_000),
             (100, 3_000, 4_500),
         ]
-        let timings = spans.map { heartbeat, shortest, longest in
+        let timings = milliseconds.map { heartbeat, shortest, longest in
             Timing(
                 heartbeatInterval: .milliseconds(heartbeat),
                 electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),

@@ -4,13 +4,15 @@ internal import RaftServer
 
 // Checks of priorities in a healthy cluster.
 extension Operator {
-    /// How long a leader may take to yield: it observes the other peer for 30 s, and that peer
-    /// might have stayed away for 10 s first.
+    /// The time that a leader may take to yield to a peer of higher priority, in microseconds.
+    ///
+    /// The leader first observes that peer for 30 s, and the peer might have avoided the leadership
+    /// for 10 s before that.
     private static let patience: Int64 = 45_000_000
 
-    /// Checks that leadership moves up to a peer of the highest priority and stays there.
+    /// Checks that the leadership moves up to a peer of the highest priority and stays there.
     ///
-    /// Each move may take as many terms as a transfer.
+    /// Each move may take as many terms as a leadership transfer.
     mutating func provePriorities() {
         guard isSound, settings.isTimingFit, settings.mix[.priority] > 0,
             settings.isPreempting, levelLogs(), var leader = cluster.agreedLeader?.peer
@@ -42,20 +44,25 @@ extension Operator {
         }
     }
 
-    /// How long a leader may take to yield, including the hold-off after a peer's command failed.
+    /// The time that a leader may take to yield, in microseconds, including the delay before a peer
+    /// whose service has failed is preferred again.
     private var patience: Int64 {
-        let spans = peers.indices.map {
+        let delays = peers.indices.map {
             peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
         }
-        return Self.patience + (spans.max() ?? 0)
+        return Self.patience + (delays.max() ?? 0)
     }
 
-    /// Whether a leader has yet to yield to a peer of higher priority, and could at any moment.
+    /// Returns whether this leader still has to yield to a peer of higher priority, which it could
+    /// do at any moment.
     func mayGiveWay(_ leader: Int) -> Bool {
-        // A standby does not yield to a command that would start cold.
+        // A leader whose service runs as a standby does not yield to a peer whose service would
+        // have to start from cold.
         let isWarm = settings.command(of: leader)?.isStandby == true
-        let rivals = peers.indices.filter { !isWarm || settings.command(of: $0)?.isStandby == true }
-        let highest = rivals.map(settings.priority).max() ?? 0
+        let successors = peers.indices.filter {
+            !isWarm || settings.command(of: $0)?.isStandby == true
+        }
+        let highest = successors.map(settings.priority).max() ?? 0
         return settings.isPreempting && settings.priority(of: leader) < highest
     }
 

@@ -5,29 +5,32 @@ internal import RaftService
 internal import RaftWire
 
 extension Operator {
-    /// How long a healed standby may take to get ready, in microseconds: the longest pause before
-    /// its restart, and its warm-up.
+    /// The time that a standby may take to become ready after the healing, in microseconds.
+    ///
+    /// It covers the longest backoff before the standby is restarted, and the standby's warm-up.
     private static let warming: Int64 = 25_000_000
 
-    /// Checks that one ready peer means a working service, even if the leader is warming.
+    /// Checks that the service works as long as one peer's standby is ready, even if the leader's
+    /// standby is still warming up.
     ///
-    /// Afterwards all standbys are ready.
+    /// A standby is an instance of the service that is started in advance and waits for its peer to
+    /// lead. When this method returns, all standbys are ready.
     mutating func proveStandbys() {
-        let able = peers.indices.filter {
+        let eligible = peers.indices.filter {
             settings.command(of: $0)?.isStandby == true && settings.priority(of: $0) > 0
         }
-        guard isSound, settings.isTimingFit, !able.isEmpty, levelLogs() else { return }
-        let ready = chance.pick(able)
-        let others = able.filter { $0 != ready }
+        guard isSound, settings.isTimingFit, !eligible.isEmpty, levelLogs() else { return }
+        let ready = chance.pick(eligible)
+        let others = eligible.filter { $0 != ready }
         for index in others { cluster.peers[index].holdsStandbyBack = true }
         awaitReadiness(of: [ready])
         if let leader = cluster.leader, let other = others.first(where: { $0 != leader }) {
             cluster.ask(.transfer(to: NodeID(at: other)), at: leader)
-            cluster.run(for: .microseconds(settings.limit(of: .transfer).vacancy))
+            cluster.run(for: .microseconds(settings.limit(of: .transfer).leaderlessTime))
         }
         awaitService()
         for index in others { cluster.peers[index].holdsStandbyBack = false }
-        awaitReadiness(of: able)
+        awaitReadiness(of: eligible)
         awaitService()
     }
 
@@ -38,7 +41,8 @@ extension Operator {
         if !isReady, isSound { cluster.report("a healed standby never gets ready") }
     }
 
-    /// Waits for a command that works on the agreed leader, if the timing leaves it time to start.
+    /// Checks that the service starts working on the leader in time, unless leases are too short at
+    /// this latency for it to start.
     private mutating func awaitService() {
         guard settings.leavesTimeForService else { return }
         let works = cluster.run(within: bound) { cluster in

@@ -5,27 +5,34 @@ internal import RaftWire
 internal import RaftService
 
 extension Operator {
-    /// The time limit of a trial, in microseconds.
+    /// The longest time that a trial waits for any one outcome, in microseconds.
     private static let patience: Int64 = 30_000_000
 
-    /// A leader that still leads after this many microseconds has survived the trial.
+    /// The time in microseconds after which the leader is considered to have survived a trial, if
+    /// no new leader has been elected.
     private var survival: Int64 { max(3_000_000, settings.longestTimeout) }
 
-    /// Runs a trial until a peer is elected or the leader has survived.
+    /// Runs a trial until a new leader is elected or the old leader has survived it.
     ///
-    /// One peer must lead, unless the trial is ``Trial/firstStart``. The result has the microseconds
-    /// without a leader, the elections (one for each candidate and term), and the terms they took.
-    mutating func run(_ trial: Trial) -> (vacancy: Int64?, elections: Int, terms: Int) {
+    /// The cluster must have a leader, unless the trial is `Trial.firstStart`.
+    ///
+    /// - Parameter trial: The event that threatens the leadership.
+    /// - Returns: The time without a leader in microseconds, or `nil` if no leader was elected in
+    ///   time; the number of elections, counting one for each candidate in each term; and the
+    ///   number of terms that they took.
+    mutating func run(_ trial: Trial) -> (leaderlessTime: Int64?, elections: Int, terms: Int) {
         let elections = cluster.statistics[.elections]
         let term = cluster.highestTerm.number
         begin(trial, cluster.leader ?? 0)
-        let vacancy = awaitElection()
+        let leaderlessTime = awaitElection()
         return (
-            vacancy, cluster.statistics[.elections] - elections,
+            leaderlessTime, cluster.statistics[.elections] - elections,
             Int(cluster.highestTerm.number - term)
         )
     }
 
+    /// Injects the event that a trial tests, such as a crash of the leader or a leadership
+    /// transfer.
     mutating func begin(_ trial: Trial, _ leader: Int) {
         let others = peers.indices.filter { $0 != leader }.shuffled(using: &chance)
         switch trial {
@@ -55,7 +62,8 @@ extension Operator {
         }
     }
 
-    /// Performs a full key rotation.
+    /// Takes every machine through the three stages of a key rotation, reloading one machine at a
+    /// time.
     private mutating func changeKeys() {
         for _ in 0..<3 {
             for index in peers.indices where isSound {
@@ -69,7 +77,7 @@ extension Operator {
         }
     }
 
-    /// Moves the followers much closer to each other than to the leader.
+    /// Makes the latency between the followers much lower than their latency to the leader.
     private mutating func bringTogether(_ followers: [Int]) {
         for one in followers {
             for other in followers where other != one {
@@ -78,6 +86,8 @@ extension Operator {
         }
     }
 
+    /// Cuts the link from the leader to the peer `deaf`, and then restarts the given followers one
+    /// after another.
     private mutating func restart(_ followers: ArraySlice<Int>, beside deaf: Int, not leader: Int) {
         cluster.network[leader, deaf].cutUntil = .never
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
@@ -88,17 +98,20 @@ extension Operator {
         }
     }
 
-    /// Transfers leadership to a follower that only the leader can hear, then kills the follower.
-    private mutating func depose(_ leader: Int, by usurper: Int) {
-        for other in peers.indices where other != leader && other != usurper {
-            cluster.network[usurper, other].cutUntil = .never
+    /// Makes the leader step down because of a higher term, by handing over to a follower that only
+    /// the leader can hear and then powering that follower off.
+    private mutating func depose(_ leader: Int, by successor: Int) {
+        for other in peers.indices where other != leader && other != successor {
+            cluster.network[successor, other].cutUntil = .never
         }
-        cluster.ask(.transfer(to: NodeID(at: usurper)), at: leader)
+        cluster.ask(.transfer(to: NodeID(at: successor)), at: leader)
         cluster.run(within: Self.patience) { !$0.peers[leader].node.isLeader }
-        cluster.crash(usurper, .host)
+        cluster.crash(successor, .host)
     }
 
-    /// How long the next election takes: 0 if the leader stays, `nil` if there is no leader in time.
+    /// Waits for the next election to be won, and returns how many microseconds that took.
+    ///
+    /// The result is 0 if the old leader stays in office, and `nil` if there is no leader in time.
     private mutating func awaitElection() -> Int64? {
         let start = now
         let won = cluster.statistics[.won]
@@ -110,8 +123,10 @@ extension Operator {
         return nil
     }
 
-    /// Runs without faults, and checks that no command loses its lease if the timing fits the
-    /// distance.
+    /// Runs the healthy cluster for a few seconds, and checks that the service is never stopped for
+    /// lack of a lease renewal.
+    ///
+    /// The check applies only if the timing suits the network's latency.
     private mutating func leadInPeace() {
         let before = cluster.checker.commands.lateRenewals
         cluster.runForAWhile()
@@ -125,18 +140,20 @@ extension Operator {
 
     /// Runs until the leader no longer remembers round trips that were slow because of the faults.
     ///
-    /// The followers of a deposed leader wait for that round trip before they stand for election.
+    /// The followers of a deposed leader wait for such a round trip before they start an election,
+    /// which would distort the trial.
     private mutating func forgetSlowRoundTrips() {
         let end = now + Self.patience
         let usual = settings.longestRoundTrip + 10_000
-        while isSound, now < end, let leader = peers.first(where: \.isLeading)?.node,
-            leader.others.contains(where: { leader.roundTrip(to: $0)?.microseconds ?? 0 > usual })
-        {
+        while isSound, now < end, let leader = peers.first(where: \.isLeading)?.node {
+            let roundTrips = leader.others.map { leader.roundTrip(to: $0)?.microseconds ?? 0 }
+            guard roundTrips.contains(where: { $0 > usual }) else { return }
             cluster.run(for: .seconds(1))
         }
     }
 
-    /// Runs the seed's trial on the healed cluster, and checks the result against its limit.
+    /// Runs the trial that the seed has chosen on the healed cluster, and checks that the cluster
+    /// gets a leader within the trial's limits.
     mutating func proveTrial() {
         guard isSound, settings.isTimingFit, let trial = settings.trial,
             trial.applies(toPeers: peers.count), levelLogs()
@@ -148,13 +165,14 @@ extension Operator {
         cluster.record(.told(.trial, "goes through the trial \(trial)"))
         let result = run(trial)
         let limit = settings.limit(of: trial)
-        guard isSound, result.terms > limit.terms || result.vacancy ?? .max > limit.vacancy
-        else { return }
-        let vacancy = result.vacancy.map { "for \($0 / 1_000) ms" } ?? "at the end"
+        let leaderlessTime = result.leaderlessTime ?? .max
+        let exceedsLimit = result.terms > limit.terms || leaderlessTime > limit.leaderlessTime
+        guard isSound, exceedsLimit else { return }
+        let period = result.leaderlessTime.map { "for \($0 / 1_000) ms" } ?? "at the end"
         cluster.report(
             """
-            the trial \(trial) took \(result.terms) terms, and there was no leader \(vacancy); \
-            the limits are \(limit.terms) terms and \(limit.vacancy / 1_000) ms at this distance
+            the trial \(trial) took \(result.terms) terms, and there was no leader \(period); \
+            the limits are \(limit.terms) terms and \(limit.leaderlessTime / 1_000) ms at this distance
             """)
     }
 }

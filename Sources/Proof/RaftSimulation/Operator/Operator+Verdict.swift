@@ -5,9 +5,12 @@ internal import RaftServer
 internal import RaftVerdict
 internal import RaftWire
 
-// Checks of the verdict that `raftctl check` gives.
+// The tests of `raftsim --verdict`, which compare the health verdict of `raftctl check` with what
+// the cluster can really survive.
 extension Operator {
-    /// A fault that comes to a healthy cluster, and stays.
+    /// A fault that is injected into a healthy cluster and never healed.
+    ///
+    /// The raw value is the text for the trace.
     private enum StandingFault: String, CaseIterable {
         case cut = "is cut off from one peer"
         case oneWayCut = "does not hear one peer"
@@ -18,7 +21,8 @@ extension Operator {
         case warming = "never gets a standby ready again"
     }
 
-    /// Lets the present faults stand still, and checks the verdict on them.
+    /// Makes the current faults permanent in a copy of the cluster, and checks that the health
+    /// verdict does not promise more than that copy can survive.
     mutating func proveVerdictOnFaults() {
         inCopy { copy in
             copy.freezeFaults()
@@ -26,7 +30,8 @@ extension Operator {
         }
     }
 
-    /// Checks that the verdict on the healed cluster is good, then adds up to two standing faults.
+    /// Checks that the healed cluster gets a good health verdict, and then tests the verdict again
+    /// after each of two permanent faults.
     mutating func proveVerdictOnHealth() {
         guard isSound else { return }
         awaitGoodVerdict()
@@ -37,18 +42,25 @@ extension Operator {
         }
     }
 
-    /// Runs a check in a copy, and keeps only its counts, or its whole history after a violation.
+    /// Runs a check on a copy of the cluster, and keeps only the copy's statistics about verdicts.
+    ///
+    /// If the check finds a violation, the copy replaces the original, so that the trace shows what
+    /// led to the violation.
     private mutating func inCopy(_ check: (inout Operator) -> Void) {
         guard isSound else { return }
         var copy = self
         check(&copy)
-        guard copy.isSound else { return self = copy }
+        guard copy.isSound else {
+            self = copy
+            return
+        }
         for count in [RunStatistics.Count.goodVerdicts, .badVerdicts, .lossesSurvived] {
             cluster.statistics[count] = copy.cluster.statistics[count]
         }
     }
 
-    /// Makes every cut permanent, and ends the faults that come and go.
+    /// Makes every link that is currently cut stay cut, ends all intermittent faults, and lets the
+    /// cluster adapt.
     private mutating func freezeFaults() {
         let faulty = cluster.network
         cluster.network.heal()
@@ -75,15 +87,15 @@ extension Operator {
         case .deaf: for other in peers.indices { cluster.network[other, victim].cutUntil = .never }
         case .drained: if peers[victim].isRunning { cluster.ask(.drain, at: victim) }
         case .far:
-            let way =
+            let latency =
                 settings.timing.electionTimeout.lowerBound.microseconds * chance.number(in: 45...60)
                 / 100
             for other in peers.indices {
-                cluster.network[other, victim].latency = way...way
-                cluster.network[victim, other].latency = way...way
+                cluster.network[other, victim].latency = latency...latency
+                cluster.network[victim, other].latency = latency...latency
             }
-            // A leader takes fewer late replies for an accident.
-            cluster.run(for: .microseconds(way * 3) * RaftNode.lateRounds)
+            // A leader dismisses fewer than `lateRounds` rounds of late replies as an accident.
+            cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRounds)
         case .dead: cluster.powerOff(victim)
         case .warming:
             cluster.peers[victim].holdsStandbyBack = true
@@ -93,18 +105,20 @@ extension Operator {
         cluster.run(for: .microseconds(max(2_000_000, 3 * settings.longestTimeout)))
     }
 
-    /// Checks that a cluster without faults gets a verdict without one.
+    /// Checks that the health verdict on a cluster without faults reports no fault within a time
+    /// limit.
     private mutating func awaitGoodVerdict() {
         for index in peers.indices {
             cluster.correctFiles(of: index)
             cluster.peers[index].command?.standby?.isFrozen = false
         }
-        // A standby may have to wait for the longest pause before its restart.
+        // A standby may have to wait for the longest backoff before it is restarted.
         let end =
             now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds) + bound
         var view = examine()
         while isSound, !view.verdict.passesCheck, now < end {
-            // A peer learns only as the leader that its command starts again, and the verdict says so.
+            // A peer finds out that its service can start again only when it leads, so the verdict
+            // asks for a transfer to that peer.
             if let leader = cluster.leader,
                 let unable = view.verdict.first(of: [.noSuccessor])?.peers.first,
                 view.report(of: unable)?.command?.state == .cannotStart
@@ -113,7 +127,8 @@ extension Operator {
             }
             view = examine()
         }
-        // A peer of an earlier version may get only one entry in a round trip.
+        // A peer that runs an earlier version may catch up by only one entry per round trip, so
+        // keep waiting while it makes progress.
         var before = UInt64.max
         while isSound, !view.verdict.passesCheck, settings.oldPeers > 0, missingEntries < before {
             before = missingEntries
@@ -123,24 +138,27 @@ extension Operator {
         cluster.report("the verdict on a healthy cluster is: \(view.verdict)")
     }
 
-    /// How many entries of the longest log the peers lack together.
+    /// The total number of entries by which the peers' logs are shorter than the longest log.
     private var missingEntries: UInt64 {
         let ends = peers.map(\.node.log.last.index.number)
         return (ends.max() ?? 0) * UInt64(ends.count) - ends.reduce(0, +)
     }
 
-    /// If the verdict says that the cluster can lose a peer, kills each in turn.
+    /// If the health verdict says that the cluster can lose a peer, checks that claim by powering
+    /// off each peer in a separate copy of the cluster.
     private mutating func proveSurvival() {
         guard isSound else { return }
         let verdict = examine().verdict
         let view = verdict.view
-        // `wait --ready` also passes in a cluster that was never meant to lose a peer.
-        let isMeant = view.members.count >= 3 && view.reports.count { $0.priority != 0 } >= 2
-        // `state` promises a spare beside a peer that is down too.
+        // `raftctl wait --ready` also passes in a cluster that was never meant to survive the loss
+        // of a peer.
+        let isRedundant = view.members.count >= 3 && view.reports.count { $0.priority != 0 } >= 2
+        // `raftctl state` can promise a spare peer even while another peer is down.
         let hasSpare =
             view.spare > 0
             && verdict.detected.allSatisfy { $0.severity < .fault || $0.code == .unreachable }
-        let isGood = verdict.isReady && isMeant || hasSpare
+        let isReadyAndRedundant = verdict.isReady && isRedundant
+        let isGood = isReadyAndRedundant || hasSpare
         cluster.statistics[isGood ? .goodVerdicts : .badVerdicts] += 1
         guard isGood else { return }
         for victim in peers.indices where peers[victim].isRunning {
@@ -148,16 +166,22 @@ extension Operator {
         }
     }
 
+    /// Powers off a machine, and checks that the service then runs steadily on one of the remaining
+    /// machines.
     private mutating func survive(lossOf victim: Int, promised outcome: String) {
         cluster.powerOff(victim)
         let hasCommand = settings.command != nil
-        // One run must outlast several leases, so none of them rests on the victim's answers.
+        // The service must keep running for several leases in a row, so that it cannot be relying
+        // on replies from the lost machine.
         let span = max(2_000_000, 2 * settings.longestTimeout)
         var run: (holder: Int?, since: TrueTime) = (nil, now)
         let works = cluster.run(within: settings.longestTimeout + bound + span) { cluster in
             let holder = cluster.peers.indices.first { index in
-                cluster.peers[index].isLeading && cluster.peers[index].lease(at: cluster.now) != nil
-                    && (!hasCommand || cluster.hasWorkingService(index))
+                let holdsLease =
+                    cluster.peers[index].isLeading
+                    && cluster.peers[index].lease(at: cluster.now) != nil
+                guard holdsLease else { return false }
+                return !hasCommand || cluster.hasWorkingService(index)
             }
             if holder != run.holder { run = (holder, cluster.now) }
             return holder != nil && cluster.now - run.since >= span
@@ -171,16 +195,19 @@ extension Operator {
         cluster.statistics[.lossesSurvived] += 1
     }
 
-    /// Asks all peers as `raftctl check` does, from a machine that reaches them all.
+    /// Queries all peers as `raftctl check` does, from a machine that can reach all of them, and
+    /// returns the combined reports.
     private mutating func examine() -> ClusterView {
-        // The faults do not stand still while a delayed datagram can make a cut path look open.
+        // Wait for all delayed datagrams to arrive, because they could make a cut link look open.
         cluster.run(for: .microseconds(max(0, cluster.network.lastFaultyArrival - now)))
         _ = askForPaths()
-        let trials = peers.map { $0.firstFile.timing.electionTimeout.lowerBound * 2 }
-        cluster.run(for: trials.reduce(.seconds(1), max))
+        let checkDurations = peers.map { $0.firstFile.timing.electionTimeout.lowerBound * 2 }
+        cluster.run(for: checkDurations.reduce(.seconds(1), max))
         return ClusterView(of: askForPaths(), in: clientFile)
     }
 
+    /// Asks every running peer for its state and its connectivity to the other peers, and returns
+    /// the replies.
     private mutating func askForPaths() -> [StateReport] {
         peers.indices.filter { peers[$0].isRunning }.compactMap { index in
             cluster.lastReply = []
@@ -192,6 +219,7 @@ extension Operator {
         }
     }
 
+    /// The cluster file as `raftctl` would have parsed it.
     private var clientFile: ClusterConfiguration {
         let peers = cluster.file.peers.map { #"{"id": \#($0.id), "address": "\#($0.address)"}"# }
         let json = #"{"cluster": "\#(Wire.cluster)", "peers": [\#(peers.joined(separator: ","))]}"#

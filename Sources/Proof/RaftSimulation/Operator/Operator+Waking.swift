@@ -4,26 +4,35 @@ internal import RaftServer
 internal import RaftService
 internal import RaftWire
 
-/// The circumstances of a pause of the leader's machine, in which its clocks stand still.
+/// The parameters of a test in which the leader's machine is frozen, with its clock standing still,
+/// and wakes up after it has been replaced.
 struct Waking: Sendable {
-    /// What the leader was stopping its service for when the pause began.
+    /// A reason for a leader to stop its service.
     enum PlannedStop: CaseIterable { case transfer, shutdown }
 
+    /// The reason why the leader is stopping its service when its machine freezes, or `nil` if it
+    /// is not stopping the service.
     var plannedStop: PlannedStop?
 
     /// Whether the service ignores the request to stop.
     var ignoresStop = true
 
-    /// How long the pause goes on after the election of the successor, in microseconds.
+    /// The time for which the machine stays frozen after its successor has been elected, in
+    /// microseconds.
     var afterElection: Int64 = 6_000_000
 
-    /// For how many microseconds after the pause its links are cut; `nil` if they lose nothing.
+    /// The time for which the machine's links stay cut after it has woken up, in microseconds.
+    ///
+    /// If this is `nil`, the links are never cut, and no datagram is lost while the machine is
+    /// frozen.
     var cutAfterPause: Int64? = 0
 
-    /// For how much longer a cut keeps the successor's datagrams away, as a failed ARP look-up does.
+    /// The additional time for which the successor's datagrams to the woken machine are lost, in
+    /// microseconds, as after a failed ARP lookup.
     var successorDelay: Int64 = 0
 
-    /// Whether the woken kernel answers a client that asked for the address during the pause.
+    /// Whether the woken machine's kernel answers a client that asked for the floating address
+    /// during the freeze, and thereby claims the address again.
     var answersClient = true
 }
 
@@ -38,66 +47,79 @@ extension Waking {
     }
 }
 
-// No lease can keep a woken leader from working beside its successor, so these are the limits.
+// A leader whose clock stood still believes that its lease is valid, so no lease can keep its
+// service from overlapping with its successor's. These tests limit how long the overlap lasts.
 extension Operator {
-    /// How far apart the daemon and the guard wake, in microseconds.
+    /// The longest time between the waking of the daemon and that of its guard process, in
+    /// microseconds.
     private static let wakeJitter: Int64 = 5_000
 
-    /// The time for an order to reach the guard, and for a killed process to end, in microseconds.
+    /// The time for an order to reach the guard process, or for a killed process to end, in
+    /// microseconds.
     private static let reactionTime: Int64 = 2_000
 
-    /// The longest time from one announcement to the next, among a leader's first three.
+    /// The longest interval between a new leader's first three announcements of the floating
+    /// address, in microseconds.
     private static let announcementGap: Int64 = 200_000
 
-    /// Pauses the leader's machine until it is replaced, and checks how soon it lets go on waking.
-    mutating func proveWaking(_ waking: Waking) {
+    /// Freezes the leader's machine until another peer has been elected, and checks how soon the
+    /// old leader gives up the service after it wakes.
+    mutating func proveWaking(_ scenario: Waking) {
         // A woken leader may answer a read from its old state until it hears of the later term.
         cluster.areClientsIdle = true
         defer { cluster.areClientsIdle = false }
         cluster.run(for: .microseconds(chance.number(in: 100_000...1_100_000)))
         guard isSound, let old = holder else { return }
-        beginStop(of: old, waking)
+        beginStop(of: old, scenario)
         let machine = cluster.freeze(old)
-        if waking.cutAfterPause != nil { setLinks(of: old, \.cutUntil, to: .never) }
+        if scenario.cutAfterPause != nil { setLinks(of: old, \.cutUntil, to: .never) }
         let isReplaced = cluster.run(within: 2 * settings.longestTimeout) { $0.leader != nil }
         guard isReplaced, let successor = cluster.leader else {
             if isSound { cluster.report("nobody replaces a paused leader") }
             return
         }
-        cluster.run(for: .microseconds(waking.afterElection))
-        if let cut = waking.cutAfterPause {
+        cluster.run(for: .microseconds(scenario.afterElection))
+        if let cut = scenario.cutAfterPause {
             setLinks(of: old, \.cutUntil, to: now + cut)
-            cluster.network[successor, old].cutUntil = now + cut + waking.successorDelay
+            cluster.network[successor, old].cutUntil = now + cut + scenario.successorDelay
         }
         cluster.thaw(machine, jitter: Self.wakeJitter)
-        if waking.answersClient { cluster.claimAddress(at: old) }
-        watch(woken: old, beside: successor, cutFor: waking.cutAfterPause ?? 0)
+        if scenario.answersClient { cluster.claimAddress(at: old) }
+        watch(woken: old, beside: successor, cutFor: scenario.cutAfterPause ?? 0)
         cluster.peers[old].unit.ignoresStop = false
     }
 
-    private mutating func beginStop(of leader: Int, _ waking: Waking) {
-        if waking.ignoresStop {
+    private mutating func beginStop(of leader: Int, _ scenario: Waking) {
+        if scenario.ignoresStop {
             cluster.peers[leader].command?.terminationDelay = nil
             cluster.peers[leader].unit.ignoresStop = true
         }
-        switch waking.plannedStop {
+        switch scenario.plannedStop {
         case nil: return
         case .transfer: cluster.ask(.transfer(to: nil), at: leader)
         case .shutdown: cluster.take(.signal(.terminate), at: leader)
         }
-        // An address alone is gone in microseconds, so the pause has to come before the order is read.
-        guard waking.ignoresStop, cluster.guardPlan.service != .nothing else { return }
+        // If the service is only a floating address, it is removed within microseconds, so the
+        // machine has to freeze before the guard reads the order.
+        guard scenario.ignoresStop, cluster.guardPlan.service != .nothing else { return }
         cluster.run(for: .microseconds(chance.number(in: 0...20_000)))
     }
 
-    /// Checks each limit after every event, from the waking until the old lease would have ended.
+    /// Checks after every event that a woken leader gives up its leadership, its floating address
+    /// and its service in time.
+    ///
+    /// The checks last from the waking until the old lease would have expired. Suppose that the
+    /// heartbeat interval is 100 ms, that a round trip takes 0.5 ms, and that no link is cut. The
+    /// woken peer must then step down within 108.5 ms: 5 ms to wake up, 103 ms until its next
+    /// heartbeat, and one round trip. It must remove the address within 113.5 ms, and the clients
+    /// must be sending to the successor within 313.5 ms.
     private mutating func watch(woken old: Int, beside successor: Int, cutFor cut: Int64) {
         let woke = now
-        // Its next heartbeat gets an answer from the later term. The period is 2 % longer than the
-        // interval, and the clock may be slow.
+        // The woken leader learns of the later term from the replies to its next heartbeat.
+        // Heartbeats are 2 % further apart than the configured interval, and the clock may be slow.
         let heartbeat = settings.timing.heartbeatInterval.microseconds * 103 / 100
         let leaseLimit = max(cut, Self.wakeJitter) + heartbeat + settings.longestRoundTrip
-        // Then it asks for pre-votes, and is refused.
+        // The woken peer then asks for pre-votes, and removes the address when they are refused.
         let refusal = Timing.turnJitter.upperBound.microseconds + settings.longestRoundTrip
         let addressLimit = leaseLimit + refusal + Self.reactionTime
         let notice = cluster.guardPlan.notice.microseconds * 101 / 100
@@ -114,7 +136,7 @@ extension Operator {
                 (works, serviceLimit, "its service still runs"),
                 (isMisled, clientLimit, "the clients still send to it"),
             ]
-            // The state is the same until the next event, so it counts for all of that time.
+            // The state stays the same until the next event, so it counts for all of that time.
             cluster.advance(orReach: end)
             for (isBroken, limit, text) in promises where isBroken && now - woke > limit {
                 cluster.report("\(text) \(limit / 1_000) ms after it has woken", by: old)

@@ -1,6 +1,23 @@
 internal import Raft
 
-/// Injects realistic faults into a cluster, then heals it and checks that it recovers.
+/// A simulation driver that injects realistic faults into a cluster, then heals the cluster and
+/// checks that it recovers.
+///
+/// `Simulation` creates an operator for every run without membership changes. The usual run has
+/// three phases:
+///
+/// 1. Faults. The initializer schedules the first fault of each enabled `FaultKind`, and every
+///    fault schedules the next. Anything may happen, so only safety is checked.
+/// 2. Healing. `healMajorityAndVerifyLiveness()` heals a majority, which must elect a stable leader
+///    even though the other peers stay dead, deaf or mute. `healAllPeers()` then heals the rest.
+/// 3. Tests of the healthy cluster. Methods such as `verifyPriorities()`, `verifyTrial()` and
+///    `verifyStore()` each set up one situation and check its outcome.
+///
+/// A failed check reports a violation to the cluster, after which the remaining phases have no
+/// effect. The operator has no state apart from its cluster, so a scheduled action can create a
+/// temporary operator with `makeAction(_:)`.
+///
+/// Methods identify a machine by its index in `peers`, and take durations as `Int64` microseconds.
 struct Operator: Sendable {
     var cluster: SimulatedCluster
 
@@ -14,10 +31,10 @@ struct Operator: Sendable {
         set { cluster.chance.faults = newValue }
     }
 
-    /// Whether the run goes on, because no promise is broken yet.
+    /// Whether no violation has been found yet, so that the run continues.
     var isSound: Bool { cluster.violations.isEmpty }
 
-    /// Turns a task of the operator into an action that the cluster can schedule.
+    /// Wraps a closure that needs an operator in an action that the cluster can schedule.
     static func errand(_ task: @escaping @Sendable (inout Operator) -> Void)
         -> SimulatedCluster.Action
     {
@@ -30,7 +47,8 @@ struct Operator: Sendable {
 }
 
 extension Operator {
-    /// A new cluster, with the first fault of each kind and the first proposal planned.
+    /// Creates an operator with a new cluster, and schedules the first fault of each kind and the
+    /// first proposal.
     init(_ settings: Settings) {
         cluster = SimulatedCluster(settings)
         for kind in settings.mix.kinds where kind.strikes { planNext(kind) }

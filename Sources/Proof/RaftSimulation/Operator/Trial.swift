@@ -1,29 +1,38 @@
-/// An event that can end a leadership in a healthy cluster.
+/// An event that can end a leadership in an otherwise healthy cluster.
 ///
-/// A trial measures the time without a leader and the number of elections.
+/// The simulator injects the event, and measures the time without a leader and the number of
+/// elections.
 package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
     /// All peers start for the first time.
     case firstStart = "first-start"
-    /// The leader's process dies; its host refuses datagrams.
+    /// The leader's daemon is killed, so its host refuses datagrams.
     case kill
-    /// The leader's host loses power: nobody answers.
+    /// The leader's machine loses power, so datagrams to it get no response at all.
     case silence
-    /// The leader's process dies and starts again 0.2 s later.
+    /// The leader's daemon is killed and starts again 0.2 s later.
     case restart
-    /// All processes die, and start again at once.
+    /// All daemons are killed and immediately start again.
     case restartAll = "restart-all"
     /// The leader is asked to transfer its leadership.
     case transfer
-    /// The leader is asked to transfer just after a follower's process has died.
+    /// The leader is asked to transfer its leadership just after a follower's daemon has been
+    /// killed.
     case transferAfterDeath = "transfer-after-death"
-    /// The leader sees a higher term, of a peer that dies at once.
+    /// The leader steps down because it sees a higher term, and the peer with that term dies
+    /// immediately afterwards.
     case higherTerm = "higher-term"
-    /// A majority gets forged refusals from a distant leader; the leader must stay.
+    /// A majority of the peers get false reports that a distant leader's host refuses datagrams.
+    ///
+    /// The leader must stay in office.
     case forgedRefusals = "forged-refusals"
-    /// One peer cannot hear the leader while the others restart in turn; the leader must stay.
+    /// One follower cannot hear the leader while the other followers restart one after another.
+    ///
+    /// The leader must stay in office.
     case restartBesideDeaf = "restart-beside-deaf"
 
-    /// The peers reload their files in turn and rotate their key, if any; the leader must stay.
+    /// The peers reload their files one after another, and rotate their key if they have one.
+    ///
+    /// The leader must stay in office.
     case reload
 
     /// The leader can send but no longer receive.
@@ -31,7 +40,7 @@ package enum Trial: String, Hashable, Sendable, CaseIterable, CustomStringConver
 
     package var description: String { rawValue }
 
-    /// Whether a cluster of this many peers can come through it with a leader.
+    /// Returns whether this trial is possible in a cluster of this size and can end with a leader.
     package func applies(toPeers peers: Int) -> Bool {
         switch self {
         case .firstStart, .restart, .restartAll, .reload: true

@@ -1,12 +1,14 @@
 internal import Raft
 
 extension Settings {
-    /// The most terms and microseconds without a leader that a trial may take in a healthy cluster.
+    /// Returns the maximum number of terms, and of microseconds without a leader, that a trial may
+    /// take in a healthy cluster.
     ///
-    /// The limits are well above what `raftsim distance` measures. Exceeding them means a repeated
-    /// split vote or a fallback to the election timeout, not bad luck.
-    func limit(of trial: Trial) -> (terms: Int, vacancy: Int64) {
-        // Without probing, no peer notices before its timeout, and two can time out together.
+    /// The limits are well above what `raftsim distance` measures. Exceeding them therefore
+    /// indicates repeated split votes or a fallback to the election timeout, and not bad luck.
+    func limit(of trial: Trial) -> (terms: Int, leaderlessTime: Int64) {
+        // Without probing, no peer notices a missing leader before its election timeout, and two
+        // peers can time out together.
         guard timing.isProbing || trial == .reload else {
             return (6, 8 * longestTimeout + detection)
         }
@@ -14,19 +16,19 @@ extension Settings {
         case .forgedRefusals, .restartBesideDeaf, .reload: return (0, 0)
         case .kill, .silence, .restart:
             // With two peers, there is no majority until the leader returns.
-            let comeback = peers < 3 ? 2 * longestTimeout : 0
-            let usual = (trial == .silence ? silenceDetection : detection) + comeback
-            return (isGivenUp ? 3 : 2, usual + (isGivenUp ? patience : 0))
+            let returnTime = peers < 3 ? 2 * longestTimeout : 0
+            let usual = (trial == .silence ? silenceDetection : detection) + returnTime
+            return isGivenUp ? (3, usual + patience) : (2, usual)
         case .firstStart: return (2, detection)
         case .restartAll: return (2, 2 * longestTimeout + detection)
         case .transfer: return (2, 150_000 + elections)
         case .transferAfterDeath:
-            let inVain = isOnlyOneLeft ? shortestTimeout : 0
-            return (2, 150_000 + inVain + elections)
+            let failedAttempt = isOnlyOneLeft ? shortestTimeout : 0
+            return (2, 150_000 + failedAttempt + elections)
         case .deafLeader: return (2, deafness)
         // No peer can know that the new leader is dead before its first heartbeat is late. The
-        // followers learn of it at different times, so two can run against each other once. The old
-        // leader voted for it, and waits an election timeout as after any vote.
+        // followers notice that at different times, so two of them can compete once. The old leader
+        // has voted for the dead peer, and waits for an election timeout as it does after any vote.
         case .higherTerm:
             let wait = isOnlyOneLeft ? longestTimeout : 0
             return (3, 50_000 + heartbeat + elections + wait)
@@ -39,30 +41,38 @@ extension Settings {
     private var shortestTimeout: Int64 { timing.electionTimeout.lowerBound.microseconds }
     var longestTimeout: Int64 { timing.electionTimeout.upperBound.microseconds }
 
-    /// An election at this distance and with these disks, with room for a split vote.
+    /// An upper bound in microseconds for an election with this network latency and these disks,
+    /// including one split vote.
     private var elections: Int64 { 8 * longestRoundTrip + 3 * voteFlush }
 
-    /// How long a candidate waits for votes that nobody refuses.
+    /// The time in microseconds for which a candidate waits for votes that are neither granted nor
+    /// refused.
     private var patience: Int64 { Timing.longestTimeout.microseconds }
 
-    /// Whether slow disks can make a candidate give up.
+    /// Whether the disks are so slow that a candidate can time out before its votes arrive.
     ///
-    /// An election can take three flushes: the candidate's vote, then a voter's term and its vote.
+    /// An election can take three flushes: one for the candidate's own vote, one for a voter's new
+    /// term, and one for that voter's vote.
     private var isGivenUp: Bool { 3 * voteFlush >= patience }
 
-    /// The time to detect a missing leader and elect another.
+    /// An upper bound in microseconds for detecting that the leader is missing and electing another
+    /// leader.
     private var detection: Int64 { 200_000 + 4 * heartbeat + elections }
 
-    /// The same for a silent leader, whose successor is not needed until its lease ends.
+    /// The time to replace a leader that has gone silent, whose successor is not needed until the
+    /// old lease has expired.
     private var silenceDetection: Int64 { max(detection, shortestTimeout + elections) }
 
-    /// Whether the old leader is the only eligible peer apart from its successor.
+    /// Whether at most two peers may lead, so that only the old leader can take over if its
+    /// successor fails.
     private var isOnlyOneLeft: Bool { (0..<peers).count { priority(of: $0) > 0 } <= 2 }
 
-    /// The time to replace a deaf leader, which waits one lease for a reply and probes four times.
+    /// The time to replace a leader that can send but no longer receive.
     ///
-    /// For a few heartbeats it remembers how slow the followers were before the healing. If it
-    /// steps down before the replies are overdue, the followers have to detect its absence.
+    /// Such a leader waits for the length of one lease for a reply, and then sends four probes. For
+    /// a few heartbeats, it also remembers how slow the followers were before the healing. If it
+    /// steps down before the replies are overdue, the followers have to detect its absence by
+    /// themselves.
     private var deafness: Int64 {
         let noticed = shortestTimeout + 80_000 + longestRoundTrip * 9 / 8
         return noticed < longestTimeout

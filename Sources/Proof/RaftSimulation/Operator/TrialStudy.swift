@@ -1,17 +1,20 @@
 internal import Raft
 internal import RaftWire
 
-/// One trial, repeated in many healthy clusters of the same size and distance.
+/// The measurements from repeating one `Trial` in many healthy clusters of the same size and
+/// network latency.
 package struct TrialStudy: Hashable, Sendable {
-    /// Every vacancy that came to an end, in microseconds, in the order of the seeds.
+    /// The time without a leader in each run that ended with a leader, in microseconds and in the
+    /// order of the seeds.
     private(set) var vacancies: [Int64] = []
 
-    /// How many elections each trial took, in the order of the seeds.
+    /// The number of elections in each run, in the order of the seeds.
     package private(set) var elections: [Int] = []
 
-    /// Runs the trial with the seeds from 0 up to `runs`.
+    /// Runs the trial once for each seed in `0..<runs`.
     ///
-    /// The round trip has up to 2.5 % jitter. All times are in microseconds, as in ``Settings``.
+    /// The round-trip time varies by up to 2.5 %. All times are in microseconds, as in
+    /// ``Settings``.
     package init(
         _ trial: Trial, peers: Int, roundTrip: Int64, flush: Int64 = 0, datagramCost: Int64 = 0,
         runs: UInt64
@@ -24,27 +27,33 @@ package struct TrialStudy: Hashable, Sendable {
             var run = Operator(settings)
             if trial != .firstStart { run.cluster.settle(under: Int(seed % UInt64(peers))) }
             let result = run.run(trial)
-            if let vacancy = result.vacancy { vacancies.append(vacancy) }
+            if let leaderlessTime = result.leaderlessTime { vacancies.append(leaderlessTime) }
             elections.append(result.elections)
         }
     }
 
-    /// How many trials did not end with a leader.
+    /// The number of runs that ended without a leader.
     package var failures: Int { elections.count - vacancies.count }
 
-    /// The mean vacancy, in microseconds.
+    /// The mean time without a leader, in microseconds.
     package var mean: Int64 { vacancies.reduce(0, +) / Int64(max(1, vacancies.count)) }
 
-    /// The vacancy that a share of all, from 0 to 1, does not exceed; zero if there is none.
-    package func quantile(_ share: Double) -> Int64 {
-        vacancies.sorted().prefix(Int((Double(vacancies.count) * share).rounded(.up))).last ?? 0
+    /// Returns the time without a leader, in microseconds, that the given fraction of the runs did
+    /// not exceed.
+    ///
+    /// `fraction` is between 0 and 1. Only runs that ended with a leader count, and the result is
+    /// zero if there are none.
+    package func quantile(_ fraction: Double) -> Int64 {
+        vacancies.sorted().prefix(Int((Double(vacancies.count) * fraction).rounded(.up))).last ?? 0
     }
 }
 
 extension SimulatedCluster {
-    /// Makes this peer the leader, and runs for a random time.
+    /// Waits for a leader, transfers the leadership to the given peer, and lets the cluster reach a
+    /// steady state.
     ///
-    /// Otherwise the first peer would always lead, and the successor depends on the leader.
+    /// Otherwise the first peer would always lead. That would bias the measurements, because the
+    /// successor depends on which peer led before.
     fileprivate mutating func settle(under index: Int) {
         settle()
         guard let leader, leader != index else { return }
@@ -52,7 +61,7 @@ extension SimulatedCluster {
         runForAWhile()
     }
 
-    /// Waits for a leader, and then for a steady state.
+    /// Runs until the peers agree on a leader, and then for a few more seconds.
     mutating func settle() {
         run(within: 60_000_000) { $0.agreedLeader != nil }
         runForAWhile()

@@ -2,17 +2,19 @@ internal import Raft
 internal import RaftService
 internal import RaftServer
 
-/// Builds a ``Recording`` while a cluster runs, without affecting the run.
+/// An observer that builds a ``Recording`` while a simulated cluster runs, without affecting the
+/// run.
 struct Recorder: Sendable {
     private(set) var recording: Recording
 
-    /// The datagram that the next step reads.
+    /// The index of the datagram that the next step reads, or `nil` if that step has another cause.
     private var arriving: Int?
 
-    /// The newest event of each peer, which is the cause of whatever the peer sends next.
+    /// The index of each peer's most recent event, which counts as the cause of whatever the peer
+    /// sends next.
     private var newest: [Int: Int] = [:]
 
-    /// The newest state of each peer.
+    /// The most recently recorded state of each peer, by machine index.
     private var states: [Int: Recording.State] = [:]
 
     init(of settings: Settings) { recording = Recording(of: settings) }
@@ -24,14 +26,16 @@ struct Recorder: Sendable {
 
     // MARK: Steps
 
-    /// The next step reads this datagram.
+    /// Records that the next step reads the datagram with this index, unless the index is `nil`.
     mutating func noteReading(of datagram: Int?) {
         guard let datagram else { return }
         arriving = datagram
         recording.datagrams[datagram].reading = recording.events.count
     }
 
-    /// Records a peer's step; its observations are added afterwards.
+    /// Records a step of a peer, together with its cause and the peer's resulting state.
+    ///
+    /// The step's observations are added afterwards by `addObservation(_:by:)`.
     mutating func noteStep(
         of index: Int, by input: ServiceInput, _ steps: [NodeStep], to node: RaftNode,
         _ clock: SimulatedClock, at now: TrueTime
@@ -61,7 +65,10 @@ struct Recorder: Sendable {
 
     // MARK: Datagrams
 
-    /// Records content sent by datagram or over a stream, and returns its number.
+    /// Records a message that was sent as a datagram or over a stream, and returns its index in the
+    /// recording.
+    ///
+    /// `arrival` is `nil` if the message is lost.
     mutating func noteSent(
         _ bytes: [UInt8], from sender: Int, to receiver: Int, at now: TrueTime, arrival: TrueTime?,
         isCut: Bool = false
@@ -73,7 +80,10 @@ struct Recorder: Sendable {
         return recording.datagrams.count - 1
     }
 
-    /// Records a host's refusal of a datagram, and returns the refusal's number.
+    /// Records that a host has refused a datagram because no process listens there, and returns the
+    /// index of the refusal in the recording.
+    ///
+    /// The result is `nil` if `datagram` is `nil`.
     mutating func noteRefusal(of datagram: Int?, until arrival: TrueTime, at now: TrueTime) -> Int?
     {
         guard let refused = datagram.map({ recording.datagrams[$0] }) else { return nil }
@@ -82,9 +92,9 @@ struct Recorder: Sendable {
             bytes, from: refused.receiver, to: refused.sender, at: now, arrival: arrival)
     }
 
-    // MARK: The world
+    // MARK: External events
 
-    /// The world did something to a peer, or to the network.
+    /// Records an external event that affects a peer or, if `peer` is `nil`, the network.
     mutating func note(_ event: WorldEvent, to peer: Int?, at now: TrueTime) {
         var state: Recording.State?
         if let peer, event.account.kind == .command {
@@ -103,7 +113,7 @@ struct Recorder: Sendable {
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: states[peer]))
     }
 
-    /// Attaches an observation to the peer's newest step.
+    /// Attaches an observation to the peer's most recent event.
     mutating func note(_ observation: Observation, by peer: Int) {
         guard let event = newest[peer] else { return }
         recording.events[event].observations.append(observation)
@@ -123,7 +133,8 @@ extension Recording.State {
 }
 
 extension NodeStep {
-    /// Whether the step is worth showing; a completed write usually is not.
+    /// Whether this step belongs in a recording, which omits completed disk writes unless they made
+    /// the node log something.
     fileprivate var isShown: Bool {
         if case .persisted = event { !output.observations.isEmpty } else { true }
     }

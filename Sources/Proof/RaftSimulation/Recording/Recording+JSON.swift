@@ -1,7 +1,7 @@
 internal import RaftJSON
 internal import Raft
 
-/// A member of a JSON object, with its value in JSON; `nil` omits it.
+/// A key of a JSON object and its already encoded value, where a `nil` value omits the key.
 private typealias Member = (key: String, value: String?)
 
 private func object(_ members: [Member]) -> String {
@@ -14,7 +14,7 @@ private func list(_ values: [some CustomStringConvertible]) -> String {
 }
 
 extension Lesson {
-    /// The data of its page.
+    /// The lesson's recordings and narration, as the JSON that its web page reads.
     package var json: String {
         let passages = passages.map {
             object([
@@ -35,10 +35,11 @@ extension Lesson {
 }
 
 extension Recording {
-    /// The data of a page that plays this run alone.
+    /// This run without a narration, as the JSON that the web page for playing it reads.
     package var json: String { object([("recordings", list([run])), ("passages", "[]")]) }
 
-    /// States are encoded as differences: an absent member has not changed.
+    /// The JSON object for this run, in which each peer state contains only the members that
+    /// changed since that peer's previous state.
     fileprivate var run: String {
         var before: [Int?: State] = [:]
         let events = events.map { event in
@@ -102,7 +103,8 @@ extension WorldEvent {
 }
 
 extension Recording.State {
-    /// The members that differ from the previous state; all members if there is none.
+    /// Returns a JSON object with the members that differ from the previous state, or with all
+    /// members if `before` is `nil`.
     fileprivate func json(after before: Recording.State?) -> String {
         guard let before else { return object(members) }
         return object(zip(members, before.members).filter { $0.value != $1.value }.map(\.0))
@@ -137,10 +139,11 @@ extension Recording.State {
 
 extension Recording.Datagram {
     fileprivate var json: String {
-        object([
+        let lossReason = isCut ? "cut" : "accident"
+        return object([
             ("from", "\(sender)"), ("to", "\(receiver)"), ("at", "\(departure.microseconds)"),
             ("sent", cause?.description), ("arrives", arrival?.microseconds.description),
-            ("lost", arrival == nil ? (isCut ? "cut" : "accident").quoted : nil),
+            ("lost", arrival == nil ? lossReason.quoted : nil),
             ("read", reading?.description), ("says", content),
         ])
     }

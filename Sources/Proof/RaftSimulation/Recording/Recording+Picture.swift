@@ -1,7 +1,8 @@
 internal import Raft
 
 extension Recording {
-    /// The run as an SVG image: a line for each peer, coloured by role, with each leader's term.
+    /// An SVG image of the run, with a timeline for each peer that is coloured by role and labelled
+    /// with the terms that the peer led.
     package var picture: String {
         let lanes = peers.indices.flatMap { lane(of: $0) }
         return """
@@ -26,29 +27,29 @@ extension Recording {
 
     private func y(of index: Int) -> Int { 50 + 30 * index }
 
-    /// A peer's name and its line.
+    /// Returns the SVG elements for a peer's name and timeline.
     private func lane(of index: Int) -> [String] {
         var elements = [#"<text x="10" y="\#(y(of: index) + 4)">peer \#(peers[index])</text>"#]
         var start = TrueTime.zero
-        var look = String?.none
+        var style = String?.none
         var term = Term.zero
         func finish(at time: TrueTime) {
-            guard let look else { return }
+            guard let style else { return }
             let first = x(at: start)
             let last = x(at: time)
             let y = y(of: index)
             elements.append(
-                #"<line class="\#(look)" x1="\#(first)" x2="\#(last)" y1="\#(y)" y2="\#(y)"/>"#)
-            guard look == Inspection.RoleName.leader.rawValue else { return }
+                #"<line class="\#(style)" x1="\#(first)" x2="\#(last)" y1="\#(y)" y2="\#(y)"/>"#)
+            guard style == Inspection.RoleName.leader.rawValue else { return }
             elements.append(#"<text x="\#(first)" y="\#(y - 8)">\#(term)</text>"#)
         }
         for event in events where event.peer == index {
-            let next = event.look(after: look)
+            let next = event.look(after: style)
             let nextTerm = event.state?.inspection.term ?? term
-            guard next != look || nextTerm != term else { continue }
+            guard next != style || nextTerm != term else { continue }
             finish(at: event.time)
             start = event.time
-            look = next
+            style = next
             term = nextTerm
         }
         finish(at: end)
@@ -57,7 +58,8 @@ extension Recording {
 }
 
 extension Recording.Event {
-    /// The CSS class of the peer's line after this event; `nil` while its process is dead.
+    /// Returns the CSS class of the peer's timeline after this event, or `nil` if its daemon is
+    /// down.
     fileprivate func look(after before: String?) -> String? {
         switch cause {
         case .world(.killed), .world(.lostPower), .world(.diskFailed): nil

@@ -1,10 +1,13 @@
 internal import Raft
 
-// A recording for beginners: only what Figure 2 of the paper has.
+// A plain recording is meant for beginners, and contains only what Figure 2 of the Raft paper
+// describes.
 extension Recording {
-    /// The same run from a moment on, without probes, pre-votes and leases.
+    /// Returns a simplified copy of this recording that begins at `start` and omits probes,
+    /// pre-votes and leases.
     ///
-    /// Nothing is added or moved. A pre-vote remains as the pause between a timeout and its election.
+    /// No event is added or moved. A pre-vote remains visible only as the delay between a timeout
+    /// and the election that follows it.
     func plain(from start: TrueTime, hasTimers: Bool) -> Recording {
         let shown = datagrams.indices.filter {
             datagrams[$0].isPlain && datagrams[$0].departure > start
@@ -16,17 +19,17 @@ extension Recording {
             let last = events.last { $0.peer == peer && $0.time <= start && $0.state != nil }
             return Event(time: start, peer: peer, cause: .input(.beginning), state: last?.state)
         }
-        var places: [Int: Int] = [:]
-        for (place, event) in events.enumerated() where event.time > start {
+        var newIndices: [Int: Int] = [:]
+        for (index, event) in events.enumerated() where event.time > start {
             guard let event = event.plain(reading: shown, hasTimers: hasTimers) else { continue }
-            places[place] = plain.events.count
+            newIndices[index] = plain.events.count
             plain.events.append(event)
         }
-        for place in plain.events.indices { plain.events[place].state?.simplify(hasTimers) }
+        for index in plain.events.indices { plain.events[index].state?.simplify(hasTimers) }
         plain.datagrams = shown.map { number in
             var datagram = datagrams[number]
-            datagram.cause = datagram.cause.flatMap { places[$0] }
-            datagram.reading = datagram.reading.flatMap { places[$0] }
+            datagram.cause = datagram.cause.flatMap { newIndices[$0] }
+            datagram.reading = datagram.reading.flatMap { newIndices[$0] }
             return datagram
         }
         return plain
@@ -39,22 +42,29 @@ extension Recording.Event {
         .leadershipLost, .following, .termAdvanced, .committed,
     ]
 
-    /// The event in a recording that has only these datagrams; `nil` if it is left out.
+    /// Returns this event as it appears in a simplified recording, which keeps only the datagrams
+    /// with the indices in `shown`.
+    ///
+    /// The result is `nil` if the event was caused by a datagram that is not kept.
     fileprivate func plain(reading shown: [Int], hasTimers: Bool) -> Recording.Event? {
         var event = self
         event.observations.removeAll { !Self.plainKinds.contains($0.kind) }
-        if says(.electionStarted) || says(.preVoteStarted) && hasTimers {
+        let showsPreVoteAsTimeout = says(.preVoteStarted) && hasTimers
+        if says(.electionStarted) || showsPreVoteAsTimeout {
             event.cause = .input(.timeout)
         } else if case .datagram(let number) = cause {
-            guard let place = shown.firstIndex(of: number) else { return nil }
-            event.cause = .datagram(place)
+            guard let index = shown.firstIndex(of: number) else { return nil }
+            event.cause = .datagram(index)
         }
         return event
     }
 }
 
 extension Recording.State {
-    /// Drops the lease, the pre-votes, and the timer of a peer that is asking for votes.
+    /// Removes the details that a beginner does not need: the lease, the pre-votes, and the
+    /// election timer of a peer that is collecting votes.
+    ///
+    /// If `hasTimer` is false, the election timer is always removed.
     fileprivate mutating func simplify(_ hasTimer: Bool) {
         if !hasTimer || votes != nil { electionDeadline = nil }
         if inspection.role != .candidate { votes = nil }
@@ -63,10 +73,11 @@ extension Recording.State {
 }
 
 extension Recording.Datagram {
-    /// Whether it is a call of this name, or its reply.
+    /// Returns whether this datagram is a request or a reply of the RPC with this name.
     func isOf(_ rpc: String) -> Bool { content.contains(#""rpc":"\#(rpc)""#) }
 
     fileprivate var isPlain: Bool {
-        isOf("AppendEntries") || isOf("RequestVote") && !content.contains(#""preVote":true"#)
+        if isOf("AppendEntries") { return true }
+        return isOf("RequestVote") && !content.contains(#""preVote":true"#)
     }
 }

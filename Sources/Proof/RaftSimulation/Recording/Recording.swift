@@ -1,14 +1,19 @@
 internal import Raft
 
-/// A complete run, for playback on the page.
+/// A complete record of a simulated run, which a web page can play back.
 ///
-/// It has every step with its cause, and every datagram with the steps that sent and read it.
+/// A recording consists of two lists that refer to each other by index. `events` has every step of
+/// a peer with its cause and the resulting state, as well as external events such as crashes.
+/// `datagrams` has every datagram with the events that sent and read it. The page can therefore
+/// trace any decision back to the messages that led to it.
 ///
-/// ``json`` encodes it for the page; <doc:Recordings> describes the format.
+/// A `Recorder` builds the recording if ``Settings/recordsDatagrams`` is set. `raftsim --page` and
+/// the lessons use ``json``, whose format <doc:Recordings> describes, and `raftsim --svg` uses
+/// ``svgImage``.
 package struct Recording: Hashable, Sendable {
     var title: String
 
-    /// The command that reproduces the run, if any.
+    /// The command line that reproduces the run, or `nil` if none is known.
     package var command: String?
 
     let peers: [NodeID]
@@ -17,61 +22,73 @@ package struct Recording: Hashable, Sendable {
 
     var begin = TrueTime.zero, end = TrueTime.zero
 
-    /// Whether it has only what a beginner needs; see ``plain(from:hasTimers:)``.
+    /// Whether the recording has been simplified for beginners by `plain(from:hasTimers:)`.
     var isPlain = false
 
-    /// The commands of the log in words, by their indices; empty if the page shows their terms.
+    /// A description of each command in the log, such as `x=1`, in log order.
+    ///
+    /// If this is empty, the page shows the terms of the entries instead.
     var commands: [String] = []
 
-    /// All events, in order.
+    /// All events of the run, in chronological order.
     var events: [Event] = []
 
-    /// All datagrams, in the order sent.
+    /// All datagrams of the run, in the order in which they were sent.
     var datagrams: [Datagram] = []
 
+    /// A step of a peer, or an external event that affects a peer or the network.
     struct Event: Hashable, Sendable {
         let time: TrueTime
 
-        /// The index of the affected peer; `nil` for the network.
+        /// The index of the affected peer, or `nil` if the event affects the network.
         let peer: Int?
 
         var cause: Cause
 
         var observations: [Observation] = []
 
-        /// The peer's state afterwards; `nil` if unchanged.
+        /// The peer's state after the event, or `nil` if the event did not change it.
         var state: State?
     }
 
-    /// Why something happened.
+    /// The reason why a recorded event happened.
     enum Cause: Hashable, Sendable {
-        /// A datagram or a refusal was read.
+        /// The peer read the datagram, or the host's refusal notice, at this index in
+        /// `Recording.datagrams`.
         case datagram(Int)
         /// The peer took a step for another reason, such as its clock or a proposal.
         case input(Kind)
+        /// An external event, such as a crash, affected the peer or the network.
         case world(WorldEvent)
     }
 
-    /// A peer's state, with its deadlines in true time.
+    /// A peer's state at one moment, with its deadlines converted from its own clock to true
+    /// simulation time.
     struct State: Hashable, Sendable {
         let inspection: Inspection
         var votes: Inspection.Votes?
         var electionDeadline: TrueTime?
         var lease: Range<TrueTime>?
 
-        /// The keys and values of its store in words, if a script has looked at them.
+        /// The contents of the peer's store as text, such as `x=1, y=2`.
+        ///
+        /// This is `nil` unless a script has recorded the contents.
         var store: String?
 
-        /// Whether the service runs beside it; `nil` if it never has.
+        /// Whether the service is running on the peer's machine, or `nil` if it has never run
+        /// there.
         var runsCommand: Bool?
     }
 
-    /// One datagram; a duplicate is recorded separately.
+    /// A datagram between two peers.
+    ///
+    /// A duplicate is recorded as a separate datagram.
     struct Datagram: Hashable, Sendable {
-        /// The content of a notice that no process listens at the destination.
+        /// The content that represents a host's notice that no process listens at a datagram's
+        /// destination.
         static let refusal = #"{"rpc":"refused"}"#
 
-        /// The indices of the two peers.
+        /// The machine indices of the sending and the receiving peer.
         let sender, receiver: Int
 
         /// The JSON object that goes over the wire.
@@ -79,16 +96,19 @@ package struct Recording: Hashable, Sendable {
 
         let departure: TrueTime
 
-        /// The event that sent it.
+        /// The index of the event that sent the datagram, or `nil` if the recording has no such
+        /// event.
         var cause: Int?
 
-        /// When it reaches its host; `nil` if the network loses it.
+        /// The time at which the datagram reaches the receiver's host, or `nil` if the network
+        /// loses it.
         let arrival: TrueTime?
 
-        /// Whether it is lost because the link is cut, rather than by accident.
+        /// Whether the datagram is lost because its link is cut, and not by random packet loss.
         let isCut: Bool
 
-        /// The event in which it was read, if it was.
+        /// The index of the event in which the receiver read the datagram, or `nil` if it was never
+        /// read.
         var reading: Int?
     }
 
@@ -100,7 +120,7 @@ package struct Recording: Hashable, Sendable {
 }
 
 extension SimulatedCluster {
-    /// The whole run so far; `nil` if recording is off.
+    /// The recording of the run so far, or `nil` if the settings do not enable recording.
     package var recording: Recording? {
         guard var recording = trace.recorder?.recording else { return nil }
         recording.end = now
@@ -109,10 +129,13 @@ extension SimulatedCluster {
 }
 
 extension Recording.Cause {
-    /// The kind of a cause, by the name that the page uses.
+    /// The kind of cause of a recorded event, whose raw value is the name that the web page uses.
     enum Kind: String, Hashable, Sendable, CaseIterable {
-        case datagram, clock, transfer, proposal, told
-        /// Only in a plain recording: its first states, and an election timer that runs out.
+        case datagram, clock, transfer, proposal
+        /// An input to a peer that is not a datagram, a timer, a transfer request or a proposal.
+        case told
+        /// These two kinds occur only in simplified recordings, where they mark the peers' initial
+        /// states and the expiry of an election timer.
         case beginning, timeout
         case started, killed, lostPower, paused, resumed, wiped, diskFailed
         case linkFault, partition, linksCut, linksMended

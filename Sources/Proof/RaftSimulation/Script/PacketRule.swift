@@ -1,6 +1,6 @@
 internal import Raft
 
-/// A kind of message that a script can intercept.
+/// A kind of Raft message that a scripted test can intercept.
 enum DatagramKind: Sendable {
     case vote, preVote, voteReply, heartbeat, timeoutNow
 
@@ -15,16 +15,17 @@ enum DatagramKind: Sendable {
     }
 }
 
-/// The fault that a script applies to a datagram.
+/// The fault that a scripted test applies to an intercepted datagram.
 enum PacketFate: Sendable {
     case isLost
-    /// It takes that much longer.
+    /// The datagram is delayed by this additional time.
     case isLate(by: Duration)
-    /// It arrives this many times, a tenth of a millisecond apart.
+    /// The datagram arrives this many times, a tenth of a millisecond apart.
     case arrives(times: Int64)
 }
 
-/// A datagram that a script intercepts, and its fate.
+/// An instruction from a scripted test to apply a fault to the next datagram of one kind between
+/// two peers.
 struct PacketRule: Sendable {
     let kind: DatagramKind
     let sender, receiver: Int
@@ -32,11 +33,12 @@ struct PacketRule: Sendable {
 }
 
 extension SimulatedNetwork {
-    /// Applies the first matching rule to a datagram's arrival times.
-    mutating func applyRules(to flight: Flight, _ times: [TrueTime]) -> [TrueTime] {
+    /// Returns a packet's arrival times after applying the first rule that matches it, and removes
+    /// that rule.
+    mutating func applyRules(to packet: Flight, _ times: [TrueTime]) -> [TrueTime] {
         let index = rules.firstIndex { rule in
-            rule.sender == flight.sender && rule.receiver == flight.receiver
-                && flight.envelope.map { rule.kind.includes($0.message) } == true
+            rule.sender == packet.sender && rule.receiver == packet.receiver
+                && packet.envelope.map { rule.kind.includes($0.message) } == true
         }
         guard let index else { return times }
         switch rules.remove(at: index).fate {

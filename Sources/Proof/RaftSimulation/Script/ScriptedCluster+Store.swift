@@ -4,18 +4,20 @@ internal import RaftStore
 internal import RaftService
 
 extension ScriptedCluster {
-    /// Makes a peer's service write a key, using the token that the service was started with.
+    /// Makes the service on `peer` write a key to the store on `leader`, with the fencing token
+    /// that the service was started with.
     ///
-    /// The store takes two milliseconds to decide. The way to another machine takes longer.
+    /// The write takes two milliseconds to be decided, plus six in each direction if it goes to
+    /// another machine.
     mutating func put(
         _ value: String, at key: String, token: UInt64, from peer: Int, to leader: Int
     ) {
-        let question = #""args":{"term":\#(token),"key":"\#(key)","value":"\#(value)"}"#
+        let arguments = #""args":{"term":\#(token),"key":"\#(key)","value":"\#(value)"}"#
         if peer != leader {
-            let words = "'s service sends a write with token \(token)"
-            cluster.record(.told(.write, words), at: index(peer))
+            let text = "'s service sends a write with token \(token)"
+            cluster.record(.told(.write, text), at: index(peer))
         }
-        let call = send(question, from: peer, to: leader)
+        let call = send(arguments, from: peer, to: leader)
         cluster.trace.recorder?.noteReading(of: call)
         set(key, to: value, at: leader, token: Term(token))
         run(for: .milliseconds(2))
@@ -31,7 +33,7 @@ extension ScriptedCluster {
         _ = send(#""reply":\#(object)"#, from: leader, to: peer)
     }
 
-    /// A client asks a peer to change a key.
+    /// Proposes a change of a key at a peer, with `token` as the fencing token unless it is `nil`.
     mutating func set(_ key: String, to value: String, at peer: Int, token: Term? = nil) {
         guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
         let request = StoreTransaction(term: token, changes: [.put(name, value: Array(value.utf8))])
@@ -39,7 +41,8 @@ extension ScriptedCluster {
         cluster.take(.command(command, ticket: cluster.proposals), at: index(peer))
     }
 
-    /// Runs for a while, and records in each millisecond what the peers have applied.
+    /// Runs the cluster for this many milliseconds, and records the contents of each peer's store
+    /// once per millisecond.
     mutating func watchStores(forMilliseconds count: Int) {
         for _ in 0..<count {
             run(for: .microseconds(700))
@@ -47,16 +50,16 @@ extension ScriptedCluster {
                 let store = replay(at: peer).store
                 let pairs = store.keys().map { words(for: $0, store.entries[$0]?.value ?? []) }
                 guard !pairs.isEmpty else { continue }
-                let place = index(peer)
+                let peerIndex = index(peer)
                 let now = cluster.now
                 cluster.trace.recorder?.note(
-                    store: pairs.joined(separator: ", "), of: place, at: now)
+                    store: pairs.joined(separator: ", "), of: peerIndex, at: now)
             }
             run(for: .microseconds(300))
         }
     }
 
-    /// The first change of each entry in a peer's log, in words.
+    /// Returns a description, such as `x=1`, of the first change in each entry of a peer's log.
     func commands(of peer: Int) -> [String] {
         node(peer).log.entries.map { entry in
             guard case .put(let key, let value)? = entry.request?.changes.first else { return "" }
@@ -68,9 +71,11 @@ extension ScriptedCluster {
         "\(key)=\(String(decoding: value, as: UTF8.self))"
     }
 
-    /// Records a call to another machine, waits for it to arrive, and returns its datagram number.
+    /// Records a store request or reply between two machines, and runs the cluster until it has
+    /// arrived.
     ///
-    /// It is slower than the peers' datagrams, so that it stands apart from them in the picture.
+    /// The message is slower than the peers' datagrams, so that it stands out in the picture. The
+    /// result is its index in the recording, or `nil` if sender and receiver are the same.
     private mutating func send(_ content: String, from sender: Int, to receiver: Int) -> Int? {
         guard sender != receiver else { return nil }
         let now = cluster.now
@@ -83,7 +88,8 @@ extension ScriptedCluster {
         return call
     }
 
-    /// The store after the entries that a peer has applied, and the outcome of the last one.
+    /// Rebuilds a peer's store from the log entries that the peer has applied, and returns it with
+    /// the outcome of the last transaction.
     private func replay(at peer: Int) -> (store: Store, outcome: StoreOutcome?) {
         let applied = cluster.peers[index(peer)].server.peer.machine?.ledger?.last ?? 0
         var store = Store()
@@ -96,6 +102,8 @@ extension ScriptedCluster {
 }
 
 extension LogEntry {
-    /// The request that follows the kind of the entry and the number of its proposal.
+    /// The store transaction in this entry's command, or `nil` if there is none.
+    ///
+    /// It follows one byte for the kind of entry and four bytes for the proposal number.
     fileprivate var request: StoreTransaction? { StoreTransaction(Array(command.dropFirst(5))) }
 }

@@ -2,9 +2,14 @@ internal import Raft
 internal import RaftServer
 internal import RaftWire
 
-/// A cluster in which only scripted faults happen, and every datagram takes one millisecond.
+/// A simulated cluster in which only scripted faults happen, and every datagram takes one
+/// millisecond.
 ///
-/// Each peer has its own fixed election timeout, so the run is predictable:
+/// Tests and lessons use this type to play through one exact sequence of events. A script
+/// alternates between injecting events and calling `run(for:)`, and then compares `story` with the
+/// expected trace. The same safety checks run as in a random simulation.
+///
+/// Unless a seed is given, each peer has its own fixed election timeout, so the run is predictable:
 ///
 /// ```swift
 /// var cluster = ScriptedCluster(timeouts: [300, 400, 500])   // peer 1 leads term 1
@@ -12,15 +17,20 @@ internal import RaftWire
 /// cluster.run(for: .milliseconds(200))
 /// #expect(cluster.story == "…")
 /// ```
+///
+/// Unlike those of `SimulatedCluster`, the methods of this type identify peers by their ids, which
+/// begin at 1.
 struct ScriptedCluster: Sendable {
-    /// The cluster; all peers' clocks show true time.
+    /// The underlying simulation, in which all peers' clocks show the true time.
     var cluster: SimulatedCluster
 
+    /// The number of trace lines that the script has already read or skipped.
     private var told = 0
 
-    /// A cluster whose peers have these election timeouts, in milliseconds.
+    /// Creates a cluster with one peer for each of these election timeouts, which are in
+    /// milliseconds.
     ///
-    /// It has elected its first peer, unless it `isNew`.
+    /// Unless `isNew` is true, the cluster has already elected peer 1 when the initializer returns.
     init(timeouts: [Int], isProbing: Bool = true, isNew: Bool = false, seed: UInt64? = nil) {
         self.init(peers: timeouts.count, seed: seed) { settings in
             settings.timings = timeouts.map { timeout in
@@ -33,7 +43,9 @@ struct ScriptedCluster: Sendable {
         told = cluster.trace.lines.count
     }
 
-    /// A new cluster on the scripted network; without a seed, the nodes' timeouts are fixed.
+    /// Creates a new cluster whose settings `configure` can adjust.
+    ///
+    /// If `seed` is `nil`, the nodes' timeouts are fixed instead of random.
     init(peers: Int, seed: UInt64?, _ configure: (inout Settings) -> Void) {
         var settings = Settings(peers: peers, seed: seed ?? 0)
         settings.latency = 1_000...1_000
@@ -47,11 +59,14 @@ struct ScriptedCluster: Sendable {
         cluster.isFaulty = false
     }
 
-    /// The events since the last read, one per line, with their times in whole milliseconds.
+    /// The trace since the script last read it, with one event per line and times in whole
+    /// milliseconds.
     var story: String {
         mutating get { tell(withDetails: false) }
     }
 
+    /// Returns the trace since the script last read it, optionally including the debug-level
+    /// events.
     mutating func tell(withDetails: Bool) -> String {
         let new = cluster.trace.lines.dropFirst(told)
         told = cluster.trace.lines.count
@@ -62,7 +77,7 @@ struct ScriptedCluster: Sendable {
 
     func node(_ peer: Int) -> RaftNode { cluster.peers[index(peer)].node }
 
-    /// The index of the peer with this id.
+    /// Returns the machine index of the peer with this id.
     func index(_ peer: Int) -> Int { id(peer).index }
 
     private func id(_ peer: Int) -> NodeID { NodeID(UInt64(peer)) }
@@ -73,35 +88,36 @@ struct ScriptedCluster: Sendable {
 // MARK: Scripted events
 
 extension ScriptedCluster {
-    /// A process dies; its host refuses datagrams for it.
+    /// Kills a peer's daemon, after which its host refuses datagrams for it.
     mutating func kill(_ peer: Int) { cluster.crash(index(peer), .process) }
 
-    /// A host loses power and no longer responds.
+    /// Cuts the power of a peer's machine, which then no longer responds at all.
     mutating func powerOff(_ peer: Int) { cluster.crash(index(peer), .host) }
 
-    /// A process that is down starts again, with its disk.
+    /// Restarts a daemon that is down, with the state that is on its disk.
     mutating func start(_ peer: Int) { cluster.start(index(peer)) }
 
-    /// A process that is down gets an empty disk.
+    /// Gives a peer whose daemon is down an empty disk.
     mutating func wipe(_ peer: Int) { cluster.replaceDisk(of: index(peer)) }
 
-    /// A process is stopped for a while, and then reads what has come in.
+    /// Suspends a peer's daemon for a while, after which it reads the datagrams that have piled up.
     mutating func stop(_ peer: Int, for span: Duration) {
         cluster.pause(index(peer), for: span.microseconds)
     }
 
-    /// A whole machine freezes for a while, including the guard and the service.
+    /// Freezes a peer's whole machine for a while, including the guard process and the service.
     mutating func freeze(_ peer: Int, for span: Duration) {
         stop(peer, for: span)
         _ = cluster.stopGuard(of: index(peer), for: span.microseconds)
     }
 
-    /// The next flush of a peer's disk takes this long; the process waits for it.
+    /// Makes the next flush of a peer's disk take this long, which delays everything that has to
+    /// wait for the flush.
     mutating func stallDisk(of peer: Int, for span: Duration) {
         cluster.peers[index(peer)].nextFlush = span.microseconds
     }
 
-    /// Two peers no longer hear each other.
+    /// Cuts the link between two peers in both directions.
     mutating func cut(_ one: Int, _ other: Int) { cut([(one, other), (other, one)]) }
 
     mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
@@ -115,7 +131,8 @@ extension ScriptedCluster {
         cluster.trace.recorder?.note(.linksMended, to: nil, at: cluster.now)
     }
 
-    /// Only these pairs hear each other.
+    /// Leaves only the given pairs of peers connected, in both directions, and cuts all other
+    /// links.
     mutating func connectOnly(_ open: [(Int, Int)]) {
         heal()
         cut(pairs.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
@@ -134,7 +151,7 @@ extension ScriptedCluster {
 
     mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
 
-    /// A peer is asked not to stand for election for a while; it still votes.
+    /// Keeps a peer from starting elections for a while, although it can still vote.
     mutating func coolDown(_ peer: Int, for span: Duration) {
         cluster.take(.event(.electionCooldown(for: span)), at: index(peer))
     }
@@ -147,17 +164,18 @@ extension ScriptedCluster {
         deliver(.requestVoteReply(reply), from: other, to: peer)
     }
 
-    /// Somebody asks a peer to hand over.
+    /// Asks a peer to hand over the leadership to `target` or, if `target` is `nil`, to a follower
+    /// of its choice.
     mutating func transfer(from peer: Int, to target: Int? = nil) {
         cluster.ask(.transfer(to: target.map(id)), at: index(peer))
     }
 
-    /// Notifies a peer that another peer refused its datagram, whether or not that is true.
+    /// Tells `peer` that the host of `other` has refused a datagram, whether or not that is true.
     mutating func refuse(_ peer: Int, at other: Int) {
         cluster.take(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
     }
 
-    /// Sets the fate of the next datagram of this kind from one peer to another.
+    /// Applies a fault to the next datagram of this kind from `sender` to `receiver`.
     mutating func next(
         _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: PacketFate
     ) {
