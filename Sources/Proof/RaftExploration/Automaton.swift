@@ -1,28 +1,48 @@
 import Raft
 
-/// The peers' behaviour in numeric form: the state index after minimization.
+/// The behaviour of every peer as a finite automaton, whose states and messages are small integers.
+///
+/// Each integer stands for a class of equivalent states or messages (see `StateMinimization`). The
+/// search of the whole cluster only looks up transitions in these tables, and never runs a
+/// `RaftNode`.
 struct Automaton {
-    /// One transition.
+    /// A transition of one peer in the automaton, with the event that causes it and its result.
     struct Move {
-        /// The message that it receives, if any.
+        /// The message that the peer receives in this transition, given as the number of its
+        /// equivalence class.
+        ///
+        /// This is `nil` if the transition needs no message, as with a timeout or a crash.
         let trigger: Int?
+        /// Whether the peer crashes and restarts from its disk, which counts against the limit of
+        /// crashes.
         let isCrash: Bool
+        /// Whether the peer restarts with an empty disk, which counts against the limit of lost
+        /// disks.
         let isWipe: Bool
+        /// The peer's next state, the messages that the peer sends, and the rules that it breaks.
         let edge: StateIndex.Edge
     }
 
     let minimization: StateMinimization
 
-    /// What the cluster-wide checks see of each class of states.
+    /// For each class of equivalent peer states, the facts that the cluster-wide safety checks
+    /// need, such as the term and whether the peer leads.
     private(set) var views: [PeerState.View] = []
 
-    /// The receiver of each class of messages.
+    /// For each class of equivalent messages, the index of the peer that receives them.
     private(set) var receiver: [Int]
 
-    /// The steps that change the peer, or that are bounded in number.
+    /// For each class of equivalent peer states, the transitions that the search must try one at a
+    /// time.
+    ///
+    /// These are the transitions that change the peer's state or break a rule, as well as crashes
+    /// and lost disks, whose number is limited.
     private(set) var moves: [[Move]] = []
 
-    /// The steps that only send messages, and can repeat without limit.
+    /// For each class of equivalent peer states, the transitions that only send messages and leave
+    /// the state unchanged.
+    ///
+    /// They can be repeated without limit, so the search takes all of them at once.
     private(set) var replies: [[Move]] = []
 
     init(_ minimization: StateMinimization) {
@@ -31,11 +51,13 @@ struct Automaton {
         for (number, message) in minimization.stateIndex.messages.enumerated() {
             receiver[minimization.messages[number]] = message.to.index
         }
-        // Classes are numbered in the order of their first states, which represent them.
-        for (state, own) in minimization.states.enumerated() where own == views.count {
+        // Classes are numbered in the order in which their first states appear, and the first state
+        // of each class represents the class.
+        for (state, stateClass) in minimization.states.enumerated() where stateClass == views.count
+        {
             let all = steps(of: state)
             let isReply = { (move: Move) in
-                move.edge.target == own && move.edge.violations.isEmpty && !move.isCrash
+                move.edge.target == stateClass && move.edge.violations.isEmpty && !move.isCrash
                     && !move.isWipe
             }
             views.append(minimization.stateIndex.states[state].view)
@@ -44,6 +66,8 @@ struct Automaton {
         }
     }
 
+    /// Returns every transition from the given peer state, expressed in classes of states and
+    /// messages.
     private func steps(of state: Int) -> [Move] {
         let stateIndex = minimization.stateIndex
         let id = stateIndex.states[state].node.id
@@ -51,14 +75,14 @@ struct Automaton {
         let inbox = stateIndex.inboxes[id.index]
         var triggers: Set<Int> = []
         return stateIndex.rows[state].indices.flatMap { column -> [Move] in
-            let index = column - actions.count
-            let trigger = index < 0 ? nil : minimization.messages[inbox[index]]
-            // Messages of one class have the same effect, so one of them is enough.
+            let inboxIndex = column - actions.count
+            let trigger = inboxIndex < 0 ? nil : minimization.messages[inbox[inboxIndex]]
+            // All messages of a class have the same effect, so only the first one is needed.
             if let trigger, !triggers.insert(trigger).inserted { return [] }
             return minimization.edges(state, column).map { edge in
                 Move(
-                    trigger: trigger, isCrash: index < 0 && actions[column] == .crash,
-                    isWipe: index < 0 && actions[column] == .wipe, edge: edge)
+                    trigger: trigger, isCrash: inboxIndex < 0 && actions[column] == .crash,
+                    isWipe: inboxIndex < 0 && actions[column] == .wipe, edge: edge)
             }
         }
     }

@@ -1,25 +1,36 @@
-/// A state of the whole cluster.
+/// One state of the whole cluster, which consists of each peer's state, the messages in the
+/// network, and as much of the past as the safety checks need.
 struct Cluster: Equatable {
-    /// The maximum number of entries that can be recorded.
+    /// The largest number of committed entries that a cluster state keeps track of.
     static let mostEntries = 4
 
-    /// The class of each peer's state.
+    /// The state of each peer, given as the number of its equivalence class (see
+    /// `StateMinimization`).
     var states: [Int]
 
-    /// A bit set of the sent messages that can still have an effect.
+    /// The messages that have been sent and can still have an effect, with one bit for each message
+    /// class.
     ///
-    /// Delivery does not consume a message: it can arrive at any time, repeatedly, or never.
+    /// Delivering a message does not remove it from this set. That is how the explorer models a
+    /// network in which a message can arrive at any time, several times, or never.
     var messages: [UInt64]
 
-    /// The leader of each term, in four bits: the peer's index plus one, or 0 for none.
+    /// The leader of each term, packed into four bits per term.
+    ///
+    /// Each field holds the leader's index plus one, or 0 if no leader is recorded for the term.
     var leaders: UInt64 = 0
 
-    /// The committed entries, in eight bits each: the entry's term and the committing leader's
-    /// term, or 0 if uncommitted.
+    /// The committed log entries, packed into eight bits per log index.
+    ///
+    /// The upper four bits hold the entry's term, and the lower four bits hold the term of the
+    /// leader that committed the entry. A field is 0 if no entry is committed at that index.
     var committed: UInt64 = 0
 
-    /// How many crashes there were, and how many disks were lost.
-    var crashes = 0, wipes = 0
+    /// The number of times that a peer has crashed on the way to this state.
+    var crashes = 0
+
+    /// The number of times that a peer has lost its disk on the way to this state.
+    var wipes = 0
 
     init(states: [Int], messageClasses: Int) {
         self.states = states
@@ -28,7 +39,7 @@ struct Cluster: Equatable {
 
     func has(_ message: Int) -> Bool { messages[message >> 6] >> UInt64(message & 63) & 1 == 1 }
 
-    /// Adds a message, and returns whether it is new.
+    /// Adds a message to the network, and returns `false` if the message was already there.
     mutating func add(_ message: Int) -> Bool {
         guard !has(message) else { return false }
         messages[message >> 6] |= 1 << UInt64(message & 63)
@@ -49,27 +60,33 @@ struct Cluster: Equatable {
         }
     }
 
-    /// The index of the peer that led a term.
+    /// Returns the index of the peer that led the given term, or `nil` if no leader is recorded for
+    /// that term.
     func leader(of term: Int) -> Int? {
         let entry = Int(leaders >> UInt64(4 * (term - 1)) & 15)
         return entry == 0 ? nil : entry - 1
     }
 
-    /// The terms of a committed entry and of the leader that committed it.
+    /// Returns the term of the committed entry at a log index, and the term of the leader that
+    /// committed it.
+    ///
+    /// The result is `nil` if no entry is committed at that index.
     func committed(at index: Int) -> (term: Int, leader: Int)? {
         let entry = Int(committed >> UInt64(8 * (index - 1)) & 255)
         return entry == 0 ? nil : (entry >> 4, entry & 15)
     }
 
-    /// Records that an entry is committed, unless that is already recorded.
+    /// Records that the entry at a log index is committed, unless a commit is already recorded for
+    /// that index.
     mutating func noteCommitted(_ index: Int, term: Int, by leader: Int) {
         guard committed(at: index) == nil else { return }
         committed |= UInt64(term << 4 | leader) << UInt64(8 * (index - 1))
     }
 
-    /// Sets or clears the leader of a term.
+    /// Records which peer led the given term, or forgets the term's leader if `peer` is `nil`.
     mutating func setLeader(of term: Int, to peer: Int?) {
         let shift = UInt64(4 * (term - 1))
-        leaders = leaders & ~(15 << shift) | UInt64(peer.map { $0 + 1 } ?? 0) << shift
+        let field = UInt64(peer.map { $0 + 1 } ?? 0)
+        leaders = (leaders & ~(15 << shift)) | (field << shift)
     }
 }

@@ -1,12 +1,14 @@
 import Raft
 
 extension Explorer {
-    /// A path from the initial state to a violation, with the fewest steps that change a peer.
+    /// A sequence of events that leads from the initial state of the cluster to a safety violation.
+    ///
+    /// No other path to a violation has fewer steps that change the state of a peer.
     package struct Counterexample: Hashable, Sendable {
-        /// One line for each step, in the words of the daemon's log.
+        /// A description of each step, worded like the log messages of `raftd`.
         package let lines: [String]
 
-        /// The violations of the last step.
+        /// A description of each safety rule that the last step breaks.
         package let violations: [String]
 
         init(to state: Int, in search: Search) {
@@ -18,7 +20,10 @@ extension Explorer {
     }
 }
 
-/// Replays a path with real nodes and real messages.
+/// Replays a counterexample with real nodes and real messages, in order to describe its steps.
+///
+/// The search knows states and messages only by their class numbers, which mean nothing to a
+/// reader.
 private struct Replay {
     private let relation: TransitionRelation
     private let minimization: StateMinimization
@@ -31,13 +36,14 @@ private struct Replay {
         peers = minimization.stateIndex.generator.newPeers
     }
 
-    /// Takes a step, and describes it in one line: the event, and the peer's reaction.
+    /// Performs one step of the path, and returns a line that describes the event and the peer's
+    /// reaction to it.
     mutating func perform(_ step: CounterexamplePath.Step) -> String {
         let state = peers[step.peer]
         let generator = minimization.stateIndex.generator
-        let datings = generator.timeAbstraction.datings(of: state.node)
+        let variants = generator.timeAbstraction.datings(of: state.node)
         for action in actions(for: step.move, in: state) {
-            for outcome in generator.outcomes(of: action, to: state, datedAs: datings)
+            for outcome in generator.outcomes(of: action, to: state, datedAs: variants)
             where edge(to: outcome) == step.move.edge {
                 peers[step.peer] = outcome.state
                 sent += outcome.messages
@@ -47,7 +53,8 @@ private struct Replay {
         preconditionFailure("every state can take the steps of its class")
     }
 
-    /// The concrete actions that a move could stand for.
+    /// Returns the concrete actions that a transition of the automaton could stand for in the given
+    /// state.
     private func actions(for move: Automaton.Move, in state: PeerState) -> [Action] {
         guard let trigger = move.trigger else {
             return minimization.stateIndex.generator.actions(of: state.node.id).filter {
@@ -55,13 +62,15 @@ private struct Replay {
             }
         }
         return sent.filter { message in
-            guard message.to == state.node.id, let own = minimization.class(of: state),
-                let number = minimization.class(of: message)
+            guard message.to == state.node.id, let stateClass = minimization.class(of: state),
+                let messageClass = minimization.class(of: message)
             else { return false }
-            return relation.kept(number, by: own) == trigger
+            return relation.kept(messageClass, by: stateClass) == trigger
         }.map { .receive($0) }
     }
 
+    /// Translates a concrete outcome into classes of states and messages, or returns `nil` if the
+    /// resulting state is unknown.
     private func edge(to outcome: Outcome) -> StateIndex.Edge? {
         guard let target = minimization.class(of: outcome.state) else { return nil }
         let messages = Set(outcome.messages.compactMap(minimization.class)).sorted()
@@ -94,7 +103,8 @@ extension Outcome {
         }
         if action == .wipe { results.append("starts again") }
         if action == .proposal { results.append("appends \(state.node.log.last)") }
-        // Most replies are not logged, but they can be the point of a counterexample.
+        // The node does not log most of its replies, but a reply can be the key step of a
+        // counterexample.
         if results.isEmpty { results = messages.map { "sends peer \($0.to) its \($0.summary)" } }
         if let record = state.node.record {
             let halves = record.phase == .joint ? [record.ids, record.nextIDs] : [record.ids]

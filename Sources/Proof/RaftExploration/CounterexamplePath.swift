@@ -1,16 +1,21 @@
-/// The path to a violation, with only the replies that it needs.
+/// Reconstructs the steps that lead to a violation, and leaves out the replies that play no part in
+/// it.
 ///
-/// The search sends every reply as early as possible; this path omits the unused ones.
+/// The search sends every possible reply as early as it can. Most of those replies are never
+/// received on the path, and listing them would only distract the reader.
 struct CounterexamplePath {
-    /// One step of one peer.
+    /// One transition of one peer on the way to the violation.
     struct Step {
         let peer: Int
         let move: Automaton.Move
 
-        /// The step that sent the message that this step receives.
+        /// The position in `steps` of the step that sent the message that this step receives.
+        ///
+        /// This is `nil` if this step receives no message.
         let cause: Int?
 
-        /// Whether the path needs it even if no later step does.
+        /// Whether the step belongs in the counterexample even if no later step receives one of its
+        /// messages.
         var isNeeded: Bool
     }
 
@@ -18,10 +23,10 @@ struct CounterexamplePath {
     private var cluster: Cluster
     private var steps: [Step] = []
 
-    /// The violations of the last step.
+    /// A description of each safety rule that the last step breaks.
     private(set) var violations: [String] = []
 
-    /// For each message in flight, the step that sent it.
+    /// For each message class in the network, the position in `steps` of the step that sent it.
     private var origins: [Int: Int] = [:]
 
     init(to state: Int, in search: Search) {
@@ -35,7 +40,9 @@ struct CounterexamplePath {
         }
     }
 
-    /// The steps to be taken, in order.
+    /// The steps to show in the counterexample, in order.
+    ///
+    /// A reply is included only if a later step that is itself included receives the reply.
     var story: [Step] {
         var steps = steps
         for step in steps.indices.reversed() where steps[step].isNeeded {
@@ -44,7 +51,8 @@ struct CounterexamplePath {
         return steps.filter(\.isNeeded)
     }
 
-    /// Takes the step that leads to this state.
+    /// Finds the transition that leads from the current cluster state to `next`, and appends it to
+    /// the path.
     private mutating func advance(to next: Cluster) {
         let step = relation.moves(in: cluster).first { peer, move in
             move.edge.violations.isEmpty && relation.after(move, of: peer, in: cluster) == next
@@ -52,10 +60,10 @@ struct CounterexamplePath {
         guard let step else { preconditionFailure("each state is a step from its parent") }
         note(step.move, of: step.peer, isNeeded: true)
         cluster = next
-        let kept = origins.compactMap { message, origin in
+        let remaining = origins.compactMap { message, origin in
             relation.kept(message, in: next).map { ($0, origin) }
         }
-        origins = Dictionary(kept, uniquingKeysWith: min)
+        origins = Dictionary(remaining, uniquingKeysWith: min)
         attribute(step.move.edge.messages)
         giveReplies()
     }
@@ -65,20 +73,25 @@ struct CounterexamplePath {
         steps.append(Step(peer: peer, move: move, cause: cause, isNeeded: isNeeded))
     }
 
-    /// Attributes these messages to the last step, and returns whether any of them is new.
+    /// Records that the latest step has sent the given messages, and returns whether any of them is
+    /// new to the network.
     @discardableResult
     private mutating func attribute(_ messages: [Int]) -> Bool {
         var isNew = false
         for message in messages {
-            guard let kept = relation.kept(message, in: cluster), origins[kept] == nil else {
+            guard let representative = relation.kept(message, in: cluster),
+                origins[representative] == nil
+            else {
                 continue
             }
-            origins[kept] = steps.count - 1
+            origins[representative] = steps.count - 1
             isNew = true
         }
         return isNew
     }
 
+    /// Appends an optional step for each reply that adds a new message to the network, until no
+    /// such reply is left.
     private mutating func giveReplies() {
         var isComplete = false
         while !isComplete {
@@ -93,6 +106,8 @@ struct CounterexamplePath {
         }
     }
 
+    /// Returns whether a peer can send the reply now, which is the case unless the message that it
+    /// answers is missing from the network.
     private func canGive(_ reply: Automaton.Move) -> Bool {
         reply.trigger.map { origins[$0] != nil } ?? true
     }

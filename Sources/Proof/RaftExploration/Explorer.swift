@@ -1,106 +1,153 @@
-/// Takes a cluster through every order of events within some bounds, and checks every step.
+/// A model checker that takes a small cluster through every possible order of events, and checks
+/// the safety of every step.
 ///
-/// The transition function is the shipped `RaftNode`. The module's page describes what
-/// is explored, how time is abstracted and what the bounds leave out.
+/// `raftsim explore` calls ``explore(_:of:while:)`` with some ``Bounds``. The explorer runs the
+/// same `RaftNode` as `raftd` does, so there is no separate model that could differ from the code.
+/// It works in four stages:
+///
+/// 1. `PeerStateGraph` finds every state of a single peer and every message. It uses
+///    `SuccessorGenerator` to run the node, and `TimeAbstraction` to keep the number of states
+///    finite.
+/// 2. `StateMinimization` merges the states and messages that behave identically, and
+///    `PeerAutomaton` stores the result as tables of integers.
+/// 3. `TransitionRelation` combines the peers and the network into a `ClusterState`, and checks the
+///    rules that involve more than one peer.
+/// 4. `BreadthFirstSearch` visits every reachable cluster state. If a step breaks a rule, the
+///    result is a ``Counterexample``.
+///
+/// The search itself never runs the node, which is why it can visit millions of states. The
+/// module's documentation page describes what is explored, how time is abstracted, and what the
+/// bounds leave out.
 package enum Explorer {
-    /// How far the exploration goes.
+    /// The limits of an exploration, such as the number of peers and terms, and the kinds of events
+    /// that it includes.
     package struct Bounds: Hashable, Sendable {
-        /// The number of peers, 1 to 7; ids start at 1.
+        /// The number of peers, from 1 to 7.
+        ///
+        /// Peer ids start at 1.
         package var peers = 3
 
-        /// The highest term, 1 to 12: steps that would lead beyond it are not taken.
+        /// The highest term that a peer may reach, from 1 to 12.
+        ///
+        /// The explorer skips any step that would lead to a higher term.
         package var terms = 2
 
-        /// The total number of crashes with a restart from the saved state, 0 to 15.
+        /// How many times peers may crash and restart from their saved state, from 0 to 15 for the
+        /// whole cluster.
         package var crashes = 0
 
-        /// The total number of restarts with an empty disk, 0 or 1.
+        /// How many times a peer may restart with an empty disk, either 0 or 1 for the whole
+        /// cluster.
         package var wipes = 0
 
-        /// The maximum length of a log, 0 to 4; a leader with a full log accepts no commands.
+        /// The maximum number of entries in a log, from 0 to 4.
+        ///
+        /// A leader whose log is full is given no more commands.
         package var entries = 0
 
-        /// Whether followers probe a late leader, and hear of refused connections.
+        /// Whether followers probe a leader whose heartbeat is late, and whether peers are notified
+        /// of refused connections.
         package var isProbing = false
 
-        /// Whether leaders may be asked, at any time, to hand over to any follower.
+        /// Whether a leader may be asked at any time to transfer its leadership to any follower.
         package var transfersLeadership = false
 
-        /// Whether the peers start with empty disks, and have to find out that the cluster is new;
-        /// otherwise they may vote from the beginning.
+        /// Whether the peers start with empty disks, and must find out that the cluster is new
+        /// before they may vote.
+        ///
+        /// If this is `false`, the peers may vote from the beginning.
         package var startsFresh = false
 
-        /// Whether peers take snapshots, at any time.
+        /// Whether a peer may take a snapshot at any time.
         package var takesSnapshots = false
 
-        /// The change of the members; `nil` if they are fixed.
+        /// The membership change to explore, or `nil` if the membership is fixed.
         ///
-        /// Only `.disk` has a wipe, and needs one.
+        /// The `.disk` replacement requires `wipes` to be 1, and the `.peer` replacement requires
+        /// it to be 0.
         package var replacement: Replacement?
 
-        /// Whether each instant gets its own date even if a shared date would do.
+        /// Whether to let similar timers expire independently, instead of all at the same time.
         ///
-        /// This is slower, and reaches the same number of states.
+        /// This is slower and reaches the same number of states. Tests use it to confirm that
+        /// expiring the timers together hides no state.
         package var isThorough = false
 
+        /// The default bounds, which allow three peers and two terms, without crashes or log
+        /// entries.
         package static let standard = Bounds()
     }
 
-    /// How far an exploration has come.
+    /// Counters that show how much of the state space an exploration has covered so far.
     package struct Progress: Hashable, Sendable {
-        /// States of the cluster that were reached.
+        /// The number of distinct cluster states that have been reached.
         package var states = 0
 
-        /// Steps that were taken from those states, whether they led to a new state or not.
+        /// The number of transitions that have been tried, including those that led to a state that
+        /// was already known.
         package var transitions = 0
 
-        /// The number of steps needed to reach the farthest of these states.
+        /// The current depth of the breadth-first search, counted in steps from the initial state.
         package var depth = 0
 
-        /// States that were reached but not yet expanded.
+        /// The number of states that have been reached, but whose transitions have not been tried
+        /// yet.
         package var waiting = 0
     }
 
-    /// Why an exploration ended.
+    /// The reason why an exploration ended.
     package enum End: Hashable, Sendable {
-        /// All states within the bounds were reached, without a violation.
+        /// Every state within the bounds was visited, and no step broke a safety rule.
         case exhausted
-        /// The caller stopped it.
+        /// The caller stopped the exploration before it had visited every state.
         case stopped
-        /// A violation was found; this is a shortest path to it.
+        /// A step broke a safety rule, and the counterexample is a shortest path to that step.
         case violation(Counterexample)
     }
 
+    /// The result of an exploration, with statistics about the size of the state space.
     package struct Report: Hashable, Sendable {
         package var end = End.stopped
         package var progress = Progress()
 
-        /// The states of single peers, and the classes of those that no event distinguishes.
-        package var peerStates, stateClasses: Int
+        /// The number of distinct states of individual peers, before equivalent states are merged.
+        package var peerStates: Int
 
-        /// The messages that peers can send, and the classes of those that no peer distinguishes.
-        package var messages, messageClasses: Int
+        /// The number of peer states that remain after merging those that no event distinguishes.
+        package var stateClasses: Int
+
+        /// The number of distinct messages that peers can send, before equivalent messages are
+        /// merged.
+        package var messages: Int
+
+        /// The number of messages that remain after merging those that no peer distinguishes.
+        package var messageClasses: Int
     }
 
-    /// Explores every order of events within the bounds, up to the first violation.
+    /// Explores every order of events within the bounds, and stops at the first violation.
     ///
-    /// `mayGoOn` is called periodically with the progress; `false` stops the exploration.
+    /// The explorer calls `shouldContinue` periodically with its progress, and stops early if the
+    /// closure returns `false`.
     package static func explore(
         _ bounds: Bounds, of transition: Transition = .shipped,
-        while mayGoOn: (Progress) -> Bool = { _ in true }
+        while shouldContinue: (Progress) -> Bool = { _ in true }
     ) -> Report {
-        precondition(1...7 ~= bounds.peers && 1...12 ~= bounds.terms, "1 to 7 peers, 1 to 12 terms")
-        precondition(0...15 ~= bounds.crashes && 0...1 ~= bounds.wipes, "15 crashes, one lost disk")
+        precondition(1...7 ~= bounds.peers, "1 to 7 peers, 1 to 12 terms")
+        precondition(1...12 ~= bounds.terms, "1 to 7 peers, 1 to 12 terms")
+        precondition(0...15 ~= bounds.crashes, "15 crashes, one lost disk")
+        precondition(0...1 ~= bounds.wipes, "15 crashes, one lost disk")
         precondition(0...Cluster.mostEntries ~= bounds.entries, "0 to 4 entries")
-        let stateIndex = StateIndex(SuccessorGenerator(bounds, transition)) { mayGoOn(Progress()) }
-        let states = stateIndex.states.count
-        let messages = stateIndex.messages.count
+        let graph = StateIndex(SuccessorGenerator(bounds, transition)) {
+            shouldContinue(Progress())
+        }
+        let states = graph.states.count
+        let messages = graph.messages.count
         var report = Report(
             peerStates: states, stateClasses: states, messages: messages, messageClasses: messages)
-        guard stateIndex.isComplete else { return report }
-        let minimization = StateMinimization(stateIndex)
+        guard graph.isComplete else { return report }
+        let minimization = StateMinimization(graph)
         var search = Search(TransitionRelation(Automaton(minimization), bounds))
-        report.end = search.run(while: mayGoOn)
+        report.end = search.run(while: shouldContinue)
         report.progress = search.progress
         report.stateClasses = minimization.stateClasses
         report.messageClasses = minimization.messageClasses

@@ -1,13 +1,22 @@
-/// Finds the in-flight messages that are redundant, given their receiver's state.
+/// Determines which messages in the network are redundant, given the current state of their
+/// receiver.
 ///
-/// Two messages are equivalent in a state if they have the same effect there and in every state
-/// reachable from it. A message without any effect is dropped, and only one of several
-/// equivalent messages is kept.
+/// Two messages are equivalent in a state if they have the same effect in that state and in every
+/// state that is reachable from it. The search keeps only one of several equivalent messages, and
+/// drops a message that can never have an effect again. This merges cluster states that differ only
+/// in such leftovers.
+///
+/// It is not enough to look at the current state. Suppose that peer 2 has granted peer 1 a pre-vote
+/// for term 2, and that peer 1 has since heard from the leader of term 1 again. Peer 1 ignores the
+/// grant now, but it may ask for pre-votes for term 2 again later, when the grant could count.
+/// Dropping the grant would hide those executions from the search.
 struct MessageSubsumption {
-    /// Stands for no message.
+    /// The value in `representatives` that marks a message that can be dropped, because it can
+    /// never have an effect.
     static let nothing = -1
 
-    /// By state class and message class, the representative message to keep.
+    /// The message to keep in place of each message, indexed first by the receiver's state class
+    /// and then by the message class.
     private(set) var kept: [[Int]]
 
     init(_ automaton: Automaton) {
@@ -17,14 +26,15 @@ struct MessageSubsumption {
             let effects = Dictionary(grouping: moves, by: \.trigger).mapValues { $0.map(\.edge) }
             return Self.group(for: state, automaton, dropping: []) { effects[$0] ?? [] }
         }
-        // Split the groups whose messages differ in a successor state, until none does.
+        // Split each group whose messages have different effects in a successor state, and repeat
+        // until no group changes.
         var isStable = false
         while !isStable {
             isStable = true
             for state in kept.indices.reversed() {
                 let rows = ([state] + successors[state]).map { kept[$0] }
-                let none = rows.map { _ in Self.nothing }
-                kept[state] = Self.group(for: state, automaton, dropping: none) { message in
+                let noEffect = rows.map { _ in Self.nothing }
+                kept[state] = Self.group(for: state, automaton, dropping: noEffect) { message in
                     rows.map { $0[message] }
                 }
                 if kept[state] != rows[0] { isStable = false }
@@ -32,16 +42,21 @@ struct MessageSubsumption {
         }
     }
 
-    /// Maps each message to a state's peer to the first message with the same effect.
+    /// Maps each message that is addressed to the peer in `state` to the first message that has the
+    /// same effect.
+    ///
+    /// A message whose effect equals `noEffect` maps to `dropped`. A message to any other peer maps
+    /// to itself.
     private static func group<Effect: Hashable>(
-        for state: Int, _ automaton: Automaton, dropping none: Effect, by effect: (Int) -> Effect
+        for state: Int, _ automaton: Automaton, dropping noEffect: Effect,
+        by effect: (Int) -> Effect
     ) -> [Int] {
-        var first = [none: nothing]
+        var firstWithEffect = [noEffect: nothing]
         return automaton.receiver.enumerated().map { message, receiver in
             guard receiver == automaton.views[state].owner else { return message }
             let effect = effect(message)
-            if let known = first[effect] { return known }
-            first[effect] = message
+            if let known = firstWithEffect[effect] { return known }
+            firstWithEffect[effect] = message
             return message
         }
     }

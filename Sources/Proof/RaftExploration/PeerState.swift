@@ -1,27 +1,40 @@
 import Raft
 
-/// One peer as the explorer keeps it: the node without dates, and what is on its disk.
+/// The state of one peer in the explorer, which consists of its `RaftNode` with all times erased
+/// and the contents of its disk.
 struct PeerState: Hashable {
     var node: RaftNode
 
-    /// The saved state; the explorer trusts the disk, not the node.
+    /// Everything that the peer has saved.
+    ///
+    /// After a crash, the peer restarts from this value, and not from what its node claims to have
+    /// saved.
     var disk: Disk
 
-    /// A vote that the node has forgotten, until its term is over.
+    /// A vote that the peer has cast but no longer remembers, for example because it lost its disk.
+    ///
+    /// The explorer keeps the vote until the peer has moved past the vote's term, in order to
+    /// detect a second vote in that term. This is `nil` if the peer has not forgotten a vote.
     var forgottenVote: Vote?
 
-    /// How many disks the peer has lost.
+    /// The number of times that the peer has lost its disk.
     var incarnation = 0
 
-    /// What the cluster-wide checks see of a state.
+    /// The facts about a peer's state that the cluster-wide safety checks need.
+    ///
+    /// Two states with different views are never merged.
     struct View: Hashable {
         let owner, term, commitIndex: Int
         let leads: Bool
 
-        /// The owner, or the next number for its new disk if disks have ids.
+        /// The identity of this peer in the check that each term has only one leader.
+        ///
+        /// This is normally the same as `peerIndex`. If the cluster has a membership record, a
+        /// replacement disk counts as a different voter, and gets the next higher number.
         let machine: Int
 
-        /// The terms of all entries for a leader, otherwise of the committed ones.
+        /// The term of each entry in the log if the peer is a leader, and otherwise the term of
+        /// each committed entry.
         let entryTerms: [Int]
     }
 
@@ -34,7 +47,9 @@ struct PeerState: Hashable {
     }
 }
 
-/// A peer's saved state; each write is atomic.
+/// The data that a peer has saved, which survives a crash.
+///
+/// The explorer treats every write as atomic.
 struct Disk: Hashable {
     var state = DurableState.empty
     var snapshot: Snapshot?
@@ -48,14 +63,19 @@ struct Disk: Hashable {
     }
 }
 
+/// A vote that a peer has cast for a candidate in a term.
 struct Vote: Hashable {
     let term: Term
     let candidate: NodeID
 }
 
+/// A message that one peer has sent to another, and that the network may deliver at any time.
 struct InFlightMessage: Hashable {
+    /// The payload of a message between two peers.
     enum Content: Hashable {
+        /// A Raft request or reply, with the sender's membership header if the sender has one.
         case rpc(Message, Standing?)
+        /// A copy of a membership record that a leader has written.
         case record(MembershipRecord)
     }
 
@@ -63,32 +83,37 @@ struct InFlightMessage: Hashable {
     let to: NodeID
     let content: Content
 
-    /// The incarnation of the peer that sent the request; a reply belongs to the same incarnation.
+    /// The number of disks that the requesting peer had lost when it sent the request.
+    ///
+    /// A reply carries the same value as the request that it answers. That is how the explorer
+    /// recognizes a reply to a request that was sent before the peer lost its disk.
     let incarnation: Int
 }
 
-/// An event that can happen to a peer.
+/// An event that the explorer can apply to a peer.
 enum Action: Hashable {
-    /// Its clock advances, possibly past one or more deadlines.
+    /// The peer's clock advances, possibly past one or more deadlines.
     case clock
-    /// It crashes and starts again.
+    /// The peer crashes, and restarts from the data on its disk.
     case crash
-    /// It crashes, and starts again with an empty disk.
+    /// The peer crashes, and restarts with an empty disk.
     case wipe
-    /// A datagram is refused.
+    /// The peer learns that a datagram to the given peer was refused.
     case refusal(by: NodeID)
-    /// It is given a command, if it leads.
+    /// A client proposes a command, which the peer appends to its log if it is the leader.
     case proposal
-    /// Its state machine delivers a snapshot as of the last committed entry.
+    /// The peer's state machine delivers a snapshot that ends at the last committed entry.
     case snapshot
-    /// It is asked to hand over.
+    /// The peer is asked to transfer its leadership to the given peer.
     case transfer(to: NodeID)
-    /// It is ordered to write a record, if it leads.
+    /// The peer is asked to write a membership record, which it can do only if it is the leader.
     case write
-    /// A message arrives.
+    /// The peer receives a message from another peer.
     case receive(InFlightMessage)
 }
 
+/// One possible result of applying an action to a peer, which consists of the peer's new state, the
+/// messages that it sends, what it logs, and the rules that it breaks.
 struct Outcome {
     var state: PeerState
     var messages: [InFlightMessage] = []
@@ -97,13 +122,16 @@ struct Outcome {
 }
 
 extension NodeID {
-    /// The peer's index; ids count from 1.
+    /// The zero-based position of this peer in the explorer's arrays, which is one less than its
+    /// id.
     var index: Int { Int(number) - 1 }
 }
 
-// The explorer's state machine is the list of the applied entries' terms.
+// In the explorer, the state of the replicated state machine is simply a list of the terms of the
+// applied entries.
 extension RaftNode {
-    /// The terms of all entries, including those in the snapshot.
+    /// The term of every entry from index 1 onwards, including the entries that the snapshot has
+    /// replaced.
     fileprivate var terms: [Int] {
         (snapshot?.data.prefix(Int(log.base.index.number)) ?? []).map { Int($0) }
             + log.entries.map { Int($0.term.number) }
@@ -111,6 +139,8 @@ extension RaftNode {
 
     fileprivate var committedTerms: [Int] { Array(terms.prefix(Int(commitIndex.number))) }
 
+    /// A snapshot that ends at the commit index, and whose data is the term of each committed
+    /// entry.
     var snapshotOfTerms: Snapshot {
         let position = LogPosition(term: log.term(at: commitIndex) ?? .zero, index: commitIndex)
         return Snapshot(last: position, data: committedTerms.map { UInt8($0) })

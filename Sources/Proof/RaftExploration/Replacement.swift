@@ -1,27 +1,33 @@
 import Raft
 
 extension Explorer {
-    /// The change of the members that every leader may drive, at any time.
+    /// A membership change to explore, which any leader may try to advance at any time.
     package enum Replacement: String, Hashable, Sendable, CaseIterable {
-        /// The last peer joins, and the first one leaves.
+        /// The peer with the highest id joins the cluster, and peer 1 leaves it.
         case peer
-        /// The last peer loses its disk, and a new disk gets its vote.
+        /// The peer with the highest id loses its disk, and its new disk replaces the old one as a
+        /// voter.
         case disk
     }
 }
 
 extension Explorer.Replacement {
+    /// Returns the id of the disk that a peer has after it has lost `incarnation` disks.
     static func disk(of id: NodeID, incarnation: Int) -> UInt64 {
         id.number + 100 * UInt64(incarnation)
     }
 
-    /// The record that all these peers begin with.
+    /// Returns the membership record that all peers start with.
     func firstRecord(among ids: [NodeID]) -> MembershipRecord {
         let members = ids.dropLast(self == .peer ? 1 : 0).map(Self.member)
         return MembershipRecord(history: 1, version: .init(.zero, 1), members: members)
     }
 
-    /// The records that a leader is ordered to write; only the node decides whether it is too early.
+    /// Returns every membership record that a leader may be asked to write when its current record
+    /// is `record`.
+    ///
+    /// The explorer makes these requests at every moment, so only the node's own rules prevent a
+    /// record from being written too early.
     func records(after record: MembershipRecord, last: NodeID) -> [MembershipRecord] {
         guard record.phase == .settled else {
             return [record, record.settled(keepingNew: true), record.settled(keepingNew: false)]

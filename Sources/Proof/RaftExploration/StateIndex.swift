@@ -1,11 +1,17 @@
 import Raft
 
-/// All states of a single peer, all messages, and the effect of each message in each state.
+/// Every state of each individual peer, every message, and the effect that each action or message
+/// has in each state.
 ///
-/// Each state is tried with every message that any peer can send. This over-approximates: some
-/// combinations never occur, but none is missing.
+/// Each state is tried with every message that any peer can ever send to it. This is an
+/// over-approximation, because some of those combinations never occur in a real cluster, but no
+/// real combination is missing.
 struct StateIndex {
-    /// One possible result of an action, as numbers of states and messages or of their classes.
+    /// One possible result of an action, given as the next state, the messages that are sent, and
+    /// the rules that are broken.
+    ///
+    /// In this graph, the integers identify individual states and messages. After minimization,
+    /// they identify classes of states and messages.
     struct Edge: Hashable, Comparable {
         let target: Int
         let messages: [Int]
@@ -24,57 +30,70 @@ struct StateIndex {
     private(set) var knownStates = Interning<PeerState>()
     private(set) var knownMessages = Interning<InFlightMessage>()
 
-    /// The messages to each peer, in the order of their discovery.
+    /// For each peer, the numbers of all messages that are addressed to it, in the order of their
+    /// discovery.
     private(set) var inboxes: [[Int]]
 
-    /// For each state, the edges of each action: first those without a message, then the inbox.
+    /// The possible results of each action in each state, indexed first by the state and then by a
+    /// column.
+    ///
+    /// The first columns are the actions that need no message. They are followed by one column for
+    /// each message in the peer's inbox.
     private(set) var rows: [[[Edge]]] = []
 
-    /// Whether everything was tried; `false` if the caller stopped early.
+    /// Whether every action has been tried in every state.
+    ///
+    /// This is `false` if the caller stopped the exploration early.
     private(set) var isComplete = false
 
-    init(_ generator: SuccessorGenerator, while mayGoOn: () -> Bool) {
+    init(_ generator: SuccessorGenerator, while shouldContinue: () -> Bool) {
         self.generator = generator
         inboxes = generator.membership.members.map { _ in [] }
         for peer in generator.newPeers { _ = number(of: peer) }
-        complete(while: mayGoOn)
+        complete(while: shouldContinue)
     }
 
     var states: [PeerState] { knownStates.values }
 
     var messages: [InFlightMessage] { knownMessages.values }
 
-    /// Tries every action in every state until nothing new appears.
-    private mutating func complete(while mayGoOn: () -> Bool) {
+    /// Tries every action in every state, and repeats this until no new state or message appears.
+    private mutating func complete(while shouldContinue: () -> Bool) {
         while !isComplete {
             isComplete = true
             var state = 0
             while state < states.count {
                 if complete(state) { isComplete = false }
-                guard mayGoOn() else { return isComplete = false }
+                guard shouldContinue() else {
+                    isComplete = false
+                    return
+                }
                 state += 1
             }
         }
     }
 
-    /// Tries a state's untried actions, and returns whether there were any.
+    /// Tries the actions and messages that have not yet been tried in the given state, and returns
+    /// whether there were any.
     private mutating func complete(_ number: Int) -> Bool {
         let state = states[number]
         let actions = generator.actions(of: state.node.id)
         let inbox = inboxes[state.node.id.index]
-        let known = rows[number].count
-        guard known < actions.count + inbox.count else { return false }
-        let datings = generator.timeAbstraction.datings(of: state.node)
-        for column in known..<(actions.count + inbox.count) {
+        let triedCount = rows[number].count
+        guard triedCount < actions.count + inbox.count else { return false }
+        let variants = generator.timeAbstraction.datings(of: state.node)
+        for column in triedCount..<(actions.count + inbox.count) {
             let action =
                 column < actions.count
                 ? actions[column] : .receive(messages[inbox[column - actions.count]])
-            let outcomes = generator.outcomes(of: action, to: state, datedAs: datings)
+            let outcomes = generator.outcomes(of: action, to: state, datedAs: variants)
             rows[number].append(edges(outcomes))
         }
         return true
     }
 
+    /// Converts outcomes into sorted edges without duplicates, and numbers any states and messages
+    /// that are new.
     private mutating func edges(_ outcomes: [Outcome]) -> [Edge] {
         let edges = outcomes.map { outcome in
             Edge(
@@ -85,12 +104,14 @@ struct StateIndex {
         return Set(edges).sorted()
     }
 
+    /// Returns the number of a peer state, and adds an empty row for the state if it is new.
     private mutating func number(of state: PeerState) -> Int {
         let number = knownStates.number(of: state)
         if number == rows.count { rows.append([]) }
         return number
     }
 
+    /// Returns the number of a message, and adds the message to its receiver's inbox if it is new.
     private mutating func number(of message: InFlightMessage) -> Int {
         let known = messages.count
         let number = knownMessages.number(of: message)
@@ -99,13 +120,15 @@ struct StateIndex {
     }
 }
 
-/// Gives each different value a number, in the order of their first appearance.
+/// A table that assigns consecutive numbers to distinct values, in the order in which the values
+/// first appear.
 struct Interning<Value: Hashable> {
-    /// The different values, by their numbers.
+    /// The distinct values, each at the index that equals its number.
     private(set) var values: [Value] = []
 
     private(set) var numbers: [Value: Int] = [:]
 
+    /// Returns the number of a value, and assigns the next free number if the value is new.
     mutating func number(of value: Value) -> Int {
         if let known = numbers[value] { return known }
         numbers[value] = values.count

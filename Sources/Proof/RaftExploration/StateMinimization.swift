@@ -1,18 +1,24 @@
 import Raft
 
-/// Merges peer states that no event distinguishes, and messages that no peer distinguishes.
+/// Groups peer states into classes that no event can distinguish, and messages into classes that no
+/// peer can distinguish.
 ///
-/// The initial classes separate only what the cluster-wide checks look at. Classes are then
-/// split until all members of a class lead to the same classes, which gives the coarsest such
-/// partition. It is computed from the state index, so it holds for every variant of the
-/// algorithm.
+/// At first, states are separated only by what the cluster-wide checks look at (`PeerState.View`),
+/// and messages only by their receiver. Classes are then split until all members of a class lead to
+/// the same classes, which gives the coarsest partition with that property. The partition is
+/// computed from the `PeerStateGraph` alone and makes no assumptions about Raft, so it is valid for
+/// every variant of the algorithm.
+///
+/// For example, suppose that peer 2 is a follower in term 1, and has voted for peer 1 in one state
+/// and for nobody in another. The two states have the same view, so they start in the same class. A
+/// vote request from peer 3 can be granted only in the second state, so the class is split.
 struct StateMinimization {
     let stateIndex: StateIndex
 
-    /// The class of each state.
+    /// The class of each peer state, indexed by the state's number in the graph.
     private(set) var states: [Int]
 
-    /// The class of each message.
+    /// The class of each message, indexed by the message's number in the graph.
     private(set) var messages: [Int]
 
     private(set) var stateClasses = 0
@@ -34,9 +40,13 @@ struct StateMinimization {
         stateIndex.knownMessages.numbers[message].map { messages[$0] }
     }
 
-    /// The possible results of an action in a state, as classes, omitting no-ops.
+    /// Returns the possible results of an action in a state, expressed in classes of states and
+    /// messages.
+    ///
+    /// `column` selects the action, as in `PeerStateGraph.rows`. Results in which the peer stays in
+    /// its class, sends nothing and breaks no rule are left out.
     func edges(_ state: Int, _ column: Int) -> [StateIndex.Edge] {
-        let own = states[state]
+        let ownClass = states[state]
         let edges = stateIndex.rows[state][column].map { edge in
             StateIndex.Edge(
                 target: states[edge.target],
@@ -44,11 +54,12 @@ struct StateMinimization {
                 violations: edge.violations)
         }
         return Set(edges)
-            .filter { $0.target != own || !$0.messages.isEmpty || !$0.violations.isEmpty }
+            .filter { $0.target != ownClass || !$0.messages.isEmpty || !$0.violations.isEmpty }
             .sorted()
     }
 
-    /// Splits classes whose members lead to different classes; returns whether any was split.
+    /// Splits every class whose members lead to different classes, and returns whether any class
+    /// was split.
     private mutating func refine() -> Bool {
         var rows = Interning<[StateIndex.Edge]>()
         let columns = stateIndex.rows.indices.map { state in

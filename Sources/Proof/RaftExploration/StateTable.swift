@@ -1,6 +1,8 @@
-/// All states of the cluster that were reached, each with the one it was first reached from.
+/// A compact hash set of all cluster states that the search has reached, which also records the
+/// state from which each was first reached.
 ///
-/// The table stores packed states, not fingerprints, so distinct states are never confused.
+/// The table stores complete states in a packed form instead of fingerprints, so a hash collision
+/// can never make the search skip a state.
 struct StateTable {
     private let peers: Int
     private let stride: Int
@@ -8,9 +10,10 @@ struct StateTable {
     private var words: [UInt64] = []
     private var parents: [UInt32] = []
 
-    /// The hash slots: a state's number plus one, or 0 if free.
+    /// The slots of the open-addressing hash table, each of which holds a state's number plus one,
+    /// or 0 if it is free.
     ///
-    /// At most half of them are in use.
+    /// The table grows so that at most half of the slots are in use.
     private var slots: [UInt32] = Array(repeating: 0, count: 1 << 12)
 
     init(like cluster: Cluster) {
@@ -23,7 +26,7 @@ struct StateTable {
 
     func parent(of number: Int) -> Int { Int(parents[number]) }
 
-    /// Adds a state, and returns whether it is new.
+    /// Adds a cluster state to the table, and returns `false` if the state was already there.
     mutating func insert(_ cluster: Cluster, parent: Int) -> Bool {
         let packed = pack(cluster)
         let slot = slot(for: packed[...])
@@ -66,7 +69,8 @@ struct StateTable {
         words[(number * stride)..<((number + 1) * stride)]
     }
 
-    /// The slot that has this state, or the free slot where it belongs.
+    /// Returns the slot that refers to the given packed state, or the free slot where that state
+    /// would be inserted.
     private func slot(for state: ArraySlice<UInt64>) -> Int {
         var slot = Int(hash(state)) & (slots.count - 1)
         while slots[slot] != 0, packed(Int(slots[slot]) - 1) != state {

@@ -1,7 +1,10 @@
 import Raft
 import RaftWire
 
-/// Applies actions to one peer, and enumerates their possible outcomes.
+/// Runs the real `RaftNode` to find every possible outcome of an action on a single peer.
+///
+/// This type plays the part of the server around the node. It saves each change at once, collects
+/// the messages that the node sends, and checks the rules that concern only one peer.
 struct SuccessorGenerator {
     let membership: Membership
     let timing: Timing
@@ -17,17 +20,19 @@ struct SuccessorGenerator {
         self.transition = transition
     }
 
-    /// The peers before they have ever run.
+    /// The state of each peer when it starts for the first time.
     var newPeers: [PeerState] {
         membership.members.map { startAnew($0, isEmpty: bounds.startsFresh, incarnation: 0) }
     }
 
     private var lastPeer: NodeID { NodeID(UInt64(bounds.peers)) }
 
-    /// The actions that need no message.
+    /// Returns the actions that can happen to a peer without the arrival of a message, such as a
+    /// timeout or a crash.
     func actions(of id: NodeID) -> [Action] {
         let others = membership.members.filter { $0 != id }
-        let mayBeWiped = bounds.wipes > 0 && (bounds.replacement == nil || id == lastPeer)
+        let isEligibleForWipe = bounds.replacement == nil || id == lastPeer
+        let mayBeWiped = bounds.wipes > 0 && isEligibleForWipe
         let choices: [(isOn: Bool, actions: [Action])] = [
             (bounds.crashes > 0, [.crash]), (mayBeWiped, [.wipe]),
             (bounds.entries > 0, [.proposal]),
@@ -38,11 +43,15 @@ struct SuccessorGenerator {
         return [.clock] + choices.filter(\.isOn).flatMap(\.actions)
     }
 
-    /// All outcomes of an action within the bounds, except no-ops.
-    func outcomes(of action: Action, to state: PeerState, datedAs datings: [RaftNode]) -> [Outcome]
+    /// Returns every outcome that an action can have on a peer, except those that change nothing or
+    /// exceed the bounds.
+    ///
+    /// `variants` holds the peer's node with every relevant combination of times (see
+    /// `TimeAbstraction`).
+    func outcomes(of action: Action, to state: PeerState, datedAs variants: [RaftNode]) -> [Outcome]
     {
         func steps(_ input: Input, answering request: InFlightMessage? = nil) -> [Outcome] {
-            datings.compactMap { step(state, $0, input, answering: request) }
+            variants.compactMap { step(state, $0, input, answering: request) }
         }
         switch action {
         case .clock: return steps(.event(.clockAdvanced))
@@ -71,25 +80,34 @@ struct SuccessorGenerator {
         }
     }
 
+    /// An input to a `RaftNode`, which is either an ordinary event or a request that concerns the
+    /// membership.
     private enum Input {
         case event(Event, Standing? = nil)
         case order(Reconfiguration)
     }
 
+    /// Passes an input to the matching entry point of the algorithm that is being explored.
     private func give(_ input: Input, to node: inout RaftNode) -> Output {
         let now = TimeAbstraction.now
         return switch input {
         case .event(.received(let message, let peer, let sequence), let standing?):
             transition.receive(&node, message, peer, standing, sequence, now)
         case .event(let event, _): transition.handle(&node, event, now)
-        case .order(let order): transition.reconfigure(&node, order, now)
+        case .order(let request): transition.reconfigure(&node, request, now)
         }
     }
 
+    /// Delivers an input to a peer's node, saves whatever the node asks to save, and checks the
+    /// invariants.
+    ///
+    /// `timedNode` is the node of `state` with one combination of times filled in. The result is
+    /// `nil` if the step changes nothing, or if it leads to a term beyond the bounds.
     private func step(
-        _ state: PeerState, _ dated: RaftNode, _ input: Input, answering request: InFlightMessage?
+        _ state: PeerState, _ timedNode: RaftNode, _ input: Input,
+        answering request: InFlightMessage?
     ) -> Outcome? {
-        var node = dated
+        var node = timedNode
         var disk = state.disk
         var observations: [Observation] = []
         var envelopes: [Envelope] = []
@@ -107,16 +125,17 @@ struct SuccessorGenerator {
                 disk.record = record
                 inputs.append(.order(.saved(record)))
             }
-            // As its server does: a leader begins its term with an entry, if any log has one.
+            // Like the real server, make a new leader begin its term with an entry of its own,
+            // unless all logs are empty.
             if inputs.isEmpty, node.lacksOwnEntry, hasRoom(in: node) {
                 inputs.append(.event(.proposed(command: [])))
             }
         }
         guard node.durable.term.number <= UInt64(bounds.terms) else { return nil }
-        if envelopes.isEmpty, disk == state.disk, node == dated { return nil }
+        if envelopes.isEmpty, disk == state.disk, node == timedNode { return nil }
         var invariants = Invariants()
         if case .event(let event, _) = input {
-            invariants.check(from: dated, to: node, by: event, at: TimeAbstraction.now)
+            invariants.check(from: timedNode, to: node, by: event, at: TimeAbstraction.now)
         }
         invariants.check(node)
         for envelope in envelopes { invariants.check(envelope, from: node) }
@@ -129,7 +148,8 @@ struct SuccessorGenerator {
                     incarnation: $0.message.isReply ? request?.incarnation ?? 0 : state.incarnation)
             },
             observations: observations, violations: invariants.broken)
-        // The writer's copy may arrive at any time, so it stands for those that others pass on.
+        // Real peers also forward records to each other. The writer's own message can arrive at any
+        // time, so it stands in for the forwarded copies.
         if case .order(.write) = input, let record = node.record {
             outcome.messages += membership.members.filter { $0 != node.id }.map {
                 InFlightMessage(from: node.id, to: $0, content: .record(record), incarnation: 0)
@@ -143,6 +163,7 @@ struct SuccessorGenerator {
         node.log.last.index.number < UInt64(bounds.entries)
     }
 
+    /// Returns the state of a peer that has just started from the given disk.
     private func start(_ id: NodeID, _ disk: Disk, incarnation: Int) -> PeerState {
         var chance = Explorer.ConstantChance()
         let now = TimeAbstraction.now
@@ -157,7 +178,10 @@ struct SuccessorGenerator {
         return PeerState(node: timeAbstraction.undated(node), disk: disk, incarnation: incarnation)
     }
 
-    /// Starts a peer on a new disk; with a record, it has saved the first one and heard the others.
+    /// Returns the state of a peer that has just started on a new disk.
+    ///
+    /// If a membership change is being explored, the peer has already saved the first membership
+    /// record, and knows the ids of the other peers' original disks.
     private func startAnew(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
         let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
         guard let record = bounds.replacement?.firstRecord(among: membership.members) else {
@@ -165,12 +189,15 @@ struct SuccessorGenerator {
         }
         var state = start(id, Disk(state: voter, record: record), incarnation: incarnation)
         for peer in membership.members where peer != id {
-            let disk = Explorer.Replacement.disk(of: peer, incarnation: 0)
-            _ = give(.order(.met(peer, disk: disk)), to: &state.node)
+            let diskID = Explorer.Replacement.disk(of: peer, incarnation: 0)
+            _ = give(.order(.met(peer, disk: diskID)), to: &state.node)
         }
         return state
     }
 
+    /// Crashes a peer and restarts it from its disk.
+    ///
+    /// The outcome includes the messages that other peers can receive despite the crash.
     private func restart(_ state: PeerState) -> Outcome {
         var outcome = Outcome(
             state: start(state.node.id, state.disk, incarnation: state.incarnation),
@@ -179,29 +206,32 @@ struct SuccessorGenerator {
         return outcome
     }
 
-    /// Restarts a peer with an empty disk.
+    /// Crashes a peer and restarts it with an empty disk.
     ///
-    /// Only a lost vote for another peer matters, because the peer's own candidacy ends with
-    /// its process.
+    /// If the peer had voted for another peer, the explorer remembers that vote in order to detect
+    /// a second vote in the same term. A vote for itself does not matter, because the peer's
+    /// candidacy ends with its process.
     private func wipe(_ state: PeerState) -> Outcome {
         let incarnation = min(state.incarnation + 1, bounds.wipes)
         var outcome = Outcome(
             state: startAnew(state.node.id, isEmpty: true, incarnation: incarnation),
             messages: will(of: state) + unsavedCandidacy(of: state))
-        // With a record, a vote belongs to a disk.
+        // With a membership record, a vote belongs to a disk, so the new disk is not bound by the
+        // old disk's vote.
         guard bounds.replacement == nil else { return outcome }
         let durable = state.node.durable
-        // A vote does not count if its candidate crashed before saving its own vote, and the
-        // explorer cannot tell which votes those are.
+        // A vote does not count if its candidate crashed before saving its own vote. The explorer
+        // cannot tell which votes those are, so it checks only when crashes are ruled out.
         if let vote = durable.vote, vote != state.node.id, bounds.crashes == 0 {
             outcome.state.forgottenVote = Vote(term: durable.term, candidate: vote)
         }
         return outcome
     }
 
-    /// The takeover orders that a dead leader's guard can send.
+    /// Returns the `TimeoutNow` messages that the guard process of a crashed leader can send to ask
+    /// another peer to take over.
     ///
-    /// Like any message, each can arrive at any time, repeatedly, or never.
+    /// Like any other message, each of them can arrive at any time, several times, or never.
     private func will(of state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard node.isLeader else { return [] }
@@ -211,9 +241,17 @@ struct SuccessorGenerator {
         }
     }
 
-    /// The vote requests of a peer that dies while saving its vote for itself.
+    /// Returns the vote requests that a peer may have sent if it crashed while saving its vote for
+    /// itself.
     ///
-    /// This can happen to a follower at any time, with or without a takeover order.
+    /// The explorer crashes a peer only between steps, but a real candidate sends its requests
+    /// while its disk is still writing. Suppose that peer 1 is in term 1, sends vote requests for
+    /// term 2, and crashes before the write completes. It restarts in term 1, while peers 2 and 3
+    /// can still grant it their votes in term 2. No sequence of complete steps leads to that state,
+    /// so the crash itself has to send the requests.
+    ///
+    /// This can happen to a follower at any time, whether or not a leader has asked it to take
+    /// over, so both kinds of request are included.
     private func unsavedCandidacy(of state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard !node.isLeader, node.mayVoteForItself,
@@ -230,27 +268,38 @@ struct SuccessorGenerator {
         }
     }
 
-    /// Remembers a vote for as long as its term lasts, whatever the node and its disk do with it.
+    /// Checks that a step neither lowers the peer's term nor casts a second vote in the same term.
+    ///
+    /// The explorer remembers a vote for as long as its term lasts, even if the node and its disk
+    /// forget it. Suppose that peer 2 votes for peer 1 in term 1, and that a bug keeps the vote
+    /// from reaching the disk. After a crash, the vote exists only in `forgottenVote`. If peer 2
+    /// then votes for peer 3 in term 1, that step looks harmless by itself, and only the remembered
+    /// vote reveals the violation.
     private func keepVote(of old: PeerState, _ outcome: inout Outcome) {
         let before = old.node.durable
         let after = outcome.state.node.durable
         if after.term < before.term {
             outcome.violations.append("the term decreases from \(before.term) to \(after.term)")
         }
-        let own = before.vote.map { Vote(term: before.term, candidate: $0) }
-        guard let cast = old.forgottenVote ?? own, after.term <= cast.term else { return }
-        if after.term == cast.term, let vote = after.vote {
-            if vote == cast.candidate { return }
+        let currentVote = before.vote.map { Vote(term: before.term, candidate: $0) }
+        guard let earlierVote = old.forgottenVote ?? currentVote, after.term <= earlierVote.term
+        else { return }
+        if after.term == earlierVote.term, let vote = after.vote {
+            if vote == earlierVote.candidate { return }
             outcome.violations.append(
-                "votes for peer \(vote) in term \(cast.term), after peer \(cast.candidate)")
+                "votes for peer \(vote) in term \(earlierVote.term), after peer \(earlierVote.candidate)"
+            )
         }
-        outcome.state.forgottenVote = cast
+        outcome.state.forgottenVote = earlierVote
     }
 }
 
 extension InFlightMessage {
-    /// An AppendEntries loses its cause and its round trip, which the receiver's state leaves out
-    /// too, and the version of the record, as on the wire.
+    /// Creates the in-flight form of a message that `node` sends to `peer`.
+    ///
+    /// An `AppendEntries` request is stripped of the cause of the election and of the round-trip
+    /// time, because the explorer erases both from the receiver's state anyway. It also loses the
+    /// version of the membership record, as it does on the wire.
     fileprivate init(_ message: Message, from node: RaftNode, to peer: NodeID, incarnation: Int) {
         var message = message
         var standing = node.standing

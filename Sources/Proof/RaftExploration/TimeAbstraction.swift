@@ -1,60 +1,77 @@
 import Raft
 
-/// Assigns dates to a node's instants in every way that the node can distinguish.
+/// Replaces the times that a node stores by a few representative values, so that a peer has only
+/// finitely many states.
 ///
-/// Stored states have no dates. Before each step, every deadline is tried as expired and as
-/// pending, and every contact with each relevant age.
+/// A `RaftNode` stores instants, such as its deadlines. With real times, no two states would ever
+/// be equal, so the explorer erases all times before it stores a state. Before each step, it fills
+/// them in again in every way that the node can distinguish. Every deadline is tried both as
+/// expired and as pending, and every contact with another peer is tried with each relevant age.
+///
+/// Suppose that probing is off, the minimum election timeout is 300 ms, and peer 2 gets a vote
+/// request from peer 3. If peer 2 heard from its leader less than 300 ms ago, it refuses, and it
+/// makes no difference whether that was 10 ms or 200 ms ago. If the contact is older, peer 2 is
+/// free to vote, no matter how old the contact is. Trying the two ages 0 and 300 ms therefore
+/// covers every case.
 struct TimeAbstraction {
-    /// The clock of every peer, at every step.
+    /// The time that every peer's clock shows in every step.
     static let now = Instant(microseconds: 1_000_000_000_000)
 
-    /// The bit that distinguishes the sequence numbers of a peer's incarnations.
+    /// The bit to flip in a sequence number so that the number appears to come from another run of
+    /// the peer.
     private static let otherIncarnation: UInt64 = 1 << 52
 
-    /// A pending deadline that is near enough to be valid for any timer.
+    /// A deadline that has not expired yet, and that is near enough to be valid for any of the
+    /// node's timers.
     private static let ahead = now + .milliseconds(1)
 
-    /// The ages of the last contact with the leader, youngest first: one from each interval
-    /// that the node can distinguish.
+    /// The ages to try for a follower's last contact with its leader, in ascending order.
+    ///
+    /// There is one age from each interval that the node can distinguish.
     private let lastContact: [Duration]
 
-    /// The ages that a leader's contact with a follower may have, likewise.
+    /// The ages to try for a leader's last contact with a follower, with one age from each interval
+    /// that the node can distinguish.
     private let contact: [Duration]
 
-    /// Whether each instant gets its own date even if a shared date would do.
+    /// Whether to let similar timers expire independently, instead of all at the same time.
     private let isThorough: Bool
 
     init(_ timing: Timing, isThorough: Bool) {
         self.isThorough = isThorough
-        let least = timing.electionTimeout.lowerBound
-        lastContact = timing.isProbing ? [.zero, least / 2, least] : [.zero, least]
-        contact = [.zero, least, timing.electionTimeout.upperBound]
+        let minTimeout = timing.electionTimeout.lowerBound
+        lastContact = timing.isProbing ? [.zero, minTimeout / 2, minTimeout] : [.zero, minTimeout]
+        contact = [.zero, minTimeout, timing.electionTimeout.upperBound]
     }
 
-    /// The node with all dates forgotten.
+    /// Returns a copy of the node in which every stored time is the same constant, so that nodes
+    /// that differ only in their times are equal.
     func undated(_ node: RaftNode) -> RaftNode { node.dated { _, _ in Self.now } }
 
-    /// The node with every combination of dates.
+    /// Returns one copy of the node for each combination of times that the node can distinguish.
     func datings(of node: RaftNode) -> [RaftNode] {
         var uses: [InstantUse] = []
         _ = node.dated { use, instant in
             uses.append(use)
             return instant
         }
-        let firsts = uses.indices.map { index in
+        // For each instant, find the instant whose time it shares, which is usually itself.
+        let sourceIndices = uses.indices.map { index in
             isCommon(uses[index]) ? uses.firstIndex(of: uses[index]) ?? index : index
         }
-        let choices = uses.indices.map { firsts[$0] == $0 ? dates(uses[$0]) : [.zero] }
+        let choices = uses.indices.map { sourceIndices[$0] == $0 ? dates(uses[$0]) : [.zero] }
         return combinations(choices).map { dates in
-            var rest = firsts[...]
-            return node.dated { _, instant in rest.popFirst().map { dates[$0] } ?? instant }
+            var remaining = sourceIndices[...]
+            return node.dated { _, instant in remaining.popFirst().map { dates[$0] } ?? instant }
         }
     }
 
-    /// Whether all instants with this use share one date.
+    /// Returns whether all instants with the given use are assigned the same time, which reduces
+    /// the number of combinations.
     ///
-    /// The instants of a `stand` are compared as one. A retransmission does not have to arrive,
-    /// so sending all of them whenever one is due rules out no behaviour.
+    /// Two kinds of instant can share a time without hiding any behaviour. The instants that decide
+    /// when a follower starts an election matter only as one combined deadline. Retransmissions can
+    /// all be sent whenever one of them is due, because none of them has to arrive.
     private func isCommon(_ use: InstantUse) -> Bool {
         switch use {
         case .stand, .repetition: !isThorough
@@ -62,13 +79,15 @@ struct TimeAbstraction {
         }
     }
 
-    /// The sequence numbers to try for a message.
+    /// Returns the sequence numbers with which to deliver a message to a peer.
     ///
-    /// They stand for a request of each relevant age, the oldest possible request, a future
-    /// request, and a request from another incarnation of the peer.
+    /// The receiver of a request only echoes the sequence number, so one number is enough. In a
+    /// reply, the number tells the peer when it sent the request. A reply is therefore tried as the
+    /// answer to a request of each relevant age, to the oldest possible request, to a request from
+    /// the future, and to a request from another run of the peer.
     ///
-    /// The receiver of a request only echoes its number. A reply to a request from before the
-    /// peer lost its disk has a number from another incarnation.
+    /// If the peer has lost its disk since it sent the request, the number always comes from
+    /// another run.
     func sequences(of message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
         guard case .rpc(let rpc, _) = message.content, rpc.isReply else {
@@ -91,9 +110,11 @@ struct TimeAbstraction {
         }
     }
 
+    /// Returns every way to pick one time from each list, which is the Cartesian product of the
+    /// lists.
     private func combinations(_ choices: [[Instant]]) -> [[Instant]] {
-        choices.reduce([[]]) { beginnings, choice in
-            beginnings.flatMap { beginning in choice.map { beginning + [$0] } }
+        choices.reduce([[]]) { prefixes, choice in
+            prefixes.flatMap { prefix in choice.map { prefix + [$0] } }
         }
     }
 }

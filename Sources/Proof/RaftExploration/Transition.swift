@@ -2,11 +2,13 @@ internal import Raft
 internal import RaftWire
 
 extension Explorer {
-    /// The algorithm that is explored: how a peer starts, and how it takes a step.
+    /// The algorithm to explore, given as the functions that start a peer and that process its
+    /// inputs.
     ///
-    /// It must be stateless: the same arguments give the same results.
+    /// The functions must be pure, so that the same arguments always give the same results.
     package struct Transition: Sendable {
-        /// Starts a peer of a fixed cluster with what it saved before.
+        /// Creates the node of a peer from the data on its disk, in a cluster whose membership is
+        /// fixed.
         var start:
             @Sendable (NodeID, Membership, Timing, DurableState, Log, Snapshot?, Instant) ->
                 RaftNode = {
@@ -17,13 +19,14 @@ extension Explorer {
                         restoring: saved, log: log, snapshot: snapshot, at: now, using: &chance)
                 }
 
-        /// Takes one step of a peer, like `RaftNode.handle`.
+        /// Processes one event, as `RaftNode.handle` does.
         var handle: @Sendable (inout RaftNode, Event, Instant) -> Output = { node, event, now in
             var chance = ConstantChance()
             return node.handle(event, at: now, using: &chance)
         }
 
-        /// Takes the step for a message from a disk with an id, like `RaftNode.receive`.
+        /// Processes a message that carries its sender's membership header, as `RaftNode.receive`
+        /// does.
         var receive:
             @Sendable (inout RaftNode, Message, NodeID, Standing, UInt64, Instant) -> Output = {
                 node, message, peer, standing, sequence, now in
@@ -32,18 +35,24 @@ extension Explorer {
                     message, from: peer, standing, sequence: sequence, at: now, using: &chance)
             }
 
-        /// Takes the step for an order about the members, like `RaftNode.reconfigure`.
+        /// Processes a request that concerns the membership, as `RaftNode.reconfigure` does.
         var reconfigure: @Sendable (inout RaftNode, Reconfiguration, Instant) -> Output = {
-            node, order, now in
+            node, request, now in
             var chance = ConstantChance()
-            return node.reconfigure(order, at: now, using: &chance)
+            return node.reconfigure(request, at: now, using: &chance)
         }
 
-        /// The algorithm as it ships; tests replace a part to see whether the explorer notices.
+        /// The unmodified algorithm that `raftd` runs.
+        ///
+        /// Tests replace one of its functions with a faulty version to check that the explorer
+        /// finds the bug.
         package static let shipped = Transition()
     }
 
-    /// Always returns the same number, because durations are abstracted anyway.
+    /// A random number generator that always returns the same number.
+    ///
+    /// The node's random choices, such as the length of a timeout, do not matter here because the
+    /// explorer erases all times.
     struct ConstantChance: RandomNumberGenerator {
         func next() -> UInt64 { 1 }
     }

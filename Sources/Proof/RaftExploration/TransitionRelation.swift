@@ -1,4 +1,5 @@
-/// The transitions between cluster states.
+/// Defines how one state of the whole cluster leads to the next, and checks the safety rules that
+/// involve more than one peer.
 struct TransitionRelation {
     let automaton: Automaton
     private let subsumption: MessageSubsumption
@@ -10,28 +11,33 @@ struct TransitionRelation {
         subsumption = MessageSubsumption(automaton)
     }
 
-    /// The cluster at its start.
+    /// The state of the cluster just after all peers have started for the first time.
     var initial: Cluster {
-        let states = Array(automaton.minimization.states.prefix(bounds.peers))
-        var cluster = Cluster(states: states, messageClasses: automaton.receiver.count)
+        let initialClasses = Array(automaton.minimization.states.prefix(bounds.peers))
+        var cluster = Cluster(states: initialClasses, messageClasses: automaton.receiver.count)
         giveReplies(&cluster)
         return cluster
     }
 
-    /// The moves that can be made now.
+    /// Returns every move that any peer can make in the given cluster state.
     func moves(in cluster: Cluster) -> [(peer: Int, move: Automaton.Move)] {
         cluster.states.enumerated().flatMap { peer, state in
             automaton.moves[state].lazy.filter { allows($0, in: cluster) }.map { (peer, $0) }
         }
     }
 
+    /// Returns whether a move is possible in the given cluster state.
+    ///
+    /// A move that receives a message needs that message to be in the network. A crash or a lost
+    /// disk must stay within the bounds.
     private func allows(_ move: Automaton.Move, in cluster: Cluster) -> Bool {
         if let trigger = move.trigger { return cluster.has(trigger) }
         if move.isCrash { return cluster.crashes < bounds.crashes }
         return !move.isWipe || cluster.wipes < bounds.wipes
     }
 
-    /// The cluster after one peer's move, and after all replies that change no state.
+    /// Returns the cluster state that results when one peer makes a move, and all peers then send
+    /// every reply that does not change their own state.
     func after(_ move: Automaton.Move, of peer: Int, in cluster: Cluster) -> Cluster {
         var cluster = cluster
         cluster.states[peer] = move.edge.target
@@ -43,25 +49,32 @@ struct TransitionRelation {
         return cluster
     }
 
-    /// A move's violations: the peer's own, a second leader in a term, or lost committed
-    /// entries.
+    /// Returns the safety rules that a move breaks in the given cluster state.
     ///
-    /// The simulator's checker keeps one growing history. Here the history is part of each of
-    /// millions of states, so it must fit in a few bits. The same rules are therefore checked
-    /// against `Cluster.leaders` and `Cluster.committed`.
+    /// A move can break a rule that concerns only its own peer, create a second leader in a term,
+    /// or contradict a committed entry.
+    ///
+    /// The simulator's checkers cannot be used here, because they keep one growing record of the
+    /// past. In the explorer, the past is part of each of millions of states, so it must fit into a
+    /// few bits. The same rules are therefore checked against `ClusterState.leaders` and
+    /// `ClusterState.committed`.
     func violations(of move: Automaton.Move, of peer: Int, in cluster: Cluster) -> [String] {
         let view = automaton.views[move.edge.target]
         let broken = move.edge.violations + lostEntries(of: view, in: cluster)
         guard view.leads, let other = cluster.leader(of: view.term), other != view.machine else {
             return broken
         }
-        let rival = min(other + 1, bounds.peers)
-        return broken + ["peer \(peer + 1) leads term \(view.term), which peer \(rival) has led"]
+        let earlierLeaderID = min(other + 1, bounds.peers)
+        return broken + [
+            "peer \(peer + 1) leads term \(view.term), which peer \(earlierLeaderID) has led"
+        ]
     }
 
-    /// Checks state machine safety and leader completeness (Figure 3).
+    /// Checks a peer against the State Machine Safety and Leader Completeness properties (Figure
+    /// 3).
     ///
-    /// No peer commits a conflicting entry, and every later leader has all committed entries.
+    /// The peer must not commit an entry that conflicts with a committed entry. If it leads a later
+    /// term than the one in which an entry was committed, it must have that entry.
     private func lostEntries(of view: PeerState.View, in cluster: Cluster) -> [String] {
         guard cluster.committed != 0 else { return [] }
         return (1...Cluster.mostEntries).compactMap { index in
@@ -77,8 +90,11 @@ struct TransitionRelation {
         }
     }
 
-    /// Records the committed entries, and each term's leader while another peer could still win
-    /// that term.
+    /// Records the committed entries and the current leaders in the cluster state, for later safety
+    /// checks.
+    ///
+    /// The leader of a term is forgotten once every peer has moved past that term, because no other
+    /// peer can win the term any more.
     func remember(_ cluster: inout Cluster) {
         let views = cluster.states.map { automaton.views[$0] }
         for view in views {
@@ -91,28 +107,35 @@ struct TransitionRelation {
         for term in 1..<max(1, oldest) { cluster.setLeader(of: term, to: nil) }
     }
 
-    /// The representative of a message for a peer in this state; `nil` if it is dropped.
+    /// Returns the message that stands for `message` when its receiver is in the given state class.
+    ///
+    /// The result is `nil` if the message can never have an effect again.
     func kept(_ message: Int, by state: Int) -> Int? {
-        let kept = subsumption.kept[state][message]
-        return kept == MessageSubsumption.nothing ? nil : kept
+        let replacement = subsumption.kept[state][message]
+        return replacement == MessageSubsumption.nothing ? nil : replacement
     }
 
-    /// The representative of a message for its receiver; `nil` if it is dropped.
+    /// Returns the message that stands for `message`, given the state of its receiver in the
+    /// cluster.
+    ///
+    /// The result is `nil` if the message can never have an effect again.
     func kept(_ message: Int, in cluster: Cluster) -> Int? {
         kept(message, by: cluster.states[automaton.receiver[message]])
     }
 
-    /// Sends a message's representative, and returns whether it is new.
+    /// Adds a message, or the equivalent message that stands for it, to the network, and returns
+    /// whether the network has changed.
     private func send(_ message: Int, in cluster: inout Cluster) -> Bool {
         kept(message, in: cluster).map { cluster.add($0) } ?? false
     }
 
-    /// Drops the messages to a peer that have become redundant.
+    /// Removes the messages to a peer that can have no effect in its new state, and merges those
+    /// that have become equivalent.
     private func forget(for peer: Int, in cluster: inout Cluster) {
-        let kept = subsumption.kept[cluster.states[peer]]
+        let replacements = subsumption.kept[cluster.states[peer]]
         var changes: [(Int, Int)] = []
         cluster.forEachMessage { message in
-            if kept[message] != message { changes.append((message, kept[message])) }
+            if replacements[message] != message { changes.append((message, replacements[message])) }
         }
         for (message, other) in changes {
             cluster.remove(message)
@@ -120,9 +143,13 @@ struct TransitionRelation {
         }
     }
 
-    /// Sends every reply that leaves its sender's state unchanged.
+    /// Sends every reply that leaves its sender's state unchanged, and then records the leaders and
+    /// committed entries.
     ///
-    /// An extra message rules out no behaviour, because it does not have to arrive.
+    /// Suppose that peers 2 and 3 are in term 2, and that each of them can refuse an old vote
+    /// request from peer 1. As separate moves, the refusals would produce four cluster states, in
+    /// which neither, either or both have been sent. Sending both at once produces a single state.
+    /// This rules out no behaviour, because a message in the network does not have to arrive.
     private func giveReplies(_ cluster: inout Cluster) {
         var isComplete = false
         while !isComplete {
