@@ -1,20 +1,29 @@
 package import Raft
 
-/// Records votes, leaders and each peer's term, and reports contradictions.
+/// Checks the safety of elections by comparing each observed vote, leader and term with everything
+/// that was observed before.
 ///
-/// It works both for the simulator and for an observer of real processes. Each check returns its
-/// violations.
+/// The checker enforces three rules of Raft. A peer votes for at most one candidate in a term, a
+/// term has at most one leader, and a peer's term never decreases.
+///
+/// It knows nothing about nodes or messages, so it serves both the simulator and `TrafficChecker`,
+/// which observes real processes. The caller reports each fact when it sees it. The methods that
+/// check a rule return one sentence for each violation, and an empty array if all is well.
+///
+/// The caller must also report lost disks, because they decide which of a peer's earlier votes
+/// still bind it.
 package struct ElectionChecker: Sendable {
     private var votes: [Ballot: NodeID] = [:]
     private var leaders: [Term: NodeID] = [:]
     private var terms: [NodeID: Term] = [:]
 
-    /// The candidacies that were over before they were saved.
+    /// The candidacies whose process died before the candidate had saved its vote for itself.
     private var unsaved: Set<Ballot> = []
 
-    /// The votes that were lost with their voter's disk but still count.
+    /// The votes that still count, although their voter has lost the disk on which they were saved.
     private var forgotten: Set<Ballot> = []
 
+    /// A voter and a term, which together identify at most one legitimate vote.
     private struct Ballot: Hashable {
         let voter: NodeID
         let term: Term
@@ -22,20 +31,26 @@ package struct ElectionChecker: Sendable {
 
     package init() {}
 
-    /// How many votes were seen, those of candidates for themselves included.
+    /// The number of votes that have been recorded, including the votes of candidates for
+    /// themselves.
     package var voteCount: Int { votes.count }
 
-    /// The latest term in which anybody voted.
+    /// The highest term in which any peer has voted, or zero if no vote has been recorded.
     package var lastTerm: Term { votes.keys.map(\.term).max() ?? .zero }
 
-    /// The number of terms that had a leader.
+    /// The number of terms in which a leader was observed.
     package var leaderCount: Int { leaders.count }
 
+    /// Returns the candidate that a peer voted for in a term, or `nil` if no such vote is recorded.
     package func vote(of voter: NodeID, in term: Term) -> NodeID? {
         votes[Ballot(voter: voter, term: term)]
     }
 
-    /// Records a vote that counts: one that was sent, or a candidate's own.
+    /// Records a vote, and returns a violation if the voter has already voted for another candidate
+    /// in that term.
+    ///
+    /// Only report votes that count, which are those that the voter has sent and those of a
+    /// candidate for itself.
     ///
     /// "Each server will vote for at most one candidate in a given term" (§5.2).
     package mutating func note(vote candidate: NodeID, of voter: NodeID, in term: Term) -> [String]
@@ -53,7 +68,7 @@ package struct ElectionChecker: Sendable {
         ]
     }
 
-    /// Notes who leads a term.
+    /// Records the leader of a term, and returns a violation if another peer has led the same term.
     ///
     /// Election Safety: "at most one leader can be elected in a given term" (Figure 3).
     package mutating func note(leader: NodeID, in term: Term) -> [String] {
@@ -63,14 +78,16 @@ package struct ElectionChecker: Sendable {
         return ["two leaders in term \(term): peers \(other) and \(leader)"]
     }
 
-    /// Records a peer's reported term, which must never decrease (§5.1).
+    /// Records a peer's current term, and returns a violation if the peer was in a higher term
+    /// before (§5.1).
     package mutating func note(term: Term, of peer: NodeID) -> [String] {
         let before = terms[peer] ?? .zero
         terms[peer] = max(before, term)
         return term < before ? ["peer \(peer)'s term decreases from \(before) to \(term)"] : []
     }
 
-    /// Records that a candidate died before saving its candidacy, so votes for it do not count.
+    /// Records that a candidate died before it had saved its vote for itself, so that the votes it
+    /// received can no longer elect it.
     package mutating func noteUnsavedCandidacy(of peer: NodeID, in term: Term) {
         unsaved.insert(Ballot(voter: peer, term: term))
         for ballot in forgotten where ballot.term == term && votes[ballot] == peer {
@@ -78,21 +95,31 @@ package struct ElectionChecker: Sendable {
         }
     }
 
-    /// Records that a peer has lost its disk.
+    /// Records that a peer has lost its disk, and discards those of its votes that no longer bind
+    /// it.
     ///
-    /// Its vote for itself ends with its candidacy, so it may vote again in that term. A vote for
-    /// another peer stands, unless that peer's candidacy ended before it was saved.
+    /// A vote for another peer still counts. Suppose that peer 2 votes for peer 1 in term 5, and
+    /// then loses its disk. If it now votes for peer 3 in term 5, peers 1 and 3 each have two of
+    /// three votes, so the checker must report the second vote.
+    ///
+    /// There are two exceptions, in which the earlier vote cannot elect anybody. A peer's vote for
+    /// itself ends with its candidacy, so the peer may vote again in that term. A vote for another
+    /// peer does not count either if that candidate died before saving its candidacy.
     package mutating func noteWipe(of peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { ballot, candidate in
-            ballot.voter != peer
-                || candidate != peer
-                    && !unsaved.contains(Ballot(voter: candidate, term: ballot.term))
+            guard ballot.voter == peer else { return true }
+            let candidacy = Ballot(voter: candidate, term: ballot.term)
+            return candidate != peer && !unsaved.contains(candidacy)
         }
         forgotten.formUnion(votes.keys.filter { $0.voter == peer })
     }
 
-    /// Records that a peer has another disk, which the members know as another voter.
+    /// Records that a peer has a different disk, in a cluster that identifies its voters by their
+    /// disks.
+    ///
+    /// The other members treat the peer as a new voter, so none of its earlier votes or terms bind
+    /// it.
     package mutating func noteNewVoter(_ peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { $0.key.voter != peer }

@@ -1,34 +1,55 @@
 package import Raft
 
-/// All entries that were ever on a disk or committed; each check returns its violations.
+/// Checks the safety of log replication by remembering every entry that any peer has ever saved or
+/// applied.
+///
+/// The simulator keeps one checker for each cluster, and reports every write to a log and every
+/// applied entry to it. The checker enforces these rules from Figure 3 of the Raft paper:
+///
+/// - Log Matching, whenever a peer writes entries to its disk.
+/// - State Machine Safety, whenever a peer applies entries.
+/// - Leader Completeness, for any leader that the caller asks about.
+///
+/// It also checks that a leader does not overestimate what its followers have saved. An entry
+/// counts as committed from the moment at which the first peer applies it.
+///
+/// The methods that check a rule return one sentence for each violation, and an empty array if all
+/// is well.
 package struct EntryChecker: Sendable {
-    /// The command of each entry that was seen, and the term of its predecessor.
+    /// For every entry that has been written to a disk, its command and the term of the entry
+    /// before it.
     private var known: [LogPosition: (previous: Term, command: [UInt8])] = [:]
 
-    /// The committed entries, and in which term each was first known to be committed.
+    /// The committed entries by their index, each with the term in which it was first known to be
+    /// committed.
     private var commits: [LogIndex: (entry: LogEntry, term: Term)] = [:]
 
-    /// The last of them.
+    /// The position of the last committed entry, or `nil` if no entry has been committed yet.
     package private(set) var lastCommitted: LogPosition?
 
-    /// Whether the history began with a recovery, so that a snapshot may end with an unknown entry.
+    /// Whether the cluster was created by recovering an earlier cluster.
+    ///
+    /// In that case, a snapshot may end with an entry that this checker has never seen.
     private let isContinuation: Bool
 
-    /// The last entry that each peer has applied since it started.
+    /// For each peer, the index of the last entry that the peer has applied since it started.
     private var applied: [Int: LogIndex] = [:]
 
-    /// The highest term that was known when each peer's disk was last replaced.
+    /// For each peer whose disk was replaced, the highest term that was known at the time of the
+    /// latest replacement.
     private var wipes: [NodeID: Term] = [:]
 
     package init(isContinuation: Bool = false) { self.isContinuation = isContinuation }
 
+    /// All committed entries, in the order of their indexes.
     package var committed: [LogEntry] { commits.values.map(\.entry).sorted { $0.index < $1.index } }
 
-    /// Checks a change against Log Matching and the committed entries.
+    /// Records a write to a peer's log, and checks that it satisfies Log Matching and deletes no
+    /// committed entry.
     ///
-    /// "If two logs contain an entry with the same index and term, then the logs are
-    /// identical in all entries up through the given index" (Figure 3). It is enough that such
-    /// entries have the same command and follow an entry of the same term.
+    /// "If two logs contain an entry with the same index and term, then the logs are identical in
+    /// all entries up through the given index" (Figure 3). By induction, it is enough to check that
+    /// such entries have the same command, and that the entries before them have the same term.
     package mutating func note(_ change: LogChange, to log: Log) -> [String] {
         guard change.start <= log.last.index.next else {
             return ["it writes entry \(change.start), but its disk ends at \(log.last) (§5.3)"]
@@ -47,7 +68,8 @@ package struct EntryChecker: Sendable {
         return broken
     }
 
-    /// Reports a committed entry that a change would delete from the log.
+    /// Returns a violation if the change would remove a committed entry from the log, or replace it
+    /// with a different entry.
     private func deletions(_ change: LogChange, from log: Log) -> [String] {
         for number in stride(from: change.start.number, through: log.last.index.number, by: 1) {
             guard let entry = commits[LogIndex(number)]?.entry, log[entry.index] == entry else {
@@ -60,25 +82,28 @@ package struct EntryChecker: Sendable {
         return []
     }
 
-    /// Checks the entries that a peer applies against those that any peer has applied.
+    /// Records the entries that a peer has applied in one step, and compares them with the entries
+    /// that any peer has applied before.
     ///
     /// State Machine Safety: "if a server has applied a log entry at a given index to its state
     /// machine, no other server will ever apply a different log entry for the same index" (Figure
     /// 3). Each peer must also apply, in order, all entries that it knows to be committed.
     ///
-    /// `node` is the peer after the step, and `base` ends the snapshot that it restores first.
+    /// `node` is the peer's state after the step. If the peer restored a snapshot before it applied
+    /// the entries, `base` is the position of the last entry in that snapshot.
     package mutating func noteApplied(
-        _ entries: [LogEntry], by index: Int, _ node: RaftNode, after base: LogPosition? = nil
+        _ entries: [LogEntry], by peerIndex: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
         if let base {
             let term = committedTerm(at: base.index)
-            guard term == base.term || term == nil && isContinuation else {
+            let isFromEarlierCluster = term == nil && isContinuation
+            guard term == base.term || isFromEarlierCluster else {
                 return ["it restores a snapshot up to \(base), which is not committed (§7)"]
             }
-            applied[index] = base.index
+            applied[peerIndex] = base.index
         }
-        var broken = entries.flatMap { noteApplied($0, by: index, in: node.durable.term) }
-        let last = applied[index] ?? .zero
+        var broken = entries.flatMap { noteApplied($0, by: peerIndex, in: node.durable.term) }
+        let last = applied[peerIndex] ?? .zero
         if last != node.commitIndex {
             broken.append(
                 "it has applied entries up to \(last), but its commit index is "
@@ -87,17 +112,21 @@ package struct EntryChecker: Sendable {
         return broken
     }
 
-    private mutating func noteApplied(_ entry: LogEntry, by index: Int, in term: Term) -> [String] {
-        let last = applied.updateValue(entry.index, forKey: index) ?? .zero
+    /// Records one applied entry, and checks that it directly follows the peer's previous entry and
+    /// matches the committed entry at its index.
+    private mutating func noteApplied(_ entry: LogEntry, by peerIndex: Int, in term: Term)
+        -> [String]
+    {
+        let last = applied.updateValue(entry.index, forKey: peerIndex) ?? .zero
         guard entry.index == last.next else {
             return ["it applies entry \(entry.index) after entry \(last) (Figure 2)"]
         }
-        let known = commits[entry.index]?.entry
-        if known == nil {
+        let committedEntry = commits[entry.index]?.entry
+        if committedEntry == nil {
             commits[entry.index] = (entry, term)
             lastCommitted = max(lastCommitted ?? .zero, entry.position)
         }
-        return known == nil || known == entry
+        return committedEntry == nil || committedEntry == entry
             ? [] : ["entry \(entry.index) is committed with two different contents (Figure 3)"]
     }
 
@@ -105,11 +134,14 @@ package struct EntryChecker: Sendable {
         index == .zero ? .zero : commits[index]?.entry.term
     }
 
-    /// Resets a starting peer's applied index to that of its snapshot.
-    package mutating func noteStart(of index: Int, after base: LogIndex = .zero) {
-        applied[index] = base
+    /// Records that a peer has started, and will apply entries again from the end of its snapshot
+    /// at `base`.
+    package mutating func noteStart(of peerIndex: Int, after base: LogIndex = .zero) {
+        applied[peerIndex] = base
     }
 
+    /// Returns a violation if the leader lacks an entry that was committed in an earlier term.
+    ///
     /// Leader Completeness: "if a log entry is committed in a given term, then that entry will be
     /// present in the logs of the leaders for all higher-numbered terms" (Figure 3).
     package func missing(in leader: RaftNode) -> [String] {
@@ -128,10 +160,14 @@ package struct EntryChecker: Sendable {
         ]
     }
 
-    /// Records a disk replacement, which invalidates what leaders up to this term know of the peer.
+    /// Records that a peer's disk was replaced when the highest known term was `term`.
+    ///
+    /// A leader of that term or an earlier one may believe that the peer still has its old log, so
+    /// its match index for the peer is not checked.
     package mutating func noteWipe(of peer: NodeID, upTo term: Term) { wipes[peer] = term }
 
-    /// Checks a leader's match index for a follower against the follower's disk.
+    /// Checks that a follower's disk really holds the entry that the leader's match index for that
+    /// follower points to.
     ///
     /// "Index of highest log entry known to be replicated on server" (Figure 2, matchIndex).
     package func check(
@@ -140,10 +176,14 @@ package struct EntryChecker: Sendable {
         func term(in log: Log) -> Term? {
             match < log.base.index ? committedTerm(at: match) : log.term(at: match)
         }
-        guard disk.term == leader.durable.term, wipes[peer].map({ $0 < disk.term }) ?? true,
-            term(in: log) != term(in: leader.log),
-            !isContinuation || term(in: leader.log) != nil && match >= log.base.index
+        let isDiskOlderThanTerm = wipes[peer].map { $0 < disk.term } ?? true
+        guard disk.term == leader.durable.term, isDiskOlderThanTerm,
+            term(in: log) != term(in: leader.log)
         else { return [] }
+        if isContinuation {
+            // The terms of entries that were inherited in a snapshot may be unknown.
+            guard term(in: leader.log) != nil, match >= log.base.index else { return [] }
+        }
         return ["it assumes that entry \(match) is on peer \(peer)'s disk, but it is not"]
     }
 }

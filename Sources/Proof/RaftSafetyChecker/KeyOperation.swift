@@ -1,17 +1,25 @@
-/// A client's operation on one key, with its result.
+/// One operation of a client on a single key, with its result and the times of its request and
+/// response.
 ///
-/// Values are identified by strings; `nil` means that the key is missing. Operations reveal most
-/// about their order if each change writes a unique value.
+/// Values are represented by strings, and `nil` means that the key does not exist. The
+/// linearizability check learns most about the order of operations if every write uses a unique
+/// value.
 package struct KeyOperation: Hashable, Sendable {
-    /// The state that the key must have had when the operation took effect.
+    /// What must have been true of the key's value at the moment when the operation took effect.
     package enum Condition: Hashable, Sendable {
+        /// The operation does not depend on the key's value.
         case anything
+        /// The key had this value, or did not exist if the value is `nil`.
         case value(String?)
+        /// The key was in any state but this one, where `nil` stands for a key that does not exist.
         case anythingBut(String?)
     }
 
+    /// The change that an operation makes to the key.
     package enum Effect: Hashable, Sendable {
+        /// The operation leaves the key unchanged.
         case none
+        /// The operation sets the key to this value, or deletes the key if the value is `nil`.
         case value(String?)
     }
 
@@ -19,25 +27,31 @@ package struct KeyOperation: Hashable, Sendable {
 
     package let effect: Effect
 
-    /// When the client asked.
+    /// The time at which the client sent the request.
     package let start: Int64
 
-    /// When the response arrived; `nil` for a change that can take effect at any later time, or
-    /// never.
+    /// The time at which the client received the response.
+    ///
+    /// This is `nil` for a write that got no response. Such a write may take effect at any time
+    /// after `start`, or never.
     package let end: Int64?
 
+    /// Returns a read that found the given value, or found that the key did not exist if `value` is
+    /// `nil`.
     package static func read(_ value: String?, from start: Int64, to end: Int64) -> KeyOperation {
         KeyOperation(condition: .value(value), effect: .none, start: start, end: end)
     }
 
-    /// A client has written a value or deleted the key, subject to a condition.
+    /// Returns a write that stores a value, or deletes the key if `value` is `nil`, provided that
+    /// the condition holds.
     package static func write(
         _ value: String?, if condition: Condition = .anything, from start: Int64, to end: Int64?
     ) -> KeyOperation {
         KeyOperation(condition: condition, effect: .value(value), start: start, end: end)
     }
 
-    /// A change was rejected because the key did not have the expected value.
+    /// Returns a conditional write that was rejected because the key did not have the expected
+    /// value.
     package static func conflict(
         with expected: String?, from start: Int64, to end: Int64
     ) -> KeyOperation {
@@ -46,9 +60,9 @@ package struct KeyOperation: Hashable, Sendable {
 }
 
 extension KeyOperation: CustomStringConvertible {
-    /// For example `from 3 to 9: finds a, writes b`.
+    /// A one-line summary of the operation, such as `from 3 to 9: finds a, writes b`.
     package var description: String {
-        let span = "from \(start) " + (end.map { "to \($0)" } ?? "on, without an answer")
+        let interval = "from \(start) " + (end.map { "to \($0)" } ?? "on, without an answer")
         let found: String? =
             switch condition {
             case .anything: nil
@@ -60,6 +74,6 @@ extension KeyOperation: CustomStringConvertible {
             case .none: nil
             case .value(let value): value.map { "writes \($0)" } ?? "deletes the key"
             }
-        return "\(span): " + [found, written].compactMap(\.self).joined(separator: ", ")
+        return "\(interval): " + [found, written].compactMap(\.self).joined(separator: ", ")
     }
 }

@@ -1,12 +1,25 @@
-/// Checks that a key behaved as if there were only one copy of it.
+/// Checks that the clients of a replicated key saw results that a single copy of the key could have
+/// produced.
 ///
 /// Each operation must appear to take effect at one moment between its request and its response
-/// (Herlihy and Wing, "Linearizability", 1990).
+/// (Herlihy and Wing, "Linearizability", 1990). The simulator and the end-to-end tests record the
+/// operations of their clients as ``KeyOperation`` values, and pass those of each key to
+/// ``contradiction(in:)``.
+///
+/// Suppose that one client writes `a` from time 1 to 2, and then writes `b` from time 3 to 6. A
+/// read from time 4 to 5 may return either value, because it overlaps the second write. A read from
+/// time 7 to 8 must return `b`. If it returns `a`, for example because a deposed leader answered
+/// it, no order of the operations explains the result.
+///
+/// `LinearizationSearch` looks for a valid order. If there is none, this type shrinks the history
+/// to a few operations that a person can read.
 package enum Linearizability {
-    /// Looks for an order of all operations on one key that explains every answer.
+    /// Searches for an order of the operations on one key that explains every response.
     ///
-    /// - Parameter operations: All operations on the key, which is missing at first, in any order.
-    /// - Returns: The fewest of them that no order explains; `nil` if they are linearizable.
+    /// - Parameter operations: All operations on the key, in any order. The key must not exist
+    ///   before the first of them.
+    /// - Returns: A reduced set of operations that no order explains, or `nil` if the operations
+    ///   are linearizable.
     package static func contradiction(in operations: [KeyOperation]) -> [KeyOperation]? {
         guard !isExplained(operations) else { return nil }
         return simplified(shortestBeginning(of: operations.sorted { $0.start < $1.start }))
@@ -18,42 +31,51 @@ package enum Linearizability {
         return search.findsOrder()
     }
 
-    /// The operations up to the first impossible response.
+    /// Returns the history up to the first response that no order can explain, which it finds by
+    /// binary search.
     private static func shortestBeginning(of operations: [KeyOperation]) -> [KeyOperation] {
-        let answers = operations.compactMap(\.end).sorted()
+        let responseTimes = operations.compactMap(\.end).sorted()
         var first = 0
-        var last = answers.count - 1
+        var last = responseTimes.count - 1
         while first < last {
             let middle = (first + last) / 2
-            let isExplained = isExplained(operations.beginning(until: answers[middle]))
-            if isExplained { first = middle + 1 } else { last = middle }
+            let isPrefixValid = isExplained(operations.beginning(until: responseTimes[middle]))
+            if isPrefixValid { first = middle + 1 } else { last = middle }
         }
-        return operations.beginning(until: answers[first])
+        return operations.beginning(until: responseTimes[first])
     }
 
-    /// Removes operations that the contradiction does not need, in ever smaller chunks.
+    /// Shrinks a history that is not linearizable by removing operations that the contradiction
+    /// does not need.
+    ///
+    /// It first tries to remove large chunks of operations, and halves the chunk size after each
+    /// pass.
     private static func simplified(_ operations: [KeyOperation]) -> [KeyOperation] {
-        var (operations, count) = (operations, max(1, operations.count / 2))
+        var operations = operations
+        var chunkSize = max(1, operations.count / 2)
         while true {
             var start = 0
             while start < operations.count {
-                let range = start..<min(start + count, operations.count)
+                let range = start..<min(start + chunkSize, operations.count)
                 let simpler = operations.weakened(in: range)
                 if simpler != operations, !isExplained(simpler) {
-                    start += count - (operations.count - simpler.count)
+                    start += chunkSize - (operations.count - simpler.count)
                     operations = simpler
                 } else {
-                    start += count
+                    start += chunkSize
                 }
             }
-            if count == 1 { return operations }
-            count /= 2
+            if chunkSize == 1 { return operations }
+            chunkSize /= 2
         }
     }
 }
 
 extension [KeyOperation] {
-    /// The operations as clients knew them at this time.
+    /// Returns the history as the clients knew it at the given time.
+    ///
+    /// A write that was still in progress becomes a write without a response. Any other operation
+    /// that was still in progress is left out.
     fileprivate func beginning(until time: Int64) -> [KeyOperation] {
         filter { $0.start <= time }.compactMap { operation in
             guard let end = operation.end, end > time else { return operation }
@@ -62,7 +84,11 @@ extension [KeyOperation] {
         }
     }
 
-    /// Leaves out some operations, but no change whose value an answer depends on.
+    /// Returns the history without the operations in `range`, except for writes that another
+    /// operation may depend on.
+    ///
+    /// Removing such a write would create a false contradiction, such as a read of a value that
+    /// nobody wrote.
     fileprivate func weakened(in range: Range<Int>) -> [KeyOperation] {
         let rest = enumerated().filter { !range.contains($0.offset) || $0.element.effect != .none }
         let conditions = Set(rest.map(\.element.condition))

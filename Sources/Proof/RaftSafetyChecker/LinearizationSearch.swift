@@ -1,27 +1,43 @@
-/// The search for an order of the operations on one key, after Wing and Gong ("Testing and Verifying
-/// Concurrent Objects", 1993).
+/// Searches for an order of the operations on one key that explains all responses.
 ///
-/// The search advances from response to response, keeping the set of possible states. An operation
-/// takes effect as late as possible: at its response, or just before an operation that needs it. So
-/// unanswered changes cost nothing until a client sees what they wrote.
+/// The algorithm follows Wing and Gong ("Testing and Verifying Concurrent Objects", 1993). It
+/// advances from one response to the next, and keeps the set of states that the key could be in.
+/// The history is linearizable if that set never becomes empty.
+///
+/// An operation takes effect as late as possible, which is either at its own response or just
+/// before another operation that needs it. A write that never got a response therefore costs
+/// nothing until a client sees its value.
+///
+/// Suppose that 20 writes time out, and that a later read returns the value of the seventh. Trying
+/// every subset of those writes would mean about a million states. This search applies only the
+/// seventh write, just before the read.
 struct LinearizationSearch {
-    /// An operation, with numbers for values.
+    /// A `KeyOperation` in which each value has been replaced by a number.
     struct Operation {
+        /// The value that the key must have for this operation to take effect, or `nil` if no
+        /// particular value is required.
         var needed: Int?
+        /// The value that the key must not have for this operation to take effect, or `nil` if no
+        /// value is excluded.
         var refused: Int?
+        /// The value that this operation writes, or `nil` if it leaves the key unchanged.
         var written: Int?
         var isAnswered: Bool
 
+        /// Returns whether this operation can take effect while the key has the given value.
         func isPossible(at value: Int) -> Bool {
-            (needed == nil || needed == value) && refused != value
+            let hasRequiredValue = needed == nil || needed == value
+            return hasRequiredValue && refused != value
         }
     }
 
-    /// One way in which everything can have happened so far.
+    /// One state that the key could be in, given the requests and responses that the search has
+    /// processed so far.
     private struct State: Hashable {
         var value: Int
 
-        /// The operations that have taken effect though their answers are still to come.
+        /// The indexes, in ascending order, of the operations that have already taken effect but
+        /// have not had a response yet.
         var applied: [Int] = []
 
         mutating func apply(_ index: Int, writing value: Int?) {
@@ -30,24 +46,37 @@ struct LinearizationSearch {
         }
     }
 
+    /// The request or the response of the operation with the given index.
     private enum Moment { case question(Int), answer(Int) }
 
-    /// The number that stands for every value that no response depends on.
+    /// The number that stands for all values that no response depends on, since the search need not
+    /// tell them apart.
     static let unseen = -1
+    /// The number that stands for a key that does not exist.
     private static let missing = 0
 
     private var operations: [Operation] = []
+    /// All requests and responses, in chronological order.
     private var moments: [Moment] = []
 
-    /// For each value, how many operations write it, and the last request that needs it.
+    /// For each value, the number of operations that write it.
+    ///
+    /// The initial absence of the key counts as one write.
     private var writers: [Int: Int] = [missing: 1]
+    /// For each value, the position in `events` of the last request that requires the value and
+    /// gets a response.
     private var lastNeeded: [Int: Int] = [:]
+    /// Whether any operation requires the key not to have some value, as a rejected conditional
+    /// write does.
     private var hasRefusals = false
 
-    /// The pending operations that will get a response.
+    /// The indexes of the operations whose request has been processed, and whose response is still
+    /// to come.
     private var asked: [Int] = []
 
-    /// The operations that never get a response, by needed and written value, oldest first.
+    /// The indexes of the writes that have been requested but never get a response, oldest first.
+    ///
+    /// They are grouped by the value that they require, and then by the value that they write.
     private var unanswered: [Int?: [Int: [Int]]] = [:]
 
     private var states: Set<State> = [State(value: missing)]
@@ -57,10 +86,11 @@ struct LinearizationSearch {
         numbers[nil] = Self.missing
         let order = observed.indices.flatMap { index in
             let operation = observed[index]
-            let question = [(operation.start, 0, Moment.question(index))]
-            return question + (operation.end.map { [($0, 1, .answer(index))] } ?? [])
+            let request = [(operation.start, 0, Moment.question(index))]
+            return request + (operation.end.map { [($0, 1, .answer(index))] } ?? [])
         }
-        // A request sorts before a response with the same time.
+        // If a request and a response have the same time, the request comes first, so that the two
+        // operations count as concurrent.
         moments = order.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
         operations = observed.map { Operation($0, numbers) }
         for written in operations.compactMap(\.written) { writers[written, default: 0] += 1 }
@@ -71,7 +101,7 @@ struct LinearizationSearch {
         hasRefusals = operations.contains { $0.refused != nil }
     }
 
-    /// Whether there is an order that explains all answers.
+    /// Runs the search, and returns whether some order of the operations explains all responses.
     mutating func findsOrder() -> Bool {
         for (now, moment) in moments.enumerated() {
             switch moment {
@@ -86,17 +116,19 @@ struct LinearizationSearch {
         return true
     }
 
+    /// Makes an operation available to the search, because its request has now been sent.
     private mutating func ask(_ index: Int) {
         let operation = operations[index]
         guard !operation.isAnswered else { return asked.append(index) }
-        // Skip a change whose effect cannot be observed.
+        // Skip a write whose effect no client can observe.
         guard let written = operation.written, operation.needed != Self.unseen,
             written != Self.unseen || hasRefusals
         else { return }
         unanswered[operation.needed, default: [:]][written, default: []].append(index)
     }
 
-    /// All states in which this operation has taken effect.
+    /// Returns every state that is reachable from the current states, and in which the given
+    /// operation has taken effect.
     private func states(afterAnswerTo index: Int, _ now: Int) -> Set<State> {
         var found = Set<State>()
         var seen = Set<State>()
@@ -104,8 +136,8 @@ struct LinearizationSearch {
         while var state = open.popLast() {
             applyReads(to: &state)
             guard seen.insert(state).inserted else { continue }
-            if let place = state.applied.firstIndex(of: index) {
-                state.applied.remove(at: place)
+            if let position = state.applied.firstIndex(of: index) {
+                state.applied.remove(at: position)
                 found.insert(state)
             } else if !isBound(state.value, now) {
                 open += changes(of: state, for: index, now).map { after($0, in: state) }
@@ -114,7 +146,8 @@ struct LinearizationSearch {
         return found
     }
 
-    /// Applies all pending reads that match the current value.
+    /// Applies every pending operation that writes nothing and is consistent with the key's value
+    /// in the given state.
     private func applyReads(to state: inout State) {
         for index in asked
         where operations[index].written == nil && operations[index].isPossible(at: state.value)
@@ -124,19 +157,22 @@ struct LinearizationSearch {
         }
     }
 
-    /// Whether a value has to stay, because a later answer needs it and nobody writes it again.
+    /// Returns whether the key must keep the given value, because a later operation requires it and
+    /// no other operation writes it again.
     private func isBound(_ value: Int, _ now: Int) -> Bool {
-        writers[value] == 1 && lastNeeded[value] ?? -1 > now
+        guard writers[value] == 1, let lastRequest = lastNeeded[value] else { return false }
+        return lastRequest > now
     }
 
-    /// The changes that may take effect next.
+    /// Returns the writes that are worth applying next in a state, on the way to completing the
+    /// operation at `index`.
     private func changes(of state: State, for index: Int, _ now: Int) -> [Int] {
         let answered = asked.filter { other in
             guard let written = operations[other].written, !state.applied.contains(other),
                 operations[other].isPossible(at: state.value)
             else { return false }
-            if other == index { return true }
-            return helps(written, in: state) || !isBlind(other) && !isBound(written, now)
+            if other == index || helps(written, in: state) { return true }
+            return !isBlind(other) && !isBound(written, now)
         }
         let kinds = [unanswered[nil], unanswered[state.value]].compactMap(\.self).joined()
         return answered
@@ -146,7 +182,7 @@ struct LinearizationSearch {
             }
     }
 
-    /// Whether this value enables an operation.
+    /// Returns whether writing the given value would make a waiting operation possible.
     private func helps(_ value: Int, in state: State) -> Bool {
         unanswered[value] != nil
             || asked.contains { other in
@@ -155,11 +191,15 @@ struct LinearizationSearch {
             }
     }
 
-    /// Whether a change is unobservable if another change follows at once.
+    /// Returns whether a write leaves no trace if another write directly follows it.
     private func isBlind(_ index: Int) -> Bool {
         !hasRefusals && operations[index].needed == nil && operations[index].written == Self.unseen
     }
 
+    /// Returns the state after the write at `index` has taken effect.
+    ///
+    /// If that write requires no particular value, all pending unobservable writes are placed just
+    /// before it, where they are overwritten at once.
     private func after(_ index: Int, in state: State) -> State {
         var state = state
         if operations[index].needed == nil {
@@ -172,7 +212,8 @@ struct LinearizationSearch {
         return state
     }
 
-    /// Forgets the unanswered changes that have taken effect in every possible state.
+    /// Stops tracking the writes that never get a response and have already taken effect in every
+    /// possible state.
     private mutating func forgetWhatIsCertain() {
         guard let first = states.first else { return }
         let certain = first.applied.filter { index in
@@ -192,7 +233,8 @@ struct LinearizationSearch {
             })
     }
 
-    /// A number for each value that an answer depends on, directly or through changes without an answer.
+    /// Assigns a number to each value that a response depends on, either directly or through a
+    /// chain of conditional writes that got no response.
     private static func numbers(in observed: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []
