@@ -1,26 +1,27 @@
 package import Raft
 
-/// A datagram from one peer to another that has passed the proxy.
+/// A datagram between two peers, as recorded by the ``DatagramProxy``.
 package struct CapturedDatagram: Hashable, Sendable {
-    /// When it reached the proxy.
+    /// The time at which the datagram reached the proxy.
     package let at: Instant
 
-    /// Its sender and its receiver.
+    /// The peers that sent the datagram and were meant to receive it.
     package let route: Route
 
     package let bytes: [UInt8]
 
-    /// The number of the request; `nil` if the datagram cannot be decoded.
+    /// The sequence number that pairs a request with its reply, or `nil` if the datagram cannot be
+    /// decoded as a Raft message.
     package let sequence: UInt64?
 
-    /// The message; `nil` if the datagram cannot be decoded.
+    /// The Raft message in the datagram, or `nil` if the datagram cannot be decoded as one.
     package let message: Message?
 
-    /// Whether it was forwarded, perhaps with a delay; false if it was lost.
+    /// Whether the proxy forwarded the datagram, possibly after a delay, instead of dropping it.
     package let isForwarded: Bool
 }
 
-/// The path from one peer to another.
+/// The one-way network path from one peer to another.
 package struct Route: Hashable, Sendable {
     package let from: NodeID
 
@@ -32,12 +33,13 @@ package struct Route: Hashable, Sendable {
     }
 }
 
-/// The quality of a route.
+/// The packet loss and delay that the proxy applies to the datagrams on a route.
 package struct LinkQuality: Hashable, Sendable {
     /// The probability that a datagram is lost, from 0 to 1.
     package var loss: Double
 
-    /// How long a datagram takes; random for each, so that datagrams overtake each other.
+    /// The range from which each datagram's delay is drawn at random, so that datagrams can
+    /// overtake each other.
     package var delay: ClosedRange<Duration>
 
     package init(loss: Double = 0, delay: ClosedRange<Duration> = .zero ... .zero) {
@@ -45,9 +47,9 @@ package struct LinkQuality: Hashable, Sendable {
         self.delay = delay
     }
 
-    /// Everything arrives at once.
+    /// A link that delivers every datagram without delay.
     package static let perfect = LinkQuality()
 
-    /// Nothing arrives.
+    /// A link that drops every datagram.
     package static let cut = LinkQuality(loss: 1)
 }

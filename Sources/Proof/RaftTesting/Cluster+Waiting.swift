@@ -4,45 +4,52 @@ package import RaftClient
 package import RaftWire
 
 extension Cluster {
-    /// The states that the peers report, by their ids.
+    /// The latest state that each peer has reported, by the peer's id.
     package typealias Reports = [NodeID: StateReport]
 
-    /// Polls the peers until the condition returns a result for their reports.
+    /// Repeatedly queries the state of the peers until `condition` returns a result for their
+    /// reports.
     ///
-    /// Peers that do not answer are missing, and so are answers to questions from before the call.
+    /// The reports leave out peers that do not reply, and never include replies to queries from
+    /// before this call.
     ///
     /// - Parameters:
-    ///   - limit: How long to wait.
-    ///   - ids: The peers to ask; `nil` for all.
-    ///   - pause: How long after its answer a peer is asked again.
-    ///   - condition: Returns a result, or `nil` to go on waiting.
-    /// - Returns: The result of the condition; `nil` if there was none in time.
-    /// - Throws: The error of the condition, or of the system.
+    ///   - timeout: The longest time to wait.
+    ///   - ids: The peers to query, or `nil` to query all peers.
+    ///   - interval: How long to wait after a peer's reply before querying that peer again.
+    ///   - condition: A closure that returns a result, or `nil` to keep waiting.
+    /// - Returns: The result of `condition`, or `nil` if it produced none before the timeout.
+    /// - Throws: The error that `condition` throws, or the error of a failed system call.
     package func poll<Found>(
-        for limit: Duration, asking ids: [NodeID]? = nil, every pause: Duration = .milliseconds(5),
+        for timeout: Duration, asking ids: [NodeID]? = nil,
+        every interval: Duration = .milliseconds(5),
         until condition: (Reports) throws -> Found?
     ) throws -> Found? {
-        let end = Instant.now + limit
+        let end = Instant.now + timeout
         var query = client.query(
-            .state, RetryPolicy(retries: [.milliseconds(50)], repetition: pause))
+            .state, RetryPolicy(retries: [.milliseconds(50)], repetition: interval))
         if let ids { query.limit(to: ids.compactMap { self.ids.firstIndex(of: $0) }) }
         queries = [query]
         defer { queries = [] }
         while Instant.now < end {
-            try turn(until: min(end, Instant.now + pause))
+            try turn(until: min(end, Instant.now + interval))
             if let found = try condition(reports) { return found }
         }
         return nil
     }
 
-    /// When a peer's last answered query was sent; `nil` if there is none, or outside a wait.
+    /// Returns the time at which the query that a peer answered most recently was sent.
+    ///
+    /// The result is `nil` if the peer has not replied yet, or if no wait is in progress.
     package func lastAsked(_ id: NodeID) -> Instant? {
         ids.firstIndex(of: id).flatMap { queries.first?.targets[$0].replies.last?.asked }
     }
 
-    /// Waits until the condition returns a result.
+    /// Polls the peers until `condition` returns a result for their reports, and returns that
+    /// result.
     ///
-    /// - Throws: ``Timeout`` if there is none in time.
+    /// - Throws: ``Timeout`` if there is no result in time. Its message includes `what` and the
+    ///   state of each peer.
     @discardableResult
     package func wait<Found>(
         for what: String, upTo limit: Duration, until condition: (Reports) throws -> Found?
@@ -56,55 +63,61 @@ extension Cluster {
         throw Timeout("waited \(limit) for \(what)\n\(describe(last))")
     }
 
-    /// Waits until all these peers name one leader in one term, and so does the leader itself.
+    /// Waits until the given peers agree on a leader and its term, and that leader confirms that it
+    /// leads.
     ///
-    /// Without `ids`, all running peers must agree. The term must be later than `term`.
+    /// If `ids` is `nil`, all running peers must agree. If `term` is given, the leader's term must
+    /// be higher.
     ///
-    /// - Throws: ``Timeout`` if they do not agree in time.
+    /// - Throws: ``Timeout`` if the peers do not agree in time.
     @discardableResult
     package func waitForLeader(
         upTo limit: Duration = .seconds(10), among ids: [NodeID]? = nil, after term: Term? = nil
     ) throws -> Leadership {
         let ids = ids ?? running
+        let earlierTerm = term ?? .zero
         return try wait(for: "a leader that peers \(ids) agree on", upTo: limit) { reports in
             let found = ids.compactMap { reports[$0] }.leadership(namedBy: ids.count)
-            guard let found, found.term > term ?? .zero else { return nil }
+            guard let found, found.term > earlierTerm else { return nil }
             return found
         }
     }
 
-    /// Waits until every running peer may vote.
+    /// Waits until every running peer reports that it may vote.
     ///
-    /// A new peer that joins after the first election must ask *all* others. If a leader is killed
-    /// before it has answered, the new peer cannot vote until that leader is back.
+    /// A new peer that joins after the first election must hear from *all* other peers before it
+    /// may vote. If a test kills the leader before the leader has replied, the new peer cannot vote
+    /// until that leader is back.
     ///
-    /// - Throws: ``Timeout`` if a peer may not vote in time.
+    /// - Throws: ``Timeout`` if some peer still may not vote when the time is up.
     package func waitUntilAllMayVote(upTo limit: Duration = .seconds(10)) throws {
         try wait(for: "all peers to say that they may vote", upTo: limit) { reports in
             running.allSatisfy { reports[$0]?.mayVote == true } ? true : nil
         }
     }
 
-    /// Waits until every running peer has a record of the members on its disk.
+    /// Waits until every running peer has saved a membership record to its disk.
     package func waitUntilMembersAreSaved() throws {
         try wait(for: "all peers to save the members", upTo: .seconds(20)) { reports in
-            let standings = running.map { reports[$0]?.configuration?.standing }
-            return standings.allSatisfy { $0?.history != nil && $0?.isUnsaved == false }
+            let headers = running.map { reports[$0]?.configuration?.standing }
+            return headers.allSatisfy { $0?.history != nil && $0?.isUnsaved == false }
                 ? true : nil
         }
     }
 
-    /// Passes the peers' reports to a function for a while, whenever a peer has answered.
-    package func watch(for span: Duration, _ look: (Reports) throws -> Void) throws {
+    /// Polls the peers for the given duration, and passes their latest reports to `inspect` after
+    /// each poll.
+    package func watch(for span: Duration, _ inspect: (Reports) throws -> Void) throws {
         _ = try poll(for: span) { reports -> Never? in
-            try look(reports)
+            try inspect(reports)
             return nil
         }
     }
 
-    /// Waits until a peer has logged an event, and returns the last such line that is wanted.
+    /// Waits until a peer has logged the given event, and returns the last such line that satisfies
+    /// `isWanted`.
     ///
-    /// - Throws: ``Timeout`` if there is none in time.
+    /// - Throws: ``Timeout`` if the peer logs no such line in time.
     @discardableResult
     package func wait(
         for event: String, by id: NodeID, upTo limit: Duration = .seconds(15),
@@ -115,9 +128,9 @@ extension Cluster {
         }
     }
 
-    /// Waits until a peer's process has ended; returns how it ended.
+    /// Waits until a peer's process has exited, and returns its exit status.
     ///
-    /// - Throws: ``Timeout`` if it still runs after this time.
+    /// - Throws: ``Timeout`` if the process is still running after `limit`.
     package func waitForExit(of id: NodeID, upTo limit: Duration) throws -> ChildExit {
         let start = Instant.now
         while Instant.now < start + limit {
@@ -127,7 +140,10 @@ extension Cluster {
         throw Timeout("peer \(id) still runs after \(limit)")
     }
 
-    /// Serves the proxy, the logs and the queries once: waits for an event, or for the deadline.
+    /// Runs one iteration of the event loop, which advances the queries, reads the peers' logs, and
+    /// forwards the proxy's datagrams.
+    ///
+    /// It blocks until there is something to do, or until the deadline.
     func turn(until deadline: Instant) throws {
         let logs = peers.filter { $0.logDescriptor != nil }
         let descriptors = logs.compactMap(\.logDescriptor) + (proxy?.descriptors ?? [])
@@ -138,13 +154,14 @@ extension Cluster {
         try proxy?.serve(Array(ready.dropFirst(logs.count)))
     }
 
+    /// The recent replies to the query that is in progress.
     private var reports: Reports {
         let view = queries.first?.recentView(of: configuration, at: .now)
         return Dictionary(
             uniqueKeysWithValues: (view?.reports ?? []).map { report in (report.id, report) })
     }
 
-    /// The state of each peer and its last log line, for diagnosing a timeout.
+    /// Describes the state and the last log message of each peer, to help diagnose a timeout.
     private func describe(_ reports: Reports) -> String {
         let states = peers.map { peer in
             let last = peer.logLines.last?.message ?? "nothing"
@@ -161,9 +178,10 @@ extension Cluster {
     }
 }
 
-/// Something did not happen in time.
+/// An error that indicates that an expected event did not happen in time.
 package struct Timeout: Error, CustomStringConvertible {
-    /// The awaited event, the time limit, and the actual state of the cluster.
+    /// A message that says which event was expected, how long the wait lasted, and what state the
+    /// cluster was in.
     package let description: String
 
     package init(_ description: String) { self.description = description }

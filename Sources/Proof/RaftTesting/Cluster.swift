@@ -3,35 +3,55 @@ package import Raft
 internal import RaftClient
 package import RaftConfiguration
 
-/// A cluster of real processes, each with an address and a directory of its own.
+/// A cluster of real `raftd` processes on this machine, for end-to-end tests and benchmarks.
 ///
-/// Everything happens on the calling thread, which serves the proxy, reads the logs and queries the
-/// peers while it waits. No peer is left behind, however this process ends. A peer dies with the
-/// thread that started it, so that thread must live long enough.
+/// Describe the cluster in a ``ClusterPlan``, create it, and call ``startAll()``. Each peer gets
+/// its own address and data directory, and can be signalled, killed and restarted through its
+/// ``PeerProcess``. If the plan asks for it, all datagrams between the peers pass through a
+/// ``DatagramProxy``, which can drop and delay them.
+///
+/// ```swift
+/// let cluster = try Cluster(ClusterPlan(siblingProgram("raftd"), peers: 3))
+/// try cluster.startAll()
+/// let first = try cluster.waitForLeader()
+/// try cluster.waitUntilAllMayVote()
+/// try cluster[first.leader].kill()
+/// try cluster.waitForLeader(after: first.term)
+/// ```
+///
+/// There are no background threads. The calling thread forwards the proxy's datagrams, reads the
+/// peers' logs and queries the peers, but only while it is inside one of the methods that wait or
+/// poll.
+///
+/// No peer is left running, however this process ends. A peer is killed when the thread that
+/// started it exits, so that thread must live as long as the peer is needed.
 package final class Cluster {
-    /// The cluster as its peers are configured, without the proxy.
+    /// The cluster's configuration, with the real addresses of the peers instead of those of the
+    /// proxy.
     package let configuration: ClusterConfiguration
 
-    /// The peers, in the order of `cluster.json`.
+    /// The process of each peer, in the order in which `cluster.json` lists the peers.
     package let peers: [PeerProcess]
 
     package let timing: Timing
 
-    /// The proxy for the datagrams between the peers, if there is one.
+    /// The proxy through which the peers exchange their datagrams, or `nil` if they talk to each
+    /// other directly.
     package let proxy: DatagramProxy?
 
-    /// The directory of the cluster.
+    /// The temporary directory that holds all files of the cluster.
     ///
-    /// It has `cluster.json`, with the content of ``configuration``; `cluster-ID.json`, which each
-    /// peer reads; and the data directories of the peers, `data-ID`.
+    /// It contains `cluster.json`, which matches ``configuration``. For each peer, it also contains
+    /// the cluster file `cluster-ID.json` that the peer reads, and the peer's data directory
+    /// `data-ID`.
     package let directory: TemporaryDirectory
 
     var client: ClusterClient
 
-    /// The queries that are under way.
+    /// The queries that are in progress, which is empty unless a caller is polling the peers.
     var queries: [PeerQuery] = []
 
-    /// Prepares the cluster; no peer runs yet.
+    /// Writes the configuration and key files of a cluster, without starting any peer.
     package init(_ plan: ClusterPlan) throws {
         let layout = try ClusterLayout(plan)
         let proxy = plan.isProxied ? try DatagramProxy(layout) : nil
@@ -40,9 +60,10 @@ package final class Cluster {
         let json = layout.json(layout.spellings, keyFile: hasKeys ? Self.keyFile(nil) : nil)
         try directory.write(json, to: "cluster.json")
         for id in plan.ids {
-            let seen = proxy?.addresses(seenBy: id).map(\.description) ?? layout.spellings
+            let visibleAddresses =
+                proxy?.addresses(seenBy: id).map(\.description) ?? layout.spellings
             try directory.write(
-                layout.json(seen, keyFile: hasKeys ? Self.keyFile(id) : nil),
+                layout.json(visibleAddresses, keyFile: hasKeys ? Self.keyFile(id) : nil),
                 to: "cluster-\(id).json")
         }
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
@@ -58,7 +79,7 @@ package final class Cluster {
         for id in [nil] + plan.ids.map(Optional.some) { try writeKeys(plan.keys, of: id) }
     }
 
-    /// The name of the key file of a peer, or of the clients.
+    /// Returns the name of a peer's key file, or of the clients' key file if `id` is `nil`.
     private static func keyFile(_ id: NodeID?) -> String {
         id.map { "cluster-\($0).key" } ?? "cluster.key"
     }
@@ -71,15 +92,15 @@ package final class Cluster {
 
     package var ids: [NodeID] { peers.map(\.id) }
 
-    /// The peers that have a process.
+    /// The ids of the peers that have been started, and whose exit has not been observed yet.
     package var running: [NodeID] { peers.filter(\.isRunning).map(\.id) }
 
-    /// The path of the configuration for clients such as `raftctl`.
+    /// The path of the cluster file for clients such as `raftctl`.
     package var configurationPath: String { directory.file("cluster.json") }
 
-    /// The peer with this id.
+    /// Accesses the process of the peer with the given id.
     ///
-    /// - Precondition: there is one.
+    /// - Precondition: The cluster has a peer with that id.
     package subscript(id: NodeID) -> PeerProcess {
         guard let peer = peers.first(where: { $0.id == id }) else {
             preconditionFailure("there is no peer \(id)")
@@ -87,14 +108,14 @@ package final class Cluster {
         return peer
     }
 
-    /// Starts all peers that do not run.
+    /// Starts every peer that is not already running.
     package func startAll() throws(SystemError) {
         for peer in peers where !peer.isRunning { try peer.start() }
     }
 
-    /// Removes a peer's data, as if its disk was lost.
+    /// Deletes a peer's data directory, as if the peer had lost its disk.
     ///
-    /// - Precondition: it does not run.
+    /// - Precondition: The peer is not running.
     package func wipe(_ id: NodeID) {
         precondition(!self[id].isRunning, "peer \(id) still uses its disk")
         directory.remove("data-\(id)")
@@ -107,6 +128,7 @@ package final class Cluster {
 }
 
 extension ClusterPlan {
+    /// Returns the command line that starts the given peer.
     fileprivate func command(_ id: NodeID, in directory: TemporaryDirectory) -> [String] {
         let data = directory.file("data-\(id)")
         return (wrapper?(id, data) ?? [])

@@ -2,36 +2,44 @@ internal import RaftPOSIX
 internal import Raft
 internal import RaftConfiguration
 
-/// The peers' addresses for one run: a private loopback host, and non-ephemeral ports.
+/// Chooses the network addresses of a test cluster's peers, and generates the cluster files that
+/// list them.
+///
+/// By default, each cluster gets a random loopback address of its own, so that tests can run in
+/// parallel without competing for ports.
 struct ClusterLayout {
     let name = "test"
     let plan: ClusterPlan
     private let host: SocketAddress
+    /// The host as it is written in the cluster file, including the brackets around an IPv6
+    /// address.
     private let spelledHost: String
 
-    /// The first port, below Linux's ephemeral range.
+    /// The port of the first peer, which lies below Linux's range of ephemeral ports.
     private let firstPort: UInt16
 
     init(_ plan: ClusterPlan) throws {
         self.plan = plan
         let bytes = (0..<3).map { _ in "\(Int.random(in: 1...254))" }
         spelledHost = plan.host ?? "127." + bytes.joined(separator: ".")
-        // On a host of its own, every port is free.
+        // A random loopback address is not shared with other runs, so a fixed port is free there.
         firstPort = plan.host == nil ? 7_001 : UInt16.random(in: 10_000...30_000)
-        let name = spelledHost.filter { !"[]".contains($0) }
-        host = try resolve(host: name, port: 1)[0]
+        let bareHost = spelledHost.filter { !"[]".contains($0) }
+        host = try resolve(host: bareHost, port: 1)[0]
     }
 
-    /// The address with this index: those of the peers come first, and the others are free.
+    /// Returns the address with the given index in the cluster's range of ports.
+    ///
+    /// The first indexes belong to the peers, and the higher ones are free for the proxy.
     func address(at index: Int) -> SocketAddress { host.withPort(firstPort + UInt16(index)) }
 
-    /// The addresses of the peers, in the order of their ids.
+    /// The address of each peer, in the same order as `plan.ids`.
     var addresses: [SocketAddress] { plan.ids.indices.map(address) }
 
-    /// The same, as `cluster.json` spells them.
+    /// The address of each peer, as it is written in the cluster file.
     var spellings: [String] { addresses.map { "\(spelledHost):\($0.port)" } }
 
-    /// A `cluster.json` in which the peers have these addresses.
+    /// Returns the text of a `cluster.json` that lists the peers at the given addresses.
     func json(_ addresses: [String], keyFile: String?) -> String {
         let timing = plan.timing
         let peers = zip(plan.ids, addresses).map { id, address in

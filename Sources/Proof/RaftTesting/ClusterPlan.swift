@@ -1,53 +1,62 @@
 package import Raft
 
-/// The settings of a cluster of real processes.
+/// The settings from which a test or a benchmark creates a ``Cluster`` of real processes.
 package struct ClusterPlan: Sendable {
-    /// The path of `raftd`.
+    /// The path of the `raftd` executable that the peers run.
     package var program: String
 
-    /// The ids of the peers, in the order of `cluster.json`.
+    /// The ids of the peers, in the order in which `cluster.json` lists them.
     package var ids: [NodeID]
 
-    /// The timing of the peers, and whether they probe.
+    /// The peers' heartbeat interval and election timeout, and whether followers probe a leader
+    /// whose heartbeat is late.
     package var timing = Timing()
 
-    /// The host where all peers listen, as `cluster.json` spells it, such as `[::1]` or a name of
-    /// this machine; `nil` for an IPv4 loopback address that no other run has.
+    /// The host on which all peers listen, as it is written in `cluster.json`, such as `[::1]` or a
+    /// name of this machine.
+    ///
+    /// If this is `nil`, the cluster gets a random IPv4 loopback address of its own.
     package var host: String?
 
-    /// The initial lines of the key files; empty for no keys.
+    /// The lines with which every key file starts out, or an empty array for a cluster that does
+    /// not sign its datagrams.
     ///
-    /// Each peer has its own file, `cluster-ID.key`; clients use `cluster.key`.
+    /// Each peer has its own key file, `cluster-ID.key`, and clients use `cluster.key`.
     package var keys: [String] = []
 
-    /// The priorities of the peers that do not have the default.
+    /// The election priority of each peer that should not have the default priority.
     package var priorities: [NodeID: Int] = [:]
 
     /// Whether all datagrams between the peers go through a ``DatagramProxy``.
     package var isProxied = false
 
-    /// Whether the peers keep their state in memory instead of on this machine's disk.
+    /// Whether the peers' data directories are on an in-memory file system instead of this
+    /// machine's disk.
     package var isInMemory = true
 
-    /// More arguments for `raftd`, such as `--log-level debug`.
+    /// Additional arguments for every `raftd` process, such as `--log-level debug`.
     package var arguments: [String] = []
 
-    /// Per-peer arguments, which follow all others.
+    /// A function that returns additional arguments for one peer, which are placed last on its
+    /// command line.
     package var argumentsOfPeer: (@Sendable (_ id: NodeID) -> [String])?
 
-    /// A program that runs `raftd`, with its arguments; they precede `raftd` on the command line.
+    /// A function that returns a wrapper program and its arguments, which are placed before `raftd`
+    /// on the command line.
     ///
-    /// The function gets the peer's id and the path prefix of the peer's files. The program must
-    /// exec `raftd`, so that the process stays the same.
+    /// The function receives the peer's id and the path of the peer's data directory, which can
+    /// serve as a prefix for other files. The wrapper must `exec` `raftd`, so that the process id
+    /// stays the same. If this is `nil`, `raftd` is started directly.
     package var wrapper: (@Sendable (_ id: NodeID, _ path: String) -> [String])?
 
-    /// A wrapper that runs the peers and their commands in the cluster's directory.
+    /// A wrapper that makes the cluster's directory the working directory of each peer and of the
+    /// service that it starts.
     package static let inDirectory: @Sendable (NodeID, String) -> [String] = { _, path in
         let directory = path.split(separator: "/").dropLast().joined(separator: "/")
         return ["/bin/sh", "-c", "cd /\(directory) && exec \"$0\" \"$@\""]
     }
 
-    /// Plans a cluster of this many peers, with the ids from 1 on.
+    /// Creates a plan for `count` peers that run the given program, with ids that start at 1.
     package init(_ program: String, peers count: Int) {
         self.program = program
         ids = (0..<count).map { NodeID(UInt64($0 + 1)) }

@@ -3,16 +3,23 @@ package import Raft
 internal import RaftClient
 internal import RaftWire
 
-/// A network between the peers that can be cut, can lose and delay datagrams, and records them.
+/// A simulated network between real peers, which can cut links, drop and delay datagrams, and
+/// record the traffic.
 ///
-/// For each ordered pair of peers, a socket stands in for the first peer. The second peer's
-/// `cluster.json` has the address of that socket, so each datagram comes from where its receiver
-/// expects it. The proxy works only while its ``Cluster`` waits for something.
+/// Each peer has a cluster file of its own, in which every other peer has the address of a socket
+/// of the proxy. There is one such stand-in socket for each ordered pair of peers.
+///
+/// Suppose that peer 1 sends a datagram to peer 2. The datagram arrives at the socket that peer 1
+/// knows as peer 2. The proxy forwards it from the socket that peer 2 knows as peer 1, so the
+/// datagram comes from the address at which peer 2 expects its sender.
+///
+/// The proxy has no thread of its own, and forwards datagrams only while its ``Cluster`` is waiting
+/// for something.
 package final class DatagramProxy {
-    /// The datagrams so far, in the order in which they were read.
+    /// The datagrams that have been recorded so far, in the order in which the proxy read them.
     package private(set) var captured: [CapturedDatagram] = []
 
-    /// Whether to add datagrams to ``captured``.
+    /// Whether the proxy adds each datagram that it reads to ``captured``.
     package var isRecording = true
 
     private let peers: [(id: NodeID, address: SocketAddress)]
@@ -20,7 +27,7 @@ package final class DatagramProxy {
     private var standIns: [StandIn] = []
     private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
 
-    /// The socket that the sender on a route takes for its receiver.
+    /// A socket of the proxy that the sender on a route believes to be the receiver.
     private final class StandIn {
         let route: Route
         let socket: UDPSocket
@@ -45,7 +52,8 @@ package final class DatagramProxy {
         }
     }
 
-    /// The addresses of all peers as one of them knows them: its own, and those of the stand-ins.
+    /// Returns the addresses to put in one peer's cluster file, which are its own real address and
+    /// a socket of the proxy for each other peer.
     func addresses(seenBy observer: NodeID) -> [SocketAddress] {
         peers.map { id, address in
             id == observer
@@ -64,36 +72,37 @@ package final class DatagramProxy {
 
     // MARK: The state of the network
 
+    /// Accesses the packet loss and delay of the route from one peer to another.
     package subscript(route: Route) -> LinkQuality {
         get { standIn(on: route).quality }
         set { standIn(on: route).quality = newValue }
     }
 
-    /// Sets the quality of all routes.
+    /// Applies the same packet loss and delay to every route.
     package func setAll(_ quality: LinkQuality) {
         for standIn in standIns { standIn.quality = quality }
     }
 
-    /// Cuts all links of these peers in both directions, and heals all other links.
+    /// Cuts all links of the given peers in both directions, and heals all other links.
     package func isolate(_ isolated: [NodeID]) {
         setAll(.perfect)
-        for one in isolated {
-            cutIncoming(of: one)
-            cutOutgoing(of: one)
+        for id in isolated {
+            cutIncoming(of: id)
+            cutOutgoing(of: id)
         }
     }
 
-    /// Drops everything that is sent to a peer.
+    /// Makes the proxy drop every datagram that is sent to the given peer.
     package func cutIncoming(of id: NodeID) {
         for standIn in standIns where standIn.route.to == id { standIn.quality = .cut }
     }
 
-    /// Drops everything that a peer sends.
+    /// Makes the proxy drop every datagram that the given peer sends.
     package func cutOutgoing(of id: NodeID) {
         for standIn in standIns where standIn.route.from == id { standIn.quality = .cut }
     }
 
-    /// Returns the recorded datagrams, and forgets them.
+    /// Returns the datagrams that have been recorded so far, and clears the recording.
     package func takeCaptured() -> [CapturedDatagram] {
         defer { captured = [] }
         return captured
@@ -105,10 +114,12 @@ package final class DatagramProxy {
 extension DatagramProxy {
     var descriptors: [CInt] { standIns.map { $0.socket.descriptor } }
 
-    /// When the next delayed datagram is due.
+    /// The time at which the next delayed datagram is due, or `nil` if no datagram is waiting.
     var nextDelivery: Instant? { delayed.map(\.due).min() }
 
-    /// Takes the datagrams that have arrived, and sends those that are due.
+    /// Reads the datagrams that have arrived, and forwards those whose delay has passed.
+    ///
+    /// `ready` holds the result of polling each of the `descriptors`.
     func serve(_ ready: [Readiness]) throws(SystemError) {
         for (standIn, state) in zip(standIns, ready) where !state.isEmpty {
             while standIn.socket.nextDeliveryFailure() != nil {}
@@ -121,6 +132,8 @@ extension DatagramProxy {
         delayed.removeAll { $0.due <= now }
     }
 
+    /// Records a datagram that has arrived, and then either drops it or schedules its delivery,
+    /// according to the route's quality.
     private func take(_ datagram: RaftPOSIX.Datagram, at standIn: StandIn) {
         let route = standIn.route
         let quality = standIn.quality
@@ -133,10 +146,12 @@ extension DatagramProxy {
         delayed.append((.now + delay, route, datagram.bytes))
     }
 
-    /// Sends bytes to a peer as if they came from another peer.
+    /// Sends a datagram to the receiver on a route, from the address at which that receiver expects
+    /// the route's sender.
     package func inject(_ bytes: [UInt8], on route: Route) {
         let sender = standIn(on: Route(from: route.to, to: route.from))
-        // If the network refuses a datagram, it is lost, as it would be without a proxy.
+        // If the system refuses to send the datagram, the datagram is lost, as it would be without
+        // a proxy.
         if let receiver = address(of: route.to) { _ = sender.socket.send(bytes, to: receiver) }
     }
 

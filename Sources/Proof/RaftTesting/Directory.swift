@@ -1,15 +1,17 @@
 internal import FoundationEssentials
 internal import RaftPOSIX
 
-/// A temporary directory for one run, removed with its content when it is released.
+/// A temporary directory that is deleted, together with its contents, when this object is
+/// deinitialized.
 package final class TemporaryDirectory {
     package let path: String
 
-    /// Creates an empty directory.
+    /// Creates an empty directory with a unique name.
     ///
-    /// - Parameter isInMemory: Whether to prefer a memory file system to the usual temporary
-    ///   directory. On a busy disk, a flush or even a process exit can take longer than a lease.
-    /// - Throws: the error of the system.
+    /// - Parameter isInMemory: Whether to prefer an in-memory file system to the usual temporary
+    ///   directory. On a busy disk, a flush or even the exit of a process can take longer than the
+    ///   leader's lease lasts.
+    /// - Throws: The file system's error if the directory cannot be created.
     package init(isInMemory: Bool = true) throws {
         let name = "raft-\(ProcessID.current)-\(UInt64.random(in: 0 ..< 1 << 32))"
         let memory = URL(filePath: "/dev/shm")
@@ -20,9 +22,12 @@ package final class TemporaryDirectory {
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     }
 
+    /// Returns the path of the file with the given name in this directory.
     package func file(_ name: String) -> String { "\(path)/\(name)" }
 
-    /// Writes or replaces a file, and returns its path; only its owner may read a secret one.
+    /// Creates or replaces a file in this directory, and returns its path.
+    ///
+    /// If `isSecret` is `true`, only the owner of the file may read it.
     @discardableResult
     package func write(_ text: String, to name: String, isSecret: Bool = false) throws -> String {
         try Data(text.utf8).write(to: URL(filePath: file(name)))
@@ -33,13 +38,13 @@ package final class TemporaryDirectory {
         return file(name)
     }
 
-    /// The content of a file; empty if there is none.
+    /// Returns the text of a file in this directory, or an empty string if the file cannot be read.
     package func read(_ name: String) -> String {
         let data = try? Data(contentsOf: URL(filePath: file(name)))
         return String(decoding: data ?? Data(), as: UTF8.self)
     }
 
-    /// Removes a file, or a directory with its content; does nothing if there is none.
+    /// Removes a file or a whole subdirectory, and does nothing if it does not exist.
     package func remove(_ name: String) {
         try? FileManager.default.removeItem(atPath: file(name))
     }
@@ -47,11 +52,11 @@ package final class TemporaryDirectory {
     deinit { try? FileManager.default.removeItem(atPath: path) }
 }
 
-/// The path of a program in the same directory as this one.
+/// Returns the path of a program that is in the same directory as the running executable.
 ///
-/// The package manager puts all programs of a build, and its tests, into one directory.
+/// Swift Package Manager puts all programs of a build, including the tests, into one directory.
 package func siblingProgram(_ name: String) -> String {
-    let own = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-    return URL(filePath: own ?? CommandLine.arguments[0]).deletingLastPathComponent()
+    let executable = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+    return URL(filePath: executable ?? CommandLine.arguments[0]).deletingLastPathComponent()
         .appending(path: name).path
 }

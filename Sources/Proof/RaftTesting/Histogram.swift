@@ -1,67 +1,75 @@
 internal import RaftCommandLine
 internal import Raft
 
-/// The distribution of measured durations.
+/// A histogram of measured durations, which can be printed as a bar chart with one row for each
+/// range of durations.
 package struct Histogram: Hashable, Sendable {
-    /// The width of a row: 1, 2 or 5 times a power of ten, in microseconds.
+    /// The range of durations that each row covers, which is 1, 2 or 5 times a power of ten
+    /// microseconds.
     package let width: Duration
 
-    /// The start of the first row: a multiple of ``width``.
+    /// The lower bound of the first row, which is a multiple of ``width``.
     package let start: Duration
 
-    /// The number of durations in each row; the first and the last one are not empty.
+    /// The number of durations in each row.
+    ///
+    /// The first and the last row are never empty.
     package let counts: [Int]
 
-    /// Divides a sample into rows of the smallest width that needs no more rows than the limit.
+    /// Creates a histogram with the narrowest rows for which the sample fits into `limit` rows.
     ///
-    /// - Precondition: the limit is at least two, because even a short range may lie across the
-    ///   border of two rows.
+    /// - Precondition: `limit` is at least 2, because even a very short range of durations may
+    ///   straddle the boundary between two rows.
     package init(_ sample: Sample, rows limit: Int = 16) {
         precondition(limit >= 2, "\(limit) rows")
-        let least = sample.least.microseconds
-        let greatest = sample.greatest.microseconds
-        let width = Self.widths.first { greatest / $0 - least / $0 < limit } ?? .max
-        let first = least / width
-        var counts = [Int](repeating: 0, count: Int(greatest / width - first) + 1)
+        let shortest = sample.least.microseconds
+        let longest = sample.greatest.microseconds
+        let width = Self.widths.first { longest / $0 - shortest / $0 < limit } ?? .max
+        let first = shortest / width
+        var counts = [Int](repeating: 0, count: Int(longest / width - first) + 1)
         for span in sample.spans { counts[Int(span.microseconds / width - first)] += 1 }
         self.width = .microseconds(width)
         start = .microseconds(first * width)
         self.counts = counts
     }
 
-    /// 1, 2, 5, 10, 20, 50, … microseconds.
+    /// The possible widths of a row in microseconds, in ascending order: 1, 2, 5, 10, 20, 50, and
+    /// so on.
     private static let widths = sequence(state: (1 as Int64, [1, 2, 5] as [Int64])) { state in
         if state.1.isEmpty { state = (state.0 * 10, [1, 2, 5]) }
         return state.0 > 1 << 50 ? nil : state.0 * state.1.removeFirst()
     }
 
-    /// A line for each row: its start in milliseconds, a bar, and the number of durations.
+    /// Renders each row as a line that shows its lower bound in milliseconds, a bar, and the number
+    /// of durations.
     ///
-    /// - Parameter columns: The width of a line, at least 30.
+    /// - Parameter columns: The available width in characters. A value below 30 is treated as 30.
     /// - Returns: The lines, without line feeds.
     package func lines(columns: Int = 80) -> [String] {
-        let most = counts.max() ?? 1
-        let room = max(columns, 30) - 24
+        let highestCount = counts.max() ?? 1
+        let maxBarLength = max(columns, 30) - 24
         return counts.enumerated().map { row, count in
             let begin = start + width * row
-            // Every row that is not empty has a visible bar.
-            let bar = String(repeating: "█", count: (count * room + most - 1) / most)
+            // Round up, so that every row that is not empty has a visible bar.
+            let bar = String(
+                repeating: "█", count: (count * maxBarLength + highestCount - 1) / highestCount)
             return "\(begin.inMilliseconds.padded(to: 10)) ms  \(bar) \(count)"
         }
     }
 }
 
-/// Measured durations, and their statistics.
+/// A non-empty collection of measured durations, with statistics such as the median and
+/// percentiles.
 package struct Sample: Hashable, Sendable {
-    /// The durations, the shortest first.
+    /// The measured durations, in ascending order.
     package let spans: [Duration]
 
-    /// Makes a sample of these durations, in any order.
+    /// Creates a sample from durations in any order.
     ///
-    /// - Precondition: there is at least one.
-    package init(_ spans: [Duration]) {
-        precondition(!spans.isEmpty, "nothing was measured")
-        self.spans = spans.sorted()
+    /// - Precondition: There is at least one duration.
+    package init(_ durations: [Duration]) {
+        precondition(!durations.isEmpty, "nothing was measured")
+        self.spans = durations.sorted()
     }
 
     package var least: Duration { spans[0] }
@@ -70,12 +78,12 @@ package struct Sample: Hashable, Sendable {
 
     package var median: Duration { percentile(50) }
 
-    /// The percentile by the nearest-rank method.
+    /// Returns a percentile of the durations, using the nearest-rank method.
     ///
-    /// The result is always a measured duration: of a hundred, the 99th percentile is the second
-    /// longest.
+    /// The result is always one of the measured durations. For example, the 99th percentile of 100
+    /// durations is the second longest.
     ///
-    /// - Precondition: 1 to 100.
+    /// - Precondition: `percent` is between 1 and 100.
     package func percentile(_ percent: Int) -> Duration {
         precondition((1...100).contains(percent), "\(percent) percent")
         let rank = (spans.count * percent + 99) / 100

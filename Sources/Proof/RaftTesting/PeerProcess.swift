@@ -1,25 +1,30 @@
 package import RaftPOSIX
 package import Raft
 
-/// One `raftd` as a process, which can be started, killed, stopped and started again.
+/// The `raftd` process of one peer in a test cluster, which can be started, signalled, killed and
+/// started again.
 ///
-/// It is killed when this value is released, or when the thread that started it ends.
+/// The process is killed when this object is deinitialized, or when the thread that started the
+/// process exits.
 package final class PeerProcess {
     package let id: NodeID
 
-    /// Where it listens.
+    /// The address on which the peer listens.
     package let address: SocketAddress
 
-    /// Everything that it and its command have written to standard error since its first start.
+    /// Everything that the peer and its service have written to standard error, across all
+    /// restarts.
     package private(set) var log = ""
 
-    /// Its log lines since its first start.
+    /// The parsed JSON lines that the peer has logged, across all restarts.
     package private(set) var logLines: [PrintedLine] = []
 
-    /// The bytes after the last complete line.
+    /// The bytes that have been read since the last line feed.
     private var begunLine: [UInt8] = []
 
-    /// How its last run ended; `nil` while it runs, or if it never ran.
+    /// The exit status of the peer's most recent process.
+    ///
+    /// This is `nil` while the peer is running, and before its first start.
     package private(set) var lastExit: ChildExit?
 
     private let command: [String]
@@ -31,18 +36,20 @@ package final class PeerProcess {
         self.id = id
         self.address = address
         self.command = command
-        // A peer that is killed with its guard cannot remove the directory of its sockets.
+        // A peer that is killed together with its guard process cannot remove its socket directory,
+        // so put that directory where the cluster cleans it up.
         environment["RUNTIME_DIRECTORY"] = directory
     }
 
-    /// Whether there is a process, running or stopped.
+    /// Whether the peer has a process that has not been reaped yet, even if that process is
+    /// suspended.
     package var isRunning: Bool { process != nil }
 
     package var processID: ProcessID? { process?.id }
 
-    /// Starts the process, and returns once it runs.
+    /// Launches `raftd`, and returns as soon as the process is running.
     ///
-    /// - Precondition: it does not run.
+    /// - Precondition: The peer is not already running.
     package func start() throws(SystemError) {
         precondition(process == nil, "peer \(id) runs already")
         var pipe = try Pipe()
@@ -56,10 +63,11 @@ package final class PeerProcess {
         lastExit = nil
     }
 
-    /// Sends a signal, without waiting for its effect.
+    /// Sends a signal to the peer's process, without waiting for the signal to take effect.
     package func send(_ signal: Signal) { process?.send(signal) }
 
-    /// Ends the process at once, as a power cut would, and returns when it is gone.
+    /// Kills the process with `SIGKILL`, which gives it no more warning than a power cut, and waits
+    /// until it has exited.
     package func kill() throws(SystemError) {
         send(.kill)
         while process != nil, try reap() == nil {
@@ -67,7 +75,10 @@ package final class PeerProcess {
         }
     }
 
-    /// Reaps the process if it has ended, and returns how; then the peer can be started again.
+    /// Collects the exit status of the process if it has exited, after which the peer can be
+    /// started again.
+    ///
+    /// The result is `nil` while the process is still running, and before its first start.
     @discardableResult
     package func reap() throws(SystemError) -> ChildExit? {
         guard let exit = try process?.reap() else { return lastExit }
@@ -78,9 +89,10 @@ package final class PeerProcess {
         return exit
     }
 
+    /// The descriptor to poll for new log output, or `nil` if the peer's standard error is closed.
     var logDescriptor: CInt? { errors?.rawValue }
 
-    /// Reads everything that the process has written so far.
+    /// Reads everything that the process has written to standard error so far, without blocking.
     func readLog() {
         while true {
             switch try? errors?.read(maximumBytes: 1 << 16) {
@@ -101,6 +113,6 @@ package final class PeerProcess {
         logLines += lines.compactMap { PrintedLine($0) }
     }
 
-    /// The log lines about this event since its first start.
+    /// Returns all lines in which the peer has logged the given event, across all restarts.
     package func logged(_ event: String) -> [PrintedLine] { logLines.filter { $0.event == event } }
 }

@@ -1,14 +1,16 @@
 internal import RaftJSON
 package import Raft
 
-/// A line of a peer's log in the format of `--log-format json`, on which programs rely.
+/// One parsed line of a peer's log, in the machine-readable format that `--log-format json`
+/// selects.
 package struct PrintedLine: Sendable, CustomStringConvertible {
-    /// The whole line.
+    /// The complete line, as the peer printed it.
     package let description: String
 
     private let object: JSONValue
 
-    /// Parses a line; `nil` if it is something else, such as the output of a command.
+    /// Parses a log line, or returns `nil` if the bytes are not a JSON object, as with the output
+    /// of the peer's service.
     init?(_ bytes: some Collection<UInt8>) {
         guard let object = try? JSONParser.value(of: Array(bytes)), case .object = object else {
             return nil
@@ -19,18 +21,19 @@ package struct PrintedLine: Sendable, CustomStringConvertible {
 
     package var event: String? { text("event") }
 
-    /// The severity, in a word.
+    /// The severity of the event, as the word in the `level` field.
     package var level: String? { text("level") }
 
-    /// The sentence for people.
+    /// The human-readable description of the event, or an empty string if the line has none.
     package var message: String { text("message") ?? "" }
 
-    /// The other peer that the event is about, if any.
+    /// The other peer that the event concerns, or `nil` if the line names none.
     package var other: NodeID? { number("other").map { NodeID($0) } }
 
-    /// The text of a field; `nil` if the field is missing or not a string.
+    /// Returns the value of a string field, or `nil` if the field is missing or is not a string.
     package func text(_ name: String) -> String? { object[name]?.text }
 
-    /// The number in a field; `nil` if the field is missing or not a whole number.
+    /// Returns the value of a numeric field, or `nil` if the field is missing or is not a whole
+    /// number.
     package func number(_ name: String) -> UInt64? { object[name]?.number }
 }

@@ -2,15 +2,17 @@ package import RaftPOSIX
 internal import Raft
 internal import RaftClient
 
-/// A program that ran to its end, and its output.
+/// The exit status and output of a program that has run to completion.
 package struct ProgramRun: Hashable, Sendable {
     package let exit: ChildExit
     package let output: String
     package let error: String
 
-    /// Runs a program, and returns when it has ended and its output is closed.
+    /// Runs a program, and waits until it has exited and has closed its standard output and
+    /// standard error.
     ///
-    /// - Throws: ``Timeout`` if that takes too long; the program is killed.
+    /// - Throws: ``Timeout`` if that takes longer than `limit`, in which case the program is
+    ///   killed.
     package init(
         _ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10)
     ) throws {
@@ -21,10 +23,11 @@ package struct ProgramRun: Hashable, Sendable {
             Launch(
                 program, arguments, standardOutput: output.writer?.rawValue,
                 standardError: error.writer?.rawValue, diesWithParent: true))
-        // Close this process's copies, or the pipes would not end with the program.
+        // Close this process's copies of the write ends, or the pipes would stay open after the
+        // program exits.
         output.writer = nil
         error.writer = nil
-        // Read both pipes at once, so that the program never waits on a full one.
+        // Read both pipes at the same time, so that the program never blocks on a full pipe.
         while output.isOpen || error.isOpen {
             guard Instant.now < end else {
                 throw Timeout(
@@ -40,7 +43,7 @@ package struct ProgramRun: Hashable, Sendable {
     }
 }
 
-/// A pipe for one stream of a program, and the bytes that were read from it so far.
+/// A pipe that collects everything that a program writes to one of its output streams.
 private final class Capture {
     let reader: FileDescriptor
     var writer: FileDescriptor?
@@ -53,11 +56,12 @@ private final class Capture {
         var pipe = try Pipe()
         reader = pipe.takeReader()
         writer = pipe.takeWriter()
-        // Most programs fail if a write to a full pipe does not block.
+        // Most programs expect a write to a full pipe to block, and fail if it returns an error
+        // instead.
         try writer?.makeBlocking()
     }
 
-    /// Reads the available bytes without waiting.
+    /// Reads the bytes that are available in the pipe, without blocking.
     func read() throws {
         switch try reader.read(maximumBytes: 65_536) {
         case .bytes(let more): bytes += more

@@ -4,26 +4,36 @@ internal import RaftClient
 package import RaftWire
 internal import RaftSafetyChecker
 
-/// Collects all that a cluster does, and finds the contradictions in it.
+/// Checks the safety of elections in a cluster of real processes, using only what can be observed
+/// from outside.
 ///
-/// It gets the datagrams at the proxy and the reports of the peers, across all their restarts. It
-/// checks that "at most one leader can be elected in a given term" (Figure 3), that "each server
-/// will vote for at most one candidate in a given term" (§5.2), where a candidate votes for itself,
-/// and that no peer goes back to an earlier term (§5.1).
+/// A test passes in the datagrams that the ``DatagramProxy`` has captured and the states that the
+/// peers report, across all of their restarts. At the end, it expects ``violations`` to be empty.
+/// The checker enforces these rules:
+///
+/// - "At most one leader can be elected in a given term" (Figure 3).
+/// - "Each server will vote for at most one candidate in a given term" (§5.2), where a candidate
+///   votes for itself.
+/// - No peer goes back to an earlier term (§5.1).
 package struct TrafficChecker: Sendable {
-    /// The rules that were broken, a sentence each.
+    /// One sentence for each distinct violation that has been found.
     package private(set) var violations: [String] = []
 
-    /// The peers that may go back to an earlier term, because their disk was wiped.
+    /// The peers whose disks the test has wiped, and which are therefore allowed to go back to an
+    /// earlier term.
     package var mayForgetTerms: Set<NodeID> = []
 
     private var elections = ElectionChecker()
 
-    /// When each vote was first seen; the voter must remember it from then on.
+    /// The time at which each vote was first observed, after which the voter must remember the
+    /// vote.
     private var seen: [Ballot: Instant] = [:]
+    /// The term of the latest message that was checked on each route.
     private var sent: [Route: Term] = [:]
+    /// The term in the latest state report of each peer.
     private var told: [NodeID: Term] = [:]
 
+    /// A voter and a term, which together identify at most one legitimate vote.
     private struct Ballot: Hashable {
         let voter: NodeID
         let term: Term
@@ -31,26 +41,29 @@ package struct TrafficChecker: Sendable {
 
     package init() {}
 
-    /// The number of votes that were seen, including those of candidates for themselves.
+    /// The number of votes that have been observed, including the votes of candidates for
+    /// themselves.
     package var voteCount: Int { elections.voteCount }
 
-    /// The latest term in which a vote was seen.
+    /// The highest term in which a vote has been observed.
     package var lastTerm: Term { elections.lastTerm }
 
-    /// The number of terms that had a leader.
+    /// The number of terms in which a leader was observed.
     package var leaderCount: Int { elections.leaderCount }
 
-    /// The vote of a peer in a term, if it was seen.
+    /// Returns the candidate that a peer voted for in a term, or `nil` if no such vote was
+    /// observed.
     package func vote(of voter: NodeID, in term: Term) -> NodeID? {
         elections.vote(of: voter, in: term)
     }
 
-    /// Records a datagram.
+    /// Records the vote, leader and term that a captured datagram reveals, and checks them against
+    /// earlier observations.
     package mutating func note(_ datagram: CapturedDatagram) {
         let from = datagram.route.from
         let to = datagram.route.to
-        // A request may be sent before its term and vote are saved; if the process then dies, it
-        // forgets them.
+        // A vote request or a probe may be sent before the sender has saved its term and vote. If
+        // the process then dies, it is allowed to forget them.
         guard let message = datagram.message, message.kind != .request else { return }
         if case .requestVoteReply(let reply) = message, reply.isGranted, !reply.isPreVote {
             note(vote: to, of: from, in: reply.term, at: datagram.at)
@@ -62,12 +75,18 @@ package struct TrafficChecker: Sendable {
         note(message.term, on: datagram.route)
     }
 
-    /// Records the report of a peer that was asked at this instant.
-    package mutating func note(_ report: StateReport, askedAt asked: Instant) {
+    /// Records the state that a peer has reported, and checks it against earlier observations.
+    ///
+    /// `requestTime` is when the query was sent, because only earlier votes must appear in the
+    /// report. Suppose that peer 2 answers a query in term 5 and then votes for peer 1, and that
+    /// the test sees the vote before it reads the report. The report shows no vote in term 5,
+    /// although peer 2 has forgotten nothing.
+    package mutating func note(_ report: StateReport, askedAt requestTime: Instant) {
         if let vote = report.votedFor {
             note(vote: vote, of: report.id, in: report.term, at: .now)
         } else if let vote = elections.vote(of: report.id, in: report.term),
-            let seen = seen[Ballot(voter: report.id, term: report.term)], seen < asked
+            let firstSeen = seen[Ballot(voter: report.id, term: report.term)],
+            firstSeen < requestTime
         {
             blame("peer \(report.id) forgot its vote for \(vote) in term \(report.term)")
         }
@@ -81,10 +100,10 @@ package struct TrafficChecker: Sendable {
     }
 
     private mutating func note(
-        vote candidate: NodeID, of voter: NodeID, in term: Term, at seen: Instant
+        vote candidate: NodeID, of voter: NodeID, in term: Term, at time: Instant
     ) {
         let ballot = Ballot(voter: voter, term: term)
-        if self.seen[ballot] == nil { self.seen[ballot] = seen }
+        if seen[ballot] == nil { seen[ballot] = time }
         for violation in elections.note(vote: candidate, of: voter, in: term) { blame(violation) }
     }
 
@@ -92,13 +111,15 @@ package struct TrafficChecker: Sendable {
         for violation in elections.note(leader: leader, in: term) { blame(violation) }
     }
 
-    /// Records each violation once, however often it is seen.
+    /// Adds a violation to the list, unless the same violation is already there.
     private mutating func blame(_ violation: String) {
         if !violations.contains(violation) { violations.append(violation) }
     }
 
-    /// Checks the terms of each route by itself: the order of datagrams on different routes is not
-    /// known.
+    /// Checks that the terms of the messages on a route never decrease.
+    ///
+    /// Each route is checked separately, because the order in which datagrams on different routes
+    /// were sent is unknown.
     private mutating func note(_ term: Term, on route: Route) {
         if let before = sent[route], before > term, !mayForgetTerms.contains(route.from) {
             blame("peer \(route.from) sent term \(term) after \(before)")
