@@ -1,21 +1,33 @@
 import RaftCommandLine
 import RaftPOSIX
 
-/// A command of `raftbench`: its syntax and its measurement.
+/// A subcommand of `raftbench`, which consists of its command-line syntax and the function that
+/// performs the measurement.
+///
+/// `raftbench` produces the performance figures in the manual, mostly by running real `raftd`
+/// processes on the loopback interface. Each benchmark is a static property of this type, declared
+/// in the file that implements it.
+///
+/// The program parses its command line into `Options`, and calls the selected benchmark's `measure`
+/// function. That function starts a cluster for each `Variant` to compare, shows its progress on a
+/// `ProgressIndicator`, and returns `Report` values, which the program prints as text or as JSON.
 struct Benchmark: Sendable {
-    /// The benchmarks, in the order of the help.
+    /// All benchmarks, in the order in which the help lists them.
     static let all: [Benchmark] = [
         .failover, .start, .rest, .calm, .service, .standby, .store, .log, .library, .distance,
     ]
 
     let syntax: CommandSyntax
 
-    /// The smallest useful cluster; a benchmark that takes a peer down needs three.
+    /// The smallest number of peers with which the benchmark can run.
+    ///
+    /// A benchmark that takes a peer down needs three, so that a majority remains.
     var leastPeers: UInt64 = 1
 
-    /// The signals that it can send.
+    /// The signals that the user can choose with `--signal` to take the leader down.
     var signals: [Signal] = []
 
+    /// The function that runs the benchmark and returns its results.
     let measure: @Sendable (Options, Progress) throws -> [Report]
 }
 
@@ -77,7 +89,7 @@ let syntax = ProgramSyntax(
     examples: ["raftbench failover --peers 5 --rounds 200 --signal KILL"])
 
 extension Signal {
-    /// The name without `SIG`, or the number for a signal that no benchmark sends.
+    /// The signal's name without the `SIG` prefix, or its number if no benchmark sends this signal.
     var shortName: String {
         let names: [Signal: String] = [.kill: "KILL", .stop: "STOP", .terminate: "TERM"]
         return names[self] ?? "\(rawValue)"

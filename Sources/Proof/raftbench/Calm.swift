@@ -19,38 +19,43 @@ extension Benchmark {
         measure: Calm.measure)
 }
 
-/// Watches a cluster whose leader should stay, while the network, the followers or the machine
-/// give it a hard time.
+/// The `raftbench calm` benchmark, which counts needless leader changes and service restarts in a
+/// cluster under stress.
+///
+/// The stress comes from a lossy or slow network, followers that restart, or processes that compete
+/// for the processor.
 struct Calm {
     private let cluster: Cluster
     private let options: Options
     private let start = Instant.now
     private let first: Leadership
+    /// The number of times that the service had started before the measurement began.
     private let earlierStarts: Int
     private var newest: Leadership
     private var highestTerm: Term
     private var changes: [(after: Duration, to: Leadership, cause: String)] = []
     private let progress: Progress
 
-    /// The argument that runs `raftbench` as a process that keeps a core busy.
+    /// The hidden argument that makes `raftbench` do nothing but keep one processor core busy.
     static let spinArgument = "--spin"
 
-    /// The main loop of that process.
+    /// Keeps one processor core busy until the process is killed.
     static func spin() -> Never {
         var state: UInt64 = 1
         while true { state = state &* 6_364_136_223_846_793_005 &+ 1 }
     }
 
-    /// Watches for the requested time, or for the requested number of follower restarts.
+    /// Observes a cluster of each variant for the requested time, or for the requested number of
+    /// follower restarts.
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
         let busy = try (0..<options.busy).map { _ in
             try OwnedProcess(Launch(ownProgram, [spinArgument], diesWithParent: true))
         }
         defer { withExtendedLifetime(busy) {} }
         return try options.variants.map { variant in
-            var calm = try Calm(variant, options, progress)
-            try calm.watch()
-            return calm.report(of: variant)
+            var benchmark = try Calm(variant, options, progress)
+            try benchmark.watch()
+            return benchmark.report(of: variant)
         }
     }
 
@@ -83,16 +88,19 @@ struct Calm {
         while Instant.now < start + span { try look(for: .seconds(1)) }
     }
 
-    /// Polls for changes of leader; one that falls between two polls still shows in the term.
+    /// Polls the peers for the given duration, and records each change of leader.
+    ///
+    /// A leader that comes and goes between two polls is missed, but it still shows up in the
+    /// number of terms used.
     private mutating func look(for span: Duration) throws {
         let end = Instant.now + span
         while Instant.now < end {
-            var newest: Cluster.Reports = [:]
+            var latestReports: Cluster.Reports = [:]
             _ = try cluster.poll(for: .milliseconds(100), every: .milliseconds(100)) { reports in
-                newest = reports
+                latestReports = reports
                 return nil as Never?
             }
-            note(newest)
+            note(latestReports)
         }
         let elapsed = Instant.now - start
         try progress.show("\(elapsed.components.seconds) s, changes of leader: \(changes.count)")
@@ -106,7 +114,8 @@ struct Calm {
         }
     }
 
-    /// Restarts a random follower, after a crash or a clean stop.
+    /// Ends a random follower with the given signal, restarts it, and observes the cluster for up
+    /// to a second.
     private mutating func restartFollower(by signal: Signal) throws {
         let followers = cluster.ids.filter { $0 != newest.leader }
         guard let id = followers.randomElement() else { throw Timeout("there is no follower") }

@@ -4,7 +4,10 @@ import RaftClient
 import RaftTesting
 
 extension Cluster {
-    /// A cluster that runs; `command` is the argument with which its peers guard `raftbench` itself.
+    /// Creates a cluster and starts all of its peers.
+    ///
+    /// If `command` is not `nil`, the leader runs `raftbench` itself as its service, with `command`
+    /// as the only argument.
     static func started(_ plan: ClusterPlan, guarding command: String? = nil) throws -> Cluster {
         var plan = plan
         if let command { plan.arguments = ["--", ownProgram, command] }
@@ -13,30 +16,33 @@ extension Cluster {
         return cluster
     }
 
-    /// Waits until all peers have agreed on a leader for a second, or for an election timeout.
+    /// Waits until all peers have agreed on the same leader for one second, or for the maximum
+    /// election timeout if that is longer.
     ///
-    /// A restarted peer does not vote until it is sure not to break a promise. After a longer calm
-    /// period, the cluster behaves as if no peer had restarted.
+    /// A restarted peer does not vote until it is sure that it breaks no promise from before its
+    /// restart. After this wait, the cluster behaves as if no peer had restarted.
     func waitUntilCalm() throws -> Leadership {
         let span = max(.seconds(1), timing.electionTimeout.upperBound)
-        var since: (leadership: Leadership, start: Instant)?
+        var agreement: (leadership: Leadership, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
             reports -> Leadership? in
             let agreed = reports.values.leadership(namedBy: ids.count)
-            if agreed != since?.leadership { since = agreed.map { ($0, .now) } }
-            guard let since, Instant.now - since.start >= span else { return nil }
-            return since.leadership
+            if agreed != agreement?.leadership { agreement = agreed.map { ($0, .now) } }
+            guard let agreement, Instant.now - agreement.start >= span else { return nil }
+            return agreement.leadership
         }
         guard let found else { throw Timeout("the peers do not agree on a leader for \(span)") }
         return found
     }
 
-    /// Lets time pass without querying any peer.
+    /// Waits for the given duration without querying any peer, while the proxy keeps forwarding
+    /// datagrams.
     func rest(for span: Duration) throws {
         _ = try poll(for: span, asking: []) { _ in nil as Never? }
     }
 
-    /// Brings back a peer that got this signal.
+    /// Brings back a peer that was sent the given signal, by resuming it after `SIGSTOP` and by
+    /// restarting it otherwise.
     func revive(_ id: NodeID, after signal: Signal) throws {
         guard signal != .stop else {
             for guardian in self[id].guards { try? guardian.send(.resume) }
@@ -48,11 +54,12 @@ extension Cluster {
 }
 
 extension PeerProcess {
-    /// The peer's guard, found by the name that it gives itself.
+    /// The guard processes that this peer has started to supervise its service, found by their
+    /// process name.
     var guards: [ProcessID] { (processID?.children ?? []).filter { $0.name == "raftd-guard" } }
 }
 
-/// A process that is killed with its last reference.
+/// A reference to a child process, which is killed when the last reference goes away.
 final class OwnedProcess {
     let process: ChildProcess
 
@@ -61,14 +68,14 @@ final class OwnedProcess {
 
 let ownProgram = siblingProgram("raftbench")
 
-/// A fault to inject into a leader.
+/// A failure that a benchmark inflicts on the leader in order to cause a failover.
 enum Fault: Equatable {
-    /// The leader gets a signal, and optionally so does its guard.
+    /// The leader's `raftd` is sent a signal, and so is its guard process if `withGuard` is `true`.
     case signal(Signal, withGuard: Bool)
-    /// The leader can still send, but receives nothing.
+    /// The leader can still send datagrams, but no longer receives any.
     case deafness
 
-    /// A short description for the report.
+    /// A phrase that describes the fault in the title of a report.
     var title: String {
         switch self {
         case .signal(let signal, let withGuard):
@@ -77,7 +84,7 @@ enum Fault: Equatable {
         }
     }
 
-    /// The name in JSON: the signal's, or `DEAF`.
+    /// The name of the fault in JSON output, which is either the name of the signal or `DEAF`.
     var name: String {
         switch self {
         case .signal(let signal, _): signal.shortName
@@ -92,14 +99,15 @@ enum Fault: Equatable {
     func inject(into id: NodeID, of cluster: Cluster) {
         switch self {
         case .signal(let signal, let withGuard):
-            // The guard gets the signal first, because it would otherwise announce the peer's death.
+            // Signal the guard process first, because it would otherwise announce the peer's death
+            // to the other peers.
             for guardian in withGuard ? cluster[id].guards : [] { try? guardian.send(signal) }
             cluster[id].send(signal)
         case .deafness: cluster.proxy?.cutIncoming(of: id)
         }
     }
 
-    /// Brings the peer back.
+    /// Undoes the fault, so that the peer takes part in the cluster again.
     func heal(_ id: NodeID, of cluster: Cluster) throws {
         switch self {
         case .signal(let signal, _): try cluster.revive(id, after: signal)

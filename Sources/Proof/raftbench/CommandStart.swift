@@ -3,23 +3,30 @@ import RaftPOSIX
 import Raft
 import RaftTesting
 
-/// The line that the guarded command writes to its peer's standard error when it starts.
+/// One start of the stand-in service that the benchmarks run on the leader.
+///
+/// The service is `raftbench` itself. It announces its start with a line on standard error, which
+/// the benchmark finds in the peer's log.
 struct CommandStart {
     let at: Instant
     let term: Term
 
-    /// The path of the store's socket; `nil` if this version of `raftd` has no store.
+    /// The path of the store's Unix socket, or `nil` if the measured version of `raftd` has no
+    /// store.
     let socket: String?
 
-    /// The argument that runs `raftbench` as a guarded command that reports its start time.
+    /// The hidden argument that makes `raftbench` act as a service that only announces when it has
+    /// started.
     static let stamp = "--stamp"
 
-    /// Like `stamp`, but the command first reads its cursor from the store.
+    /// The hidden argument that makes `raftbench` act as a service that reads the key `cursor` from
+    /// the store before it announces its start.
     static let stampWithCursor = "--stamp-with-cursor"
 
     fileprivate static let mark = "raftbench-stamp"
 
-    /// Runs as the guarded command: reports the start, and waits to be killed.
+    /// Acts as the service by announcing its start on standard error, and then waiting until it is
+    /// killed.
     static func tellAndWait(hasCursor: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
         if hasCursor {
@@ -31,7 +38,8 @@ struct CommandStart {
         while true { _ = try Poll.wait(for: [], until: nil) }
     }
 
-    /// The last start in the log of a peer.
+    /// Returns the most recent start that is announced near the end of a peer's log, or `nil` if
+    /// there is none.
     fileprivate static func last(in log: String) -> CommandStart? {
         let line = log.utf8.suffix(8_192).split(separator: UInt8(ascii: "\n"))
             .last { $0.starts(with: mark.utf8) }
@@ -46,16 +54,17 @@ struct CommandStart {
 }
 
 extension Cluster {
-    /// The last start of the guarded command on each peer.
+    /// The most recent start of the service on each peer that has run it.
     var commandStarts: [CommandStart] { peers.compactMap { CommandStart.last(in: $0.log) } }
 
-    /// How often the guarded command has started, on all peers together.
+    /// The total number of times that the service has started on any peer.
     var commandStartCount: Int {
         peers.flatMap { $0.log.utf8.split(separator: UInt8(ascii: "\n")) }
             .count { $0.starts(with: CommandStart.mark.utf8) }
     }
 
-    /// Waits until the guarded command has reported the store's socket, and returns its path.
+    /// Waits until the service has announced its start, and returns the path of the store's socket
+    /// on the peer that runs it.
     func storeSocket() throws -> String {
         try wait(for: "the command to start", upTo: .seconds(20)) { _ in
             commandStarts.max { $0.term < $1.term }?.socket

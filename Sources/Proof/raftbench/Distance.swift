@@ -23,6 +23,8 @@ extension Benchmark {
     }
 }
 
+/// Measures how long a 64 KiB write and the catch-up of a wiped follower take over links with a
+/// round trip of 50 ms.
 private func measureDistance(
     _ variant: Variant, _ options: Options, _ progress: Progress
 ) throws -> Report {

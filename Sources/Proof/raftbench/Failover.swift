@@ -43,33 +43,36 @@ extension Benchmark {
         leastPeers: 3, signals: [.kill, .terminate, .stop], measure: Failover.measure)
 }
 
-/// Repeatedly takes the leader down, and measures the time until another peer leads or runs the
-/// command.
+/// Repeatedly takes the leader down, and measures how long it takes until another peer leads or
+/// runs the service.
 struct Failover {
     let cluster: Cluster
     let fault: Fault
 
-    /// Whether a round lasts until the command has started, instead of until the election.
+    /// Whether a round lasts until the service has started on the new leader, instead of ending
+    /// with the election.
     let isOfCommand: Bool
 
     private(set) var rounds: [Round] = []
 
-    /// One change of leader.
+    /// The measurements of a single failover.
     struct Round {
-        /// The time from the fault to the end of the round.
+        /// The time from the fault until a new leader was elected, or until its service started if
+        /// the benchmark waits for that.
         let span: Duration
         let terms: UInt64
-        /// The cause of the election, as the new leader reports it.
+        /// The reason for the election, as the new leader reports it.
         let cause: String
     }
 
-    /// The time without queries before the signal.
+    /// How long the benchmark refrains from querying the peers before it injects the fault.
     ///
-    /// A client that has learnt of a lease may rely on it, so the next leader would wait until that
-    /// lease expires.
+    /// A client that has learned of the leader's lease may rely on it, so the next leader would
+    /// have to wait until that lease expires. A recent query would thus lengthen the measured
+    /// failover.
     private static let quiet = Duration.milliseconds(450)
 
-    /// Measures each variant, a round of each in turn.
+    /// Measures the failovers of every variant, alternating between the variants after each round.
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
         let isOfCommand = options.benchmark.syntax.name == "service"
         var runs = try options.variants.map { variant in
@@ -85,6 +88,8 @@ struct Failover {
         return zip(runs, options.variants).map { $0.report(of: $1) }
     }
 
+    /// Takes the leader down at a random moment between two heartbeats, measures the failover, and
+    /// brings the old leader back.
     mutating func perform() throws {
         let old = try cluster.waitUntilCalm()
         let phase = Duration.microseconds(
@@ -95,22 +100,26 @@ struct Failover {
         try fault.heal(old.leader, of: cluster)
     }
 
+    /// Takes the leader down, and measures the time until the service has started in a later term.
     private func replaceCommand(of old: Leadership) throws -> Round {
         guard try start(where: { $0.term == old.term }) != nil else {
             throw Timeout("the command does not run on \(old)")
         }
-        let signal = Instant.now
+        let faultTime = Instant.now
         fault.inject(into: old.leader, of: cluster)
         guard let start = try start(where: { $0.term > old.term }) else {
             throw Timeout("the command has not started again after \(old)")
         }
         return Round(
-            span: start.at - signal, terms: start.term.number - old.term.number, cause: "started")
+            span: start.at - faultTime, terms: start.term.number - old.term.number, cause: "started"
+        )
     }
 
-    /// Waits for a start of the command that matches `isWanted`.
+    /// Waits for a start of the service that satisfies `isWanted`, and returns `nil` if there is
+    /// none within 30 seconds.
     ///
-    /// The command reports its own start time, so the polling interval does not affect the result.
+    /// The service reports its own start time, so the polling interval does not affect the
+    /// measurement.
     private func start(where isWanted: (CommandStart) -> Bool) throws -> CommandStart? {
         try cluster.poll(for: .seconds(30), asking: [], every: .milliseconds(10)) { _ in
             cluster.commandStarts.filter(isWanted).min { $0.at < $1.at }
@@ -120,7 +129,7 @@ struct Failover {
     func report(of variant: Variant) -> Report {
         let sample = Sample(rounds.map(\.span))
         let terms = rounds.map(\.terms).reduce(0, +)
-        // These terms had no leader, or lost their leader at once.
+        // Every term beyond the first of each round had no leader, or lost its leader at once.
         let splitVotes = terms - UInt64(rounds.count)
         let causes = Dictionary(grouping: rounds, by: \.cause).map { (name: $0, count: $1.count) }
             .sorted { ($1.count, $0.name) < ($0.count, $1.name) }
@@ -150,9 +159,9 @@ struct Failover {
 }
 
 extension Cluster {
-    /// Takes the leader down, and waits until a majority agrees on a new one.
+    /// Takes the leader down, and waits until a majority of the peers agree on a new leader.
     ///
-    /// Polls just often enough for a resolution of one millisecond.
+    /// The peers are polled just often enough to measure with a resolution of one millisecond.
     func replace(
         _ old: Leadership, by fault: Fault
     ) throws -> (round: Failover.Round, start: Instant) {

@@ -9,23 +9,26 @@ final class HTTPClient {
     private var received: [UInt8] = []
     private var askedAt = Instant.zero
 
-    /// How long an answer may take.
+    /// The longest time that the client waits for a response.
     private static let patience = Duration.seconds(10)
 
-    /// - Throws: `SystemError`, if nothing listens at this path.
+    /// Connects to the Unix socket at the given path.
+    ///
+    /// - Throws: `SystemError` if no server is listening there.
     init(at path: String) throws {
         connection = try FileDescriptor(connectedTo: path)
         try connection.makeBlocking()
     }
 
+    /// Returns the bytes of an HTTP request with the given method, target and body.
     static func request(_ method: Request.Method, _ target: String, _ text: String = "") -> [UInt8]
     {
         method.request(target, content: Array(text.utf8))
     }
 
-    /// Sends a request, and returns the body of the response.
+    /// Sends a request, waits for the response, and returns its body.
     ///
-    /// - Throws: ``Timeout``, if there is no response, or its status is neither 2xx nor 404.
+    /// - Throws: `Timeout` if no response arrives in time, or if its status is neither 2xx nor 404.
     func ask(_ request: [UInt8]) throws -> [UInt8] {
         try send(request)
         while true {
@@ -35,25 +38,32 @@ final class HTTPClient {
         }
     }
 
-    /// Sends a request, and returns how long the response took; the cluster's proxy runs meanwhile.
+    /// Sends a request, and returns how long the response took to arrive.
+    ///
+    /// The cluster's proxy keeps forwarding datagrams during the wait.
     func time(_ request: [UInt8], in cluster: Cluster) throws -> Duration {
         try send(request)
-        let span = try cluster.poll(for: Self.patience, asking: [], every: .milliseconds(1)) { _ in
-            try Poll.wait(for: [connection.rawValue], until: .now)[0].isEmpty ? nil : take()?.span
+        let latency = try cluster.poll(for: Self.patience, asking: [], every: .milliseconds(1)) {
+            _ in
+            try Poll.wait(for: [connection.rawValue], until: .now)[0].isEmpty
+                ? nil : take()?.latency
         }
-        guard let span else { throw Timeout("no answer within \(Self.patience)") }
-        return span
+        guard let latency else { throw Timeout("no answer within \(Self.patience)") }
+        return latency
     }
 
-    /// Runs the clients concurrently; each repeats its request as soon as it has a response.
+    /// Makes each client repeat its request for the given duration, and returns the latency of
+    /// every response.
     ///
-    /// Returns how long each response took. If `isLeft`, it does not wait for the last responses.
+    /// The clients run concurrently, and each sends its next request as soon as it has a response.
+    /// If `abandonsLastRequests` is `true`, the method returns without waiting for the requests
+    /// that are in flight when the time is up.
     static func ask(
         _ clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]], isLeft: Bool = false
     ) throws -> [Duration] {
         let end = Instant.now + span
         let descriptors = clients.map { $0.connection.rawValue }
-        var spans: [Duration] = []
+        var latencies: [Duration] = []
         var waiting = clients.count
         for (client, request) in zip(clients, requests) { try client.send(request) }
         while waiting > 0, !isLeft || Instant.now < end {
@@ -63,7 +73,7 @@ final class HTTPClient {
             }
             for index in states.indices where !states[index].isEmpty {
                 guard let answer = try clients[index].take() else { continue }
-                spans.append(answer.span)
+                latencies.append(answer.latency)
                 if Instant.now < end {
                     try clients[index].send(requests[index])
                 } else {
@@ -71,10 +81,11 @@ final class HTTPClient {
                 }
             }
         }
-        return spans
+        return latencies
     }
 
-    /// Runs the clients in the same way, and returns their responses a second and in all.
+    /// Makes each client repeat its request for the given duration, and returns the number of
+    /// responses per second and in total.
     static func rate(of clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]]) throws
         -> (perSecond: Int, count: Int)
     {
@@ -94,15 +105,17 @@ final class HTTPClient {
         }
     }
 
-    /// Reads from the connection; `nil` until the response is complete.
-    private func take() throws -> (body: [UInt8], span: Duration)? {
+    /// Reads from the connection once, and returns the body and the latency of the response.
+    ///
+    /// The result is `nil` if the response is not complete yet.
+    private func take() throws -> (body: [UInt8], latency: Duration)? {
         guard case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16) else {
             throw Self.closed
         }
         received += bytes
         guard let response = ReceivedResponse(received) else { return nil }
         defer { received = [] }
-        // A missing key (404) is a valid result too.
+        // A 404 only means that the key does not exist, which is a valid result.
         guard 200..<300 ~= response.status || response.status == 404 else {
             throw Timeout("the answer is \(String(decoding: received, as: UTF8.self))")
         }

@@ -1,6 +1,12 @@
-/// A service that is slow to start: the JVM compiles it, and it fills a cache before it listens.
+/// A Java service that is slow to start, which `raftbench standby` uses to measure the benefit of a
+/// warm standby.
+///
+/// At each start, the JVM compiles the source code, and the service fills a cache before it begins
+/// to listen.
 enum JavaService {
-    /// The command that runs it with a cache of this size, in the cluster's directory.
+    /// Returns the `raftd` arguments that run the service with a cache of the given size.
+    ///
+    /// The working directory must be the cluster's directory, which holds the source file.
     static func command(megabytes: Int) -> [String] {
         [
             "--", "java", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx\(megabytes * 2 + 64)m",
@@ -10,7 +16,8 @@ enum JavaService {
 
     static let fileName = "Service.java"
 
-    /// It answers every request on the socket `service-ID` with its term and its process id.
+    /// The source code of the service, which answers every request on the Unix socket `service-ID`
+    /// with its term and its process id.
     static let source = #"""
         import java.net.*;
         import java.nio.*;

@@ -22,19 +22,20 @@ extension Benchmark {
     }
 }
 
+/// Measures the latency and the throughput of proposals made through the `RaftPeer` library.
 private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: Progress) throws
     -> Report
 {
     let library = try LibraryCluster(options.plan(variant))
     defer { library.stop() }
-    var spans: [Duration] = []
+    var latencies: [Duration] = []
     var rates: [Int] = []
     try progress.rounds(options.rounds) {
-        spans += try library.propose(options.bytes, for: .milliseconds(100))
+        latencies += try library.propose(options.bytes, for: .milliseconds(100))
         rates.append(
             5 * (try library.propose(options.bytes, for: .milliseconds(200), tasks: 64).count))
     }
-    let sample = Sample(spans)
+    let sample = Sample(latencies)
     return Report(lines: [
         "three peers in one process\(variant.title)",
         "  a proposal of \(options.bytes) bytes, one after the other:", "    \(sample.fineSummary)",
@@ -46,9 +47,10 @@ private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: 
     }
 }
 
-/// Three peers of the library in this process, on this machine's disk.
+/// A cluster whose peers all run inside this process through the `RaftPeer` library, instead of as
+/// `raftd` processes.
 final class LibraryCluster {
-    /// A state machine that does nothing.
+    /// A state machine that ignores every command, so that the benchmark measures only replication.
     private struct Sink: StateMachine {
         init() {}
         init?(snapshot: [UInt8]) {}
@@ -71,7 +73,11 @@ final class LibraryCluster {
         runs = peers.map { peer in Task { try await peer.run() } }
     }
 
-    /// Lets each task propose commands of this size one after the other; returns how long each took.
+    /// Proposes commands of the given size to the leader for the given duration, and returns the
+    /// latency of each proposal.
+    ///
+    /// The given number of tasks run concurrently, and each waits for one proposal to complete
+    /// before it makes the next.
     func propose(_ bytes: Int, for span: Duration, tasks: Int = 1) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
@@ -82,12 +88,12 @@ final class LibraryCluster {
             return try await withThrowingTaskGroup(of: [Duration].self) { group in
                 for _ in 0..<tasks {
                     group.addTask {
-                        var spans: [Duration] = []
+                        var latencies: [Duration] = []
                         while case let start = Instant.now, start < end {
                             try await peer.propose(command)
-                            spans.append(.now - start)
+                            latencies.append(.now - start)
                         }
-                        return spans
+                        return latencies
                     }
                 }
                 return try await group.reduce(into: []) { $0 += $1 }
@@ -102,7 +108,8 @@ final class LibraryCluster {
         }
     }
 
-    /// Runs a task, and blocks the main thread until it has ended.
+    /// Runs an asynchronous closure in a task, and blocks the main thread until the closure has
+    /// returned.
     private func waiting<Value: Sendable>(
         for body: @escaping @Sendable () async throws -> Value
     ) throws -> Value {

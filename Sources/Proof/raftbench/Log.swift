@@ -21,18 +21,21 @@ extension Benchmark {
         leastPeers: 3, measure: Log.measure)
 }
 
-/// Measures the replicated log through the store, which is the only way into it.
+/// Measures the performance of the replicated log, for `raftbench log`.
+///
+/// The benchmark writes to the key-value store, because that is the only way for a client to add
+/// entries to the log of `raftd`.
 struct Log {
     private let cluster: Cluster
     private let progress: Progress
 
-    /// How many clients write at the same time.
+    /// The number of clients that write concurrently.
     private static let writers = 32
 
-    /// The size of a command, of which key and header take 52 bytes.
+    /// The size of each command in bytes, of which the key and the header take up 52.
     private let bytes: Int
 
-    /// A change of that size for each writer.
+    /// One `PUT` request for each writer, which produces a command of `commandSize` bytes.
     private var changes: [[UInt8]] {
         (10..<10 + Self.writers).map {
             HTTPClient.request(
@@ -40,7 +43,7 @@ struct Log {
         }
     }
 
-    /// The number of maximum-size values that fit into the store.
+    /// The number of values of the maximum size that fit into the store.
     private static let values = 62
 
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
@@ -67,7 +70,7 @@ struct Log {
                 failovers.leader
             ),
             ("nextCommand", "the same until the next command is committed", failovers.command),
-            ("catchUp", "a follower without a log gets 4 MiB", catchUps.spans),
+            ("catchUp", "a follower without a log gets 4 MiB", catchUps.durations),
             ("start", "a start with 8 MiB of log", try log.starts()),
         ].map { (key: $0, title: $1, sample: Sample($2)) }
         var lines = ["three peers", "  commands a second, 32 at a time: \(commands.rates.spread)"]
@@ -81,7 +84,8 @@ struct Log {
         return [report]
     }
 
-    /// Measures writing and flushing a few bytes in a file that does not grow.
+    /// Measures how long the disk takes to write and flush a few bytes in a file that does not
+    /// grow.
     private func flushes() throws -> [Duration] {
         let directory = try TemporaryDirectory(isInMemory: false)
         let file = try LocalFiles().openDirectory(directory.path).create("flushes")
@@ -100,7 +104,11 @@ struct Log {
         return try (0..<count).map { _ in try HTTPClient(at: path) }
     }
 
-    /// Measures commands one after the other, and their rate and processor time under load.
+    /// Measures the latency of sequential commands, and the throughput and processor time per
+    /// command under load.
+    ///
+    /// For comparison, each round also measures sequential proposals through the `RaftPeer`
+    /// library.
     private func commands(_ rounds: Int, beside library: LibraryCluster) throws -> (
         single: [Duration], proposals: [Duration], rates: [Int], costs: [Duration]
     ) {
@@ -122,41 +130,43 @@ struct Log {
         return (single, proposals, rates, costs)
     }
 
-    /// The total processor time of all peers, in microseconds.
+    /// Returns the total processor time that all peers have used, in microseconds.
     private func processorTime() throws -> Int {
         try cluster.peers.compactMap(\.processID).reduce(0) { sum, process in
             sum + Int(try ProcessStatistics(of: process).processorMicroseconds)
         }
     }
 
-    /// Kills the leader under write load, and writes again as soon as there is a new leader.
+    /// Repeatedly kills the leader under write load, and measures the time until there is a new
+    /// leader and until the next command is committed.
     private func failovers(_ rounds: Int) throws -> (leader: [Duration], command: [Duration]) {
         let key = try StoreKey(checking: Array("failover".utf8))
-        var spans = (leader: [Duration](), command: [Duration]())
+        var durations = (leader: [Duration](), command: [Duration]())
         try progress.rounds(rounds, "failover, round") {
             let old = try cluster.waitUntilCalm()
             _ = try HTTPClient.ask(
                 try connect(Self.writers), for: .milliseconds(100), changes, isLeft: true)
             let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
-            spans.leader.append(next.span)
+            durations.leader.append(next.span)
             var client = StoreClient(
                 try ClusterClient(cluster.configuration), patience: .seconds(10))
             _ = try client.change(in: nil, if: [], [.put(key, value: [])])
-            spans.command.append(Instant.now - start)
+            durations.command.append(Instant.now - start)
             try cluster.revive(old.leader, after: .kill)
         }
-        return spans
+        return durations
     }
 
-    /// Wipes a follower's disk, and waits until the follower has caught up.
-    private func catchUps() throws -> (spans: [Duration], lateHeartbeats: Int) {
+    /// Repeatedly wipes a follower's disk, and measures how long the follower takes to catch up and
+    /// how many heartbeats are late meanwhile.
+    private func catchUps() throws -> (durations: [Duration], lateHeartbeats: Int) {
         let (leader, follower) = try roles()
         let client = try connect(1)[0]
         for number in 10..<10 + Self.writers {
             _ = try client.ask(HTTPClient.request(.delete, "/store/k\(number)"))
         }
         for number in 0..<Self.values { try fill(number, client) }
-        var result = (spans: [Duration](), lateHeartbeats: 0)
+        var result = (durations: [Duration](), lateHeartbeats: 0)
         try progress.rounds(5, "a follower without a log, round") {
             try cluster[follower].kill()
             let late = try lateHeartbeats(ofPeers: cluster.ids.count - 1)
@@ -167,13 +177,14 @@ struct Log {
                 guard let last = $0[leader]?.commitIndex else { return nil as Void? }
                 return $0[follower]?.commitIndex == last ? () : nil
             }
-            result.spans.append(Instant.now - start)
+            result.durations.append(Instant.now - start)
             result.lateHeartbeats += try lateHeartbeats(ofPeers: cluster.ids.count) - late
         }
         return result
     }
 
-    /// The leader of the calm cluster, and one of its followers.
+    /// Waits until the cluster has a stable leader, and returns that leader and one of its
+    /// followers.
     private func roles() throws -> (leader: NodeID, follower: NodeID) {
         let leader = try cluster.waitUntilCalm().leader
         return (leader, cluster.ids.filter { $0 != leader }[0])
@@ -184,9 +195,9 @@ struct Log {
         _ = try client.ask(HTTPClient.request(.put, "/store/s\(number)", value))
     }
 
-    /// The total of late heartbeats that the running peers report.
+    /// Returns the total number of late heartbeats in the metrics of the running peers.
     ///
-    /// - Throws: `Timeout`, unless this many peers report a number.
+    /// - Throws: `Timeout` unless exactly `running` peers report the metric.
     private func lateHeartbeats(ofPeers running: Int) throws -> Int {
         let client = try ClusterClient(cluster.configuration)
         let counts = try client.replies(to: .metrics(after: 0), until: .now + .seconds(1))
@@ -203,7 +214,8 @@ struct Log {
         return counts.reduce(0, +)
     }
 
-    /// Repeatedly restarts a follower that has 8 MiB of log.
+    /// Repeatedly restarts a follower that has 8 MiB of log, and measures how long the follower
+    /// takes to begin listening.
     private func starts() throws -> [Duration] {
         let follower = try roles().follower
         let client = try connect(1)[0]
@@ -214,7 +226,7 @@ struct Log {
                 $0[follower]?.store?.logBytes
             }
         }
-        var spans: [Duration] = []
+        var durations: [Duration] = []
         try progress.rounds(10, "a start, round") {
             try cluster[follower].kill()
             let before = cluster[follower].logged("listening").count
@@ -223,8 +235,8 @@ struct Log {
             _ = try cluster.poll(for: .seconds(10), asking: []) { _ in
                 cluster[follower].logged("listening").count > before ? () : nil
             }
-            spans.append(Instant.now - start)
+            durations.append(Instant.now - start)
         }
-        return spans
+        return durations
     }
 }

@@ -3,16 +3,19 @@ import RaftPOSIX
 import Raft
 import RaftTesting
 
+/// The parsed command line of `raftbench`, with default values for the flags that were left out.
 struct Options {
     let benchmark: Benchmark
     let peers: Int
     let rounds: Int
     let fault: Fault
     let isJSON: Bool
+    /// The cluster configurations to compare, of which the first is the baseline.
     let variants: [Variant]
     let program: String
 
-    /// The etcd to measure as well; `nil` if there is none.
+    /// The etcd executable to compare the store with, or `nil` if none was given and none is on the
+    /// `PATH`.
     let etcd: String?
     let seconds: Int
     let minutes: Int
@@ -54,7 +57,8 @@ struct Options {
         timing = timeout.map(Timing.init(shortestTimeout:)) ?? Timing()
     }
 
-    /// The requested cluster in this variant.
+    /// Returns the plan for a cluster that has the requested size and timing, and the settings of
+    /// the given variant.
     func plan(_ variant: Variant = Variant()) -> ClusterPlan {
         var plan = ClusterPlan(variant.program ?? program, peers: peers)
         plan.timing = Timing(electionTimeout: timing.electionTimeout, isProbing: variant.isProbing)
@@ -86,16 +90,19 @@ extension ParsedArguments {
     }
 }
 
-/// How a cluster differs from the baseline that is measured in the same run.
+/// One of the cluster configurations that a benchmark compares, described by how it differs from
+/// the baseline.
 struct Variant {
     var isProbing = true
     var hasKeys = false
     var isInMemory = false
 
-    /// Another version of the daemon; `nil` for the baseline's.
+    /// The path of another version of `raftd` to measure, or `nil` to use the same version as the
+    /// baseline.
     var program: String?
 
-    /// The suffix for a report's title; empty for the baseline.
+    /// The text to append to a report's title to identify this variant, which is empty for the
+    /// baseline.
     var title: String {
         (isProbing ? "" : ", without probing") + (hasKeys ? ", with keys" : "")
             + (isInMemory ? ", state in memory" : "") + (program.map { ", \($0)" } ?? "")

@@ -4,16 +4,18 @@ import RaftPOSIX
 import Raft
 import RaftTesting
 
-/// The result of a benchmark, as text or as JSON.
+/// The result of a benchmark, which can be printed either as lines of text or as a JSON object.
 struct Report {
     let lines: [String]
 
-    /// Writes the fields of an object; spans are in microseconds.
+    /// A function that writes the fields of the report's JSON object, in which durations are given
+    /// in microseconds.
     let fields: (inout JSONWriter) -> Void
 }
 
 extension Sample {
-    /// The figures on one line.
+    /// The minimum, the median, the 90th and 99th percentiles and the maximum, in milliseconds on
+    /// one line.
     var summary: String {
         let figures = [
             ("min", least), ("median", median), ("p90", percentile(90)), ("p99", percentile(99)),
@@ -22,12 +24,14 @@ extension Sample {
         return figures.map { "\($0) \($1.inMilliseconds)" }.joined(separator: "   ") + " ms"
     }
 
-    /// The figures, and a histogram below them.
+    /// The summary line of the sample, followed by the lines of a histogram.
     var chart: [String] {
         ["  " + summary] + Histogram(self).lines(columns: StandardStream.output.columns ?? 80)
     }
 
-    /// The figures on one line, for spans of less than a millisecond.
+    /// The minimum, the median, the 90th percentile and the maximum, in microseconds on one line.
+    ///
+    /// This suits durations of less than a millisecond.
     var fineSummary: String {
         let figures = [
             ("min", least), ("median", median), ("p90", percentile(90)), ("max", greatest),
@@ -35,7 +39,8 @@ extension Sample {
         return figures.map { "\($0) \($1.wholeMicroseconds)" }.joined(separator: "   ") + " µs"
     }
 
-    /// Writes the number of rounds and the figures.
+    /// Writes the number of measurements and their statistics as JSON fields, with durations in
+    /// microseconds.
     func write(to json: inout JSONWriter) {
         json.write(UInt64(spans.count), "rounds")
         json.write(least.wholeMicroseconds, "min")
@@ -49,15 +54,15 @@ extension Sample {
 extension [Int] {
     var median: Int { sorted()[count / 2] }
 
-    /// The median, the minimum and the maximum.
+    /// The median, the minimum and the maximum of the numbers, formatted for a report.
     var spread: String { "median \(median), from \(self.min() ?? 0) to \(self.max() ?? 0)" }
 }
 
 extension Duration {
-    /// Whole microseconds; 0 for a negative duration.
+    /// The duration in whole microseconds, or 0 if the duration is negative.
     var wholeMicroseconds: UInt64 { UInt64(max(0, microseconds)) }
 
-    /// How long some work takes.
+    /// Runs a closure, and creates a duration from the time that the closure took.
     init(of work: () throws -> Void) rethrows {
         let start = Instant.now
         try work()
@@ -65,10 +70,11 @@ extension Duration {
     }
 }
 
-/// A progress line, shown only if standard error is a terminal.
+/// Shows the progress of a benchmark on one line of standard error, if standard error is a
+/// terminal.
 ///
-/// It also catches SIGINT and SIGTERM, so that an interrupted measurement leaves no process or
-/// directory behind.
+/// It also catches `SIGINT` and `SIGTERM` and turns them into an error, so that an interrupted
+/// benchmark leaves no process or directory behind.
 final class Progress {
     private let stream = StandardStream.error
     private let signals: SignalPipe
@@ -79,7 +85,9 @@ final class Progress {
         signals = try SignalPipe([.interrupt, .terminate])
     }
 
-    /// Replaces the line; throws if the program was told to stop.
+    /// Replaces the text of the progress line.
+    ///
+    /// - Throws: `InterruptedError` if the program has received `SIGINT` or `SIGTERM`.
     func show(_ text: String) throws {
         guard signals.next() == nil else {
             clear()
@@ -88,7 +96,8 @@ final class Progress {
         if stream.isTerminal { stream.write("\r\u{1B}[K\(title): \(text)") }
     }
 
-    /// Repeats some work, and counts the rounds on the line.
+    /// Calls `work` the given number of times, and shows the number of completed rounds on the
+    /// progress line.
     func rounds(_ count: Int, _ name: String = "round", _ work: () throws -> Void) throws {
         for round in 1...count {
             try work()
@@ -101,7 +110,7 @@ final class Progress {
     }
 }
 
-/// A signal ended the measurement before it was complete.
+/// An error that indicates that a signal ended the benchmark before it was complete.
 struct Interrupted: Error, CustomStringConvertible {
     var description: String { "interrupted, so nothing is reported" }
 }

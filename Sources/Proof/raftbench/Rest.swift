@@ -17,11 +17,14 @@ extension Benchmark {
     }
 }
 
-/// What each peer costs while nothing happens.
+/// Measures the processor time, memory and network traffic of each peer in an idle cluster, for
+/// `raftbench rest`.
 ///
-/// All datagrams go through a proxy in this process, which counts them and costs the peers nothing.
+/// All datagrams pass through a proxy in this process, which counts them at no cost to the peers.
 private struct Rest {
-    /// The statistics of a peer and of its guard; a version of `raftd` may have no guard.
+    /// The process statistics of a peer and of its guard process.
+    ///
+    /// `guardian` is `nil` if the peer has no guard process, as in some versions of `raftd`.
     private typealias Use = (peer: ProcessStatistics, guardian: ProcessStatistics?)
 
     private let variant: Variant
@@ -39,7 +42,7 @@ private struct Rest {
         self.variant = variant
         ids = cluster.ids
         leader = try cluster.waitUntilCalm().leader
-        // Let the peers settle after the queries.
+        // Let the peers become idle again after the queries for the leader.
         try cluster.rest(for: .seconds(1))
         _ = cluster.proxy?.takeCaptured()
         let start = Instant.now
@@ -120,7 +123,8 @@ private struct Rest {
 }
 
 extension [CapturedDatagram] {
-    /// The most heartbeats that a peer sent to any one follower in any one-second window.
+    /// Returns the largest number of heartbeats that a peer sent to a single follower within any
+    /// one-second window.
     fileprivate func mostHeartbeatsInASecond(from id: NodeID) -> Int {
         let heartbeats = filter { datagram in
             if case .appendEntries = datagram.message { datagram.route.from == id } else { false }

@@ -25,36 +25,44 @@ extension Benchmark {
         leastPeers: 3, signals: [.kill, .terminate, .stop], measure: ServiceGap.measure)
 }
 
-/// Repeatedly takes the leader down, and asks the service until its successor answers.
+/// Measures how long a Java service is unavailable to its clients after the leader fails, for
+/// `raftbench standby`.
 struct ServiceGap {
     private let cluster: Cluster
     private let options: Options
+    /// Whether the peers run with `--standby`, so that the followers start the service in advance.
     private let isWarm: Bool
 
-    /// The times from the fault to the first answer.
+    /// For each round, the time from the fault until the new leader's service first responded.
     private var gaps: [Duration] = []
 
-    /// The same in two parts, if the old process was gone before that answer.
-    private var (endings, rests) = ([Duration](), [Duration]())
+    /// For each round in which the old service exited before the new one responded, the time from
+    /// the fault until that exit.
+    private var exitTimes: [Duration] = []
 
-    /// Measures a round of each cluster in turn.
+    /// For each round in `exitTimes`, the time from the old service's exit until the new one
+    /// responded.
+    private var timesAfterExit: [Duration] = []
+
+    /// Measures a cluster with standbys, a cluster without them, and a cluster whose service starts
+    /// instantly, in alternating rounds.
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
         if let problem = Launch.problem(ofProgram: "java") {
             throw Timeout("java cannot be started: \(problem)")
         }
         var runs = try [true, false].map { try ServiceGap(options, isWarm: $0) }
-        var start = Failover(
+        var baseline = Failover(
             cluster: try .started(options.plan(), guarding: CommandStart.stamp),
             fault: options.fault, isOfCommand: true)
         try progress.rounds(options.rounds) {
             for index in runs.indices {
                 // A JVM that starts in one cluster must not slow down the failover of another.
                 for run in runs { _ = try run.waitUntilWarm() }
-                if index == 0 { try start.perform() }
+                if index == 0 { try baseline.perform() }
                 try runs[index].perform()
             }
         }
-        return runs.map(\.report) + [start.report(of: Variant())]
+        return runs.map(\.report) + [baseline.report(of: Variant())]
     }
 
     private init(_ options: Options, isWarm: Bool) throws {
@@ -62,12 +70,15 @@ struct ServiceGap {
         plan.arguments =
             (isWarm ? ["--standby"] : []) + JavaService.command(megabytes: options.megabytes)
         plan.wrapper = ClusterPlan.inDirectory
-        (cluster, self.options, self.isWarm) = (try Cluster(plan), options, isWarm)
+        cluster = try Cluster(plan)
+        self.options = options
+        self.isWarm = isWarm
         try cluster.directory.write(JavaService.source, to: JavaService.fileName)
         try cluster.startAll()
     }
 
-    /// Waits until the service answers on the leader, and all standbys are ready.
+    /// Waits until the service responds on the leader and no standby is still warming up, and
+    /// returns the leader and the service's process id.
     private func waitUntilWarm() throws -> (Leadership, ProcessID) {
         let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
             reports -> (Leadership, ProcessID)? in
@@ -81,7 +92,10 @@ struct ServiceGap {
         return found
     }
 
-    /// The answer of a peer's service; `nil` if it does not listen.
+    /// Sends a request to the service on the given peer, and returns the term and the process id in
+    /// its response.
+    ///
+    /// The result is `nil` if the service is not listening.
     private func ask(_ id: NodeID) -> (term: Term, process: ProcessID)? {
         let body = try? HTTPClient(at: cluster.directory.file("service-\(id)"))
             .ask(HTTPClient.request(.get, "/"))
@@ -92,36 +106,43 @@ struct ServiceGap {
         return (Term(term), process)
     }
 
+    /// Takes the leader down, queries the other peers until the service responds in a later term,
+    /// and brings the old leader back.
     private mutating func perform() throws {
         _ = try cluster.waitUntilCalm()
         let (old, process) = try waitUntilWarm()
         let watch = try ProcessWatch(process)
         try cluster.rest(for: .microseconds(Int64.random(in: 0..<100_000)))
-        let signal = Instant.now
+        let faultTime = Instant.now
         options.fault.inject(into: old.leader, of: cluster)
-        var ending: Duration?
-        while !cluster.ids.contains(where: { $0 != old.leader && ask($0)?.term ?? .zero > old.term }
-        ) {
-            guard Instant.now < signal + .seconds(120) else {
+        var exitTime: Duration?
+        func hasSuccessorResponded() -> Bool {
+            cluster.ids.contains { id in
+                guard id != old.leader, let response = ask(id) else { return false }
+                return response.term > old.term
+            }
+        }
+        while !hasSuccessorResponded() {
+            guard Instant.now < faultTime + .seconds(120) else {
                 throw Timeout("the service does not answer again after \(old)")
             }
             _ = try Poll.wait(
-                for: ending == nil ? [watch.descriptor] : [], until: .now + .milliseconds(1))
-            if ending == nil, watch.hasEnded() { ending = .now - signal }
+                for: exitTime == nil ? [watch.descriptor] : [], until: .now + .milliseconds(1))
+            if exitTime == nil, watch.hasEnded() { exitTime = .now - faultTime }
         }
-        let gap = Instant.now - signal
+        let gap = Instant.now - faultTime
         gaps.append(gap)
-        if let ending {
-            endings.append(ending)
-            rests.append(gap - ending)
+        if let exitTime {
+            exitTimes.append(exitTime)
+            timesAfterExit.append(gap - exitTime)
         }
         try options.fault.heal(old.leader, of: cluster)
     }
 
     private var report: Report {
         let parts = [
-            ("gap", "whole gap", gaps), ("ending", "until the old process is gone", endings),
-            ("rest", "from then on", rests),
+            ("gap", "whole gap", gaps), ("ending", "until the old process is gone", exitTimes),
+            ("rest", "from then on", timesAfterExit),
         ].filter { !$0.2.isEmpty }
         let title =
             "\(isWarm ? "warm" : "cold") Java service with a cache of \(options.megabytes) MB, from "
@@ -129,7 +150,9 @@ struct ServiceGap {
         return Report(lines: [title] + parts.map { "  \($1): \(Sample($2).summary)" }) {
             [isWarm] json in
             json.write(isWarm, "standby")
-            for (key, _, spans) in parts { json.writeObject(key) { Sample(spans).write(to: &$0) } }
+            for (key, _, durations) in parts {
+                json.writeObject(key) { Sample(durations).write(to: &$0) }
+            }
         }
     }
 }

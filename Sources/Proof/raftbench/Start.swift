@@ -16,16 +16,17 @@ extension Benchmark {
         measure: measureStarts)
 }
 
-/// Measures each variant, a round of each in turn.
+/// Measures how long a new cluster takes to elect its first leader, alternating between the
+/// variants after each round.
 private func measureStarts(_ options: Options, _ progress: Progress) throws -> [Report] {
-    var launches = options.variants.map { _ in [(span: Duration, term: Term)]() }
+    var launches = options.variants.map { _ in [(duration: Duration, term: Term)]() }
     try progress.rounds(options.rounds) {
         for (index, variant) in options.variants.enumerated() {
             launches[index].append(try launch(Cluster(options.plan(variant))))
         }
     }
     return zip(options.variants, launches).map { variant, launches in
-        let sample = Sample(launches.map(\.span))
+        let sample = Sample(launches.map(\.duration))
         let terms = launches.reduce(0) { $0 + $1.term.number }
         let title = "\(options.peers) new peers, from launch to agreement, \(launches.count) rounds"
         return Report(lines: [title + variant.title] + sample.chart + ["  terms used \(terms)"]) {
@@ -38,8 +39,9 @@ private func measureStarts(_ options: Options, _ progress: Progress) throws -> [
     }
 }
 
-/// From the moment before the first process is launched until all peers agree.
-private func launch(_ cluster: Cluster) throws -> (span: Duration, term: Term) {
+/// Starts a new cluster, and returns the term of its first leader and the time from just before the
+/// first process was launched until all peers agreed on that leader.
+private func launch(_ cluster: Cluster) throws -> (duration: Duration, term: Term) {
     let start = Instant.now
     try cluster.startAll()
     let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in

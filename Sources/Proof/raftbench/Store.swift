@@ -19,7 +19,8 @@ extension Benchmark {
         leastPeers: 3, measure: measureStores)
 }
 
-/// Measures the store as the guarded command uses it, alternating rounds with etcd.
+/// Measures the key-value store through the Unix socket that the service uses, in rounds that
+/// alternate with etcd if etcd is available.
 private func measureStores(_ options: Options, _ progress: Progress) throws -> [Report] {
     let cluster = try Cluster.started(options.plan(), guarding: CommandStart.stampWithCursor)
     let etcd = try options.etcd.map { try Etcd($0) }
@@ -28,27 +29,29 @@ private func measureStores(_ options: Options, _ progress: Progress) throws -> [
         ($0, try Cluster.started(options.plan($0), guarding: CommandStart.stampWithCursor))
     }
     defer { withExtendedLifetime(others) {} }
-    var contenders = try ([(Variant(), cluster)] + others).map {
+    var stores = try ([(Variant(), cluster)] + others).map {
         try Contender($1, "raftd" + $0.title, bytes: options.bytes)
     }
-    if let etcd { contenders.append(try Contender(etcd, bytes: options.bytes)) }
+    if let etcd { stores.append(try Contender(etcd, bytes: options.bytes)) }
     try progress.rounds(options.rounds) {
-        for index in contenders.indices { try contenders[index].perform() }
+        for index in stores.indices { try stores[index].perform() }
     }
-    for index in contenders.indices { try contenders[index].measureMemory() }
+    for index in stores.indices { try stores[index].measureMemory() }
     var failover = Failover(
         cluster: cluster, fault: .signal(.kill, withGuard: false), isOfCommand: true)
     try progress.rounds(options.rounds, "failover") { try failover.perform() }
-    contenders[0].recovery = Sample(failover.rounds.map(\.span))
-    return contenders.map(\.report)
+    stores[0].recovery = Sample(failover.rounds.map(\.span))
+    return stores.map(\.report)
 }
 
-/// A store that is measured.
+/// One of the key-value stores that `raftbench store` compares, with its clients and the results so
+/// far.
 private struct Contender {
-    /// How many clients there are when throughput is measured.
+    /// The number of concurrent clients with which throughput is measured.
     private static let clientCount = 32
 
-    /// The value that is read; etcd would send a long one in chunks.
+    /// The value that the read benchmark fetches, which is short because etcd would send a long
+    /// value in chunks.
     private static let shortValue = String(repeating: "x", count: 100)
 
     private let name: String
@@ -57,19 +60,29 @@ private struct Contender {
     private let changes: [[UInt8]]
     private let reads: [[UInt8]]
 
-    /// The latencies of changes and of reads, with one client.
-    private var (changeSpans, readSpans) = ([Duration](), [Duration]())
+    /// The latency of each write by a single client.
+    private var writeLatencies: [Duration] = []
 
-    /// The changes and the reads per second in each round, with 32 clients.
-    private var (changeRates, readRates) = ([Int](), [Int]())
+    /// The latency of each read by a single client.
+    private var readLatencies: [Duration] = []
+
+    /// The number of writes per second in each round, with 32 concurrent clients.
+    private var writeRates: [Int] = []
+
+    /// The number of reads per second in each round, with 32 concurrent clients.
+    private var readRates: [Int] = []
 
     /// The average private memory of a peer after the last round, in bytes.
     private var memory: UInt64 = 0
 
-    /// From `kill -9` of the leader until the service runs elsewhere and has read its cursor.
+    /// The times from `kill -9` of the leader until the service runs on another peer and has read
+    /// its key from the store.
+    ///
+    /// This is `nil` for a store whose failover is not measured.
     var recovery: Sample?
 
-    /// Measures a `raftd` cluster, including its guards.
+    /// Connects clients to the store of a `raftd` cluster, whose memory use includes that of its
+    /// guard processes.
     init(_ cluster: Cluster, _ name: String, bytes: Int) throws {
         self.name = name
         processes = cluster.peers.flatMap { peer in
@@ -83,6 +96,7 @@ private struct Contender {
         reads = clients.map { _ in HTTPClient.request(.get, "/store/read") }
     }
 
+    /// Connects clients to the leader of an etcd cluster.
     init(_ etcd: Etcd, bytes: Int) throws {
         name = "etcd"
         processes = etcd.processes
@@ -99,11 +113,12 @@ private struct Contender {
         reads = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#) }
     }
 
+    /// Measures writes and reads, each first with a single client and then with all clients.
     mutating func perform() throws {
-        changeSpans += try HTTPClient.ask([clients[0]], for: .milliseconds(60), changes)
-        changeRates.append(
+        writeLatencies += try HTTPClient.ask([clients[0]], for: .milliseconds(60), changes)
+        writeRates.append(
             try HTTPClient.rate(of: clients, for: .milliseconds(100), changes).perSecond)
-        readSpans += try HTTPClient.ask([clients[0]], for: .milliseconds(30), reads)
+        readLatencies += try HTTPClient.ask([clients[0]], for: .milliseconds(30), reads)
         readRates.append(try HTTPClient.rate(of: clients, for: .milliseconds(60), reads).perSecond)
     }
 
@@ -112,12 +127,12 @@ private struct Contender {
     }
 
     var report: Report {
-        let change = Sample(changeSpans)
-        let read = Sample(readSpans)
+        let change = Sample(writeLatencies)
+        let read = Sample(readLatencies)
         var lines = [
-            "\(name), three peers, \(changeRates.count) rounds",
+            "\(name), three peers, \(writeRates.count) rounds",
             "  a change, one client: " + change.fineSummary,
-            "  changes a second, 32 clients: \(changeRates.spread)",
+            "  changes a second, 32 clients: \(writeRates.spread)",
             "  a read, one client: " + read.fineSummary,
             "  reads a second, 32 clients: \(readRates.spread)",
             "  memory of a peer: \(memory / 100_000 / 10).\(memory / 100_000 % 10) MB",
@@ -130,7 +145,7 @@ private struct Contender {
         return Report(lines: lines) { json in
             json.write(name, "name")
             json.writeObject("change") { change.write(to: &$0) }
-            json.write(UInt64(changeRates.median), "changesPerSecond")
+            json.write(UInt64(writeRates.median), "changesPerSecond")
             json.writeObject("read") { read.write(to: &$0) }
             json.write(UInt64(readRates.median), "readsPerSecond")
             json.write(memory, "privateBytes")
@@ -139,9 +154,9 @@ private struct Contender {
     }
 }
 
-/// Three members of etcd with default settings, on this machine's disk.
+/// A three-member etcd cluster with default settings, which keeps its data on this machine's disk.
 ///
-/// Clients use its JSON gateway, on a Unix socket.
+/// Clients reach it through etcd's JSON gateway, on a Unix socket.
 private final class Etcd {
     private let directory: TemporaryDirectory
     private var members: [OwnedProcess] = []
@@ -152,8 +167,9 @@ private final class Etcd {
         let peers = (1...3).map { "http://\(host):\(7_000 + $0)" }
         let cluster = (1...3).map { "m\($0)=\(peers[$0 - 1])" }.joined(separator: ",")
         for number in 1...3 {
-            let (client, peer) = ("unix://m\(number):1", peers[number - 1])
-            // etcd looks for the socket in its working directory.
+            let client = "unix://m\(number):1"
+            let peer = peers[number - 1]
+            // etcd creates its Unix socket in its working directory.
             let command = """
                 cd '\(directory.path)' && exec '\(program)' --name m\(number) --data-dir d\(number) \
                 --listen-client-urls \(client) --advertise-client-urls \(client) \
@@ -166,7 +182,7 @@ private final class Etcd {
 
     var processes: [ProcessID] { members.map { $0.process.id } }
 
-    /// The socket of the leader, as soon as there is one.
+    /// Waits until the etcd cluster has a leader, and returns the path of the leader's socket.
     func leader() throws -> String {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {

@@ -27,7 +27,7 @@ private func run(_ arguments: [String]) -> ExitStatus {
     }
 }
 
-/// Runs a benchmark, and returns its reports as text or as JSON.
+/// Runs the selected benchmark, and returns its reports as text or as JSON.
 private func measure(_ options: Options) throws -> String {
     let name = options.benchmark.syntax.name
     let progress = try Progress(name)

@@ -4,18 +4,36 @@ import Raft
 import RaftServer
 import RaftStorage
 
-/// One peer whose network and service are the program that started it.
+/// A single Raft peer that a test program, written in any language, controls through standard input
+/// and output.
+///
+/// The peer runs the same server code as the `RaftPeer` library, with a real disk and a real clock.
+/// It opens no sockets, because the test program that starts `raftlab` acts as both its network and
+/// its state machine. The two sides exchange JSON objects, one per line:
+///
+/// - The test program sends an `InputLine` to deliver a datagram, propose a command, query the
+///   peer's state, or supply a snapshot.
+/// - The peer writes the responses, the datagrams that it wants to send, the commands that it has
+///   applied, and the snapshots that it has installed.
+///
+/// Indexes in this protocol count only the test program's commands, from 1 and without gaps. They
+/// can differ from log indexes. For example, if the log holds command A, an entry with which a new
+/// leader began its term, and command B, then B has log index 3 but is reported with index 2.
 struct Lab: ~Copyable {
     private let peers: [NodeID]
     private var loop: EventLoop<EmbeddedServer<Service>>
     private var storage: Storage
     private var generator = SystemGenerator()
 
-    /// How many commands the last snapshot has, and where those after it stand in the log.
+    /// The number of commands that the latest snapshot covers.
     private var snapshotCount: UInt64 = 0
+    /// The log position of each command that has been applied since the latest snapshot.
     private var positions: [LogPosition] = []
 
-    /// The actions of this turn, whose commands and snapshots are reported after its writes.
+    /// The server's actions whose applied commands and installed snapshots have not been reported
+    /// yet.
+    ///
+    /// They are reported only after the event loop has finished its writes to the disk.
     private var news: [ServerActions] = []
 
     init(_ options: Options) throws {
@@ -24,13 +42,14 @@ struct Lab: ~Copyable {
             options.directory, of: Owner(cluster: "lab", id: options.id), in: LocalFiles())
         var settings = ServerSettings(
             cluster: "lab", id: options.id,
-            peers: peers.indices.map { place in
+            peers: peers.indices.map { index in
                 ClusterFile.Peer(
-                    id: options.peers[place], address: "\(options.peers[place])",
-                    endpoint: Self.endpoint(at: place))
+                    id: options.peers[index], address: "\(options.peers[index])",
+                    endpoint: Self.endpoint(at: index))
             })
         settings.datagramBytes = options.datagramBytes
-        // The program outside decides when a snapshot is taken, and how much it proposes.
+        // The test program decides when to take a snapshot and how much to propose, so turn off the
+        // server's own limits.
         settings.leastLogBytes = .max
         settings.waitingBytes = .max
         let peer = RaftServer(
@@ -41,18 +60,20 @@ struct Lab: ~Copyable {
 
     private var server: RaftServer<Service> { loop.server.peer }
 
-    /// The address that stands for a peer: the network is outside, and knows only ids.
-    private static func endpoint(at place: Int) -> SocketAddress {
-        SocketAddress(.ipv4(0x7F00_0001), port: UInt16(place + 1))
+    /// Returns a made-up socket address for the peer at the given index.
+    ///
+    /// The server needs an address for each peer, but the test program routes datagrams by peer id.
+    private static func endpoint(at index: Int) -> SocketAddress {
+        SocketAddress(.ipv4(0x7F00_0001), port: UInt16(index + 1))
     }
 
-    /// Runs until the input ends.
+    /// Starts the peer, and processes input lines and timers until standard input is closed.
     mutating func run() throws {
         let input = FileDescriptor(owning: 0)
         var buffer: [UInt8] = []
         if let snapshot = storage.snapshot { tell(installed: snapshot) }
-        guard let place = peers.firstIndex(of: server.settings.id) else { return }
-        try take(.started(Startup(at: Self.endpoint(at: place))))
+        guard let ownIndex = peers.firstIndex(of: server.settings.id) else { return }
+        try take(.started(Startup(at: Self.endpoint(at: ownIndex))))
         while true {
             let states = try Poll.wait(
                 for: [input.rawValue], until: loop.deadline)
@@ -66,6 +87,7 @@ struct Lab: ~Copyable {
         }
     }
 
+    /// Handles every complete line in the buffer, and leaves an incomplete last line there.
     private mutating func takeLines(_ buffer: inout [UInt8]) throws {
         var rest = buffer[...]
         while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
@@ -79,10 +101,10 @@ struct Lab: ~Copyable {
     private mutating func take(_ line: Line) throws {
         switch line {
         case .receive(let datagram, let id):
-            guard let place = peers.firstIndex(of: NodeID(id)) else {
+            guard let senderIndex = peers.firstIndex(of: NodeID(id)) else {
                 throw UnreadableLine(description: "peer \(id) is none of --peers")
             }
-            try take(.datagram(ArrivedDatagram(datagram, from: Self.endpoint(at: place))))
+            try take(.datagram(ArrivedDatagram(datagram, from: Self.endpoint(at: senderIndex))))
         case .propose(let command): try propose(command)
         case .state:
             write("state") {
@@ -93,10 +115,12 @@ struct Lab: ~Copyable {
         }
     }
 
+    /// Proposes a command, and tells the test program either the command's index or which peer
+    /// leads.
     private mutating func propose(_ command: [UInt8]) throws {
         let last = server.node.log.last
         loop.add([.command(command, ticket: 0)])
-        // The answer comes before anything else that follows from the command.
+        // Write the `proposed` line before any other output that the command causes.
         let step = loop.next(at: .now, using: &generator)
         let node = server.node
         let index = commandsInLog
@@ -114,7 +138,8 @@ struct Lab: ~Copyable {
         try turn()
     }
 
-    /// How many commands there are in all, with those that are not committed.
+    /// The total number of commands in the snapshot and the log, including those that are not
+    /// committed yet.
     private var commandsInLog: UInt64 {
         let applied = positions.last?.index ?? storage.snapshot?.last.index ?? .zero
         let waiting = server.node.log.suffix(after: applied).count {
@@ -123,6 +148,11 @@ struct Lab: ~Copyable {
         return snapshotCount + UInt64(positions.count + waiting)
     }
 
+    /// Saves the test program's state after the command with the given index as a snapshot, and
+    /// reports the remaining size of the log.
+    ///
+    /// Nothing is saved if that command has not been applied yet, or if the latest snapshot already
+    /// covers it.
     private mutating func takeSnapshot(after index: UInt64, _ data: [UInt8]) throws {
         if index > snapshotCount, index - snapshotCount <= UInt64(positions.count) {
             let count = Int(index - snapshotCount)
@@ -135,12 +165,14 @@ struct Lab: ~Copyable {
         write("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
     }
 
+    /// Passes an input to the server, and runs the event loop until it is idle.
     private mutating func take(_ input: ServerInput) throws {
         loop.add(input)
         try turn()
     }
 
-    /// Runs the peer's loop until it has nothing left to do.
+    /// Runs the event loop until it has nothing left to do, and then reports the installed
+    /// snapshots and applied commands.
     private mutating func turn() throws {
         while let effect = loop.next(at: .now, using: &generator) { try carryOut(effect) }
         for actions in news {
@@ -164,7 +196,7 @@ struct Lab: ~Copyable {
         }
     }
 
-    // MARK: What it writes
+    // MARK: Output to the test program
 
     private func send(_ datagrams: [OutgoingDatagram]) {
         for datagram in datagrams {
@@ -199,6 +231,7 @@ struct Lab: ~Copyable {
         }
     }
 
+    /// Writes one line to standard output, which holds a JSON object with `key` as its only key.
     private func write(_ key: String, _ body: (inout JSONWriter) -> Void) {
         var line = JSONWriter()
         line.writeObject(key, body)
@@ -206,12 +239,13 @@ struct Lab: ~Copyable {
     }
 }
 
-/// The state machine of the peer: it counts commands, and the program outside does the rest.
+/// The state machine of a `raftlab` peer, which only counts commands because the test program keeps
+/// the real state.
 struct Service {
-    /// How many commands were applied.
+    /// The number of commands that have been applied.
     var count: UInt64 = 0
 
-    /// The state of the program outside, as the last snapshot has it.
+    /// The test program's state as of the latest snapshot, which `raftlab` does not interpret.
     var data: [UInt8] = []
 }
 

@@ -1,15 +1,20 @@
 import RaftJSON
 
-/// A line that is none of those that `raftlab` reads.
+/// An error that indicates that a line on standard input is not a valid request.
 struct UnreadableLine: Error, CustomStringConvertible {
     let description: String
 }
 
-/// What the program outside says.
+/// A request from the test program to `raftlab`, parsed from one line of JSON on standard input.
 enum Line {
+    /// Delivers a datagram from the peer with the given id.
     case receive(datagram: [UInt8], from: UInt64)
+    /// Proposes a command for the replicated log.
     case propose(command: [UInt8])
+    /// Asks for the peer's current term and whether the peer is the leader.
     case state
+    /// Supplies the test program's state after the command with the given index, to be saved as a
+    /// snapshot.
     case snapshot(index: UInt64, data: [UInt8])
 
     init(_ bytes: [UInt8]) throws {

@@ -12,7 +12,7 @@ extension Flag {
         "the longest datagram that it may send, up to 60000 (default 1200)")
 }
 
-/// The command line of `raftlab`.
+/// The flags and the help text of `raftlab`.
 let syntax = ProgramSyntax(
     "raftlab", "run one peer for a test in another language",
     explanation: """
@@ -31,7 +31,7 @@ let syntax = ProgramSyntax(
     ],
     examples: ["raftlab --id 1 --peers 1,2,3 --data-dir data"])
 
-/// What was asked for.
+/// The parsed command line of `raftlab`.
 struct Options {
     let id: NodeID
     let peers: [NodeID]
