@@ -3,14 +3,19 @@ package import Raft
 package import RaftClient
 package import RaftConfiguration
 
-/// The operator's names for the machines of the peers.
+/// Turns peer ids into the machine names that an operator knows, for use in messages.
+///
+/// A peer is called by its host name if possible, as in `db-2`. If several peers share a host, the
+/// id is used instead, as in `peer 2`.
 package struct Machines {
     private let peers: [ClusterConfiguration.Peer]
 
-    /// For each peer, the address to which its name resolves, if that is known.
+    /// The IP address that each peer's host name resolves to, in the order of the cluster file.
+    ///
+    /// An element is `nil` if the address is not known.
     package var addresses: [String?] = []
 
-    /// Whether several peers have the same host, as in a cluster on one machine.
+    /// Whether several peers have the same host, as in a cluster that runs on a single machine.
     package let areShared: Bool
 
     package init(_ configuration: ClusterConfiguration) { self.init(configuration.peers) }
@@ -20,7 +25,9 @@ package struct Machines {
         areShared = Set(peers.map(\.address.host)).count < peers.count
     }
 
-    /// The machine in one word: `db-2`, `10.0.1.12`; on a shared host `peer 2`.
+    /// Returns the short name of a peer's machine, such as `db-2` or `10.0.1.12`.
+    ///
+    /// If peers share a host, the name is based on the id, as in `peer 2`.
     package func name(of id: NodeID) -> String {
         guard let peer = peers.first(where: { $0.id == id }), !areShared else {
             return "peer \(id)"
@@ -28,11 +35,13 @@ package struct Machines {
         return peer.address.host
     }
 
-    /// The machine's name at the beginning of a sentence: `db-2`, `Peer 2`.
+    /// Returns the name of a peer's machine for the beginning of a sentence, such as `db-2` or
+    /// `Peer 2`.
     package func subject(_ id: NodeID) -> String { areShared ? "Peer \(id)" : name(of: id) }
 
-    /// The machine and how to find it: `db-2 (10.0.1.12)`, `10.0.1.12 (peer 2)`,
-    /// `peer 2 (127.0.0.1:7002)`.
+    /// Returns the name of a peer's machine together with a second way to identify it.
+    ///
+    /// Examples are `db-2 (10.0.1.12)`, `10.0.1.12 (peer 2)` and `peer 2 (127.0.0.1:7002)`.
     package func place(of id: NodeID) -> String {
         guard let index = peers.firstIndex(where: { $0.id == id }) else { return "peer \(id)" }
         let address = peers[index].address
@@ -42,25 +51,31 @@ package struct Machines {
         return known.map { "\(address.host) (\($0))" } ?? address.host
     }
 
-    /// A list of machines: `db-1`, `db-1 or db-3`, `db-1, db-2 or db-3`.
-    package func list(_ ids: [NodeID], _ joint: String) -> String {
-        ids.map(name).listed(with: joint)
+    /// Lists the peers' machines with the given conjunction, as in `db-1, db-2 or db-3`.
+    package func list(_ ids: [NodeID], _ conjunction: String) -> String {
+        ids.map(name).listed(with: conjunction)
     }
 
-    /// The subject of a sentence: `db-1 and db-3`, or `peers 1 and 3` if the hosts have no names.
+    /// Lists the peers for use in a sentence, as in `db-1 and db-3`.
+    ///
+    /// If the hosts have no names, the ids are used, as in `peers 1 and 3`.
     package func names(_ ids: [NodeID]) -> String { areNamed ? list(ids, "and") : ids.asPeers }
 
-    /// A choice, with the same names as ``names(_:)``: `db-1 or db-3`, `peer 1 or peer 3`.
+    /// Lists the peers as alternatives, as in `db-1 or db-3` or `peer 1 or peer 3`.
+    ///
+    /// The names are the same as in ``names(_:)``.
     func alternatives(_ ids: [NodeID]) -> String { ids.map { names([$0]) }.listed(with: "or") }
 
-    /// A leader and its term: `db-2 leads term 4`, `peer 2 leads term 4`.
+    /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
     package func describe(_ leadership: Leadership) -> String {
         "\(names([leadership.leader])) leads term \(leadership.term)"
     }
 
-    /// Replaces `peer 2` by `db-2` in a sentence that a peer has written.
+    /// Replaces ids such as `peer 2` with machine names such as `db-2` in a message that a peer has
+    /// written.
     ///
-    /// The text after a colon is left alone. It quotes an error, which may be about the ids in a file.
+    /// The text after a colon is left alone, because it quotes an error that may be about the ids
+    /// in a file.
     package func replacingIDs(in sentence: String) -> String {
         let end = sentence.firstIndex(of: ":") ?? sentence.endIndex
         var words: [String] = []
@@ -75,15 +90,17 @@ package struct Machines {
         return words.joined(separator: " ") + sentence[end...]
     }
 
-    /// Whether these peers all have loopback addresses, so that no network can be at fault.
+    /// Returns whether the given peers all have loopback addresses, in which case the network
+    /// cannot be at fault.
     package func areLoopback(_ ids: [NodeID]) -> Bool {
         ids.allSatisfy { id in peers.contains { $0.id == id && $0.address.isLoopback } }
     }
 
-    /// Whether sentences call the peers by their host names instead of their ids.
+    /// Whether messages refer to the peers by their host names instead of their ids.
     package var areNamed: Bool { !areShared && peers.contains(where: \.address.isName) }
 }
 
 extension ClusterView {
+    /// The names that messages use for the peers' machines.
     package var machines: Machines { Machines(peers.map(\.peer)) }
 }

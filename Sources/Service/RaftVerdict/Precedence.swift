@@ -1,8 +1,10 @@
 internal import Raft
 
-// A cause hides its consequences from the reader, but never lowers an exit status.
+// These tables say which findings are consequences of other findings. The operator is shown only
+// the causes, but hiding a consequence never improves a command's exit status. See `rootCauses` for
+// an example.
 extension Finding.Code {
-    /// For a consequence, the causes that explain it anywhere in the cluster.
+    /// Maps the code of a consequence to the codes that explain it, whichever peers they are about.
     static let causes: [Self: [Self]] = [
         .secondCluster: [.twoHistories],
         .otherMembers: [.awaitsReload],
@@ -19,7 +21,10 @@ extension Finding.Code {
         ],
     ]
 
-    /// For a consequence, the causes that explain it if they are about all of its peers.
+    /// Maps the code of a consequence to the codes that explain it only if they are about the same
+    /// peers.
+    ///
+    /// The cause must cover every peer that the consequence names.
     static let causesOnPeer: [Self: [Self]] = [
         .serviceNotRunning: [
             .noLease, .cleanupFailed, .paused, .stateMachineBlocked, .stateMachineWarming,
@@ -46,19 +51,23 @@ extension Finding.Code {
 }
 
 extension Finding {
+    /// Returns whether this finding is a cause of another finding, which then need not be shown.
     fileprivate func explains(_ other: Finding) -> Bool {
-        // Peers with different timings ignore each other.
+        // Peers with different timings ignore each other, which looks like a cut path. The timing
+        // explains the cut if the first peer and all the peers that it cannot reach are on opposite
+        // sides of the timing change.
         if code == .otherTiming, other.code == .pathCut {
             let sides = other.peers.map(peers.contains)
             return sides.dropFirst().allSatisfy { $0 != sides[0] }
         }
-        return Code.causes[other.code, default: []].contains(code)
-            || Code.causesOnPeer[other.code, default: []].contains(code)
-                && other.peers.allSatisfy(peers.contains)
+        if Code.causes[other.code, default: []].contains(code) { return true }
+        return Code.causesOnPeer[other.code, default: []].contains(code)
+            && other.peers.allSatisfy(peers.contains)
     }
 }
 
 extension [Finding] {
+    /// The findings sorted by descending severity, and then in the order of their codes.
     var worstFirst: [Finding] {
         func rank(_ finding: Finding) -> Int {
             Finding.Code.allCases.firstIndex(of: finding.code) ?? 0
@@ -66,7 +75,23 @@ extension [Finding] {
         return sorted { ($1.severity, rank($0)) < ($0.severity, rank($1)) }
     }
 
-    /// The findings that no other one explains, each as severe as its worst consequence.
+    /// The findings that no other finding explains, with the worst first.
+    ///
+    /// One failure usually triggers several findings, and the operator should read only about the
+    /// cause. Each cause takes over the severity of the worst consequence that it hides. It also
+    /// holds up a rolling restart if any of its consequences does.
+    ///
+    /// Suppose that peer 1 leads a cluster of three, that the operator has paused it with `raftctl
+    /// pause`, and that the service has stopped. There are two findings about peer 1: `paused`,
+    /// which is a warning, and `serviceNotRunning`, which is an outage.
+    ///
+    /// - If both were shown, the outage would come first, and would send the operator to the log.
+    ///   The useful advice is to run `raftctl resume`.
+    /// - If `paused` simply hid the outage, a service that is down would appear as a mere warning.
+    /// - So the result is the single finding `paused`, raised to an outage.
+    ///
+    /// If peer 2 were paused instead, both findings would remain, because pausing peer 2 does not
+    /// explain why the service is down on peer 1.
     var causes: [Finding] {
         func root(of index: Int) -> Int {
             firstIndex { $0.explains(self[index]) }.map(root) ?? index

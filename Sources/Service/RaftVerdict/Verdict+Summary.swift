@@ -3,11 +3,12 @@ internal import RaftClient
 internal import RaftCommandLine
 internal import RaftWire
 
-// The verdict in one line.
+// Summarizes a verdict in a single line.
 extension Verdict: CustomStringConvertible {
-    /// The last line of `raftctl state`: the service or the leader, and how many peers can be lost.
+    /// The last line of `raftctl state`, which says where the service runs or who leads, and how
+    /// many peers the cluster can lose.
     ///
-    /// It repeats no finding, because the findings are printed above it.
+    /// The line does not repeat any finding, because the findings are printed above it.
     package var summary: String { summary(printedAfter: findings) }
 
     private func summary(printedAfter printed: [Finding]) -> String {
@@ -22,7 +23,9 @@ extension Verdict: CustomStringConvertible {
         return Self.joined(serviceSummary, leader, agreement, redundancy(unlessStatedIn: printed))
     }
 
-    /// The summary and the worst finding, for a line that is read alone, as the last one of `check`.
+    /// The summary followed by the worst finding, for a line that must make sense on its own.
+    ///
+    /// The last line of `raftctl check` is an example.
     package var summaryWithCause: String {
         guard view.agreement.leadership == nil else {
             return Self.joined(summary(printedAfter: Array(findings.prefix(1))), worstCause)
@@ -30,7 +33,9 @@ extension Verdict: CustomStringConvertible {
         return Self.joined(serviceSummary, "\(Self.noLeader): \(worstCause ?? "")")
     }
 
-    /// The leader, the worst finding and the next step, for the error of a command that needs a leader.
+    /// A line with the leader, the worst finding and the next step to take.
+    ///
+    /// A command that needs a leader uses this line in its error message.
     package var description: String {
         let remedy = worst.map { ": \(sentence(for: $0).remedy)" } ?? ""
         guard let leadership = view.agreement.leadership else {
@@ -47,36 +52,44 @@ extension Verdict: CustomStringConvertible {
         parts.compactMap(\.self).joined(separator: "; ")
     }
 
+    /// The most serious finding, or `nil` if there is nothing worse than advice.
     private var worst: Finding? { findings.first { $0.severity > .advice } }
 
     private var worstCause: String? { worst.map { sentence(for: $0).cause } }
 
+    /// A phrase such as `3 of 3 peers agree`, or `nil` if there is no agreed leader.
     private var agreement: String? {
         guard case .leader(_, let count) = view.agreement else { return nil }
         let all = view.members.count
         return "\(count) of \(all) \(all == 1 ? "peer agrees" : "peers agree")"
     }
 
-    /// How many peers can be lost; `nil` if one of the printed findings says so.
+    /// Returns a phrase that says how many peers the cluster can lose.
+    ///
+    /// The result is `nil` if one of the printed findings already says so.
     private func redundancy(unlessStatedIn printed: [Finding]) -> String? {
         printed.contains { $0.code == .noSpare } ? nil : redundancy
     }
 
-    /// How many more peers can be lost without losing the service; `nil` if it is down already.
+    /// A phrase that says how many more peers the cluster can lose without losing the service.
+    ///
+    /// It is `nil` if there is no agreed leader, or if the service is already down.
     package var redundancy: String? {
         guard let leader = view.leaderReport else { return nil }
         guard view.serviceName != nil else { return view.outlook }
         guard leaderService == .running else { return nil }
-        let takers = view.serviceSuccessors.map(\.id)
-        guard takers.count < view.spare else { return view.outlook }
-        guard !takers.isEmpty else {
+        let candidates = view.serviceSuccessors.map(\.id)
+        guard candidates.count < view.spare else { return view.outlook }
+        guard !candidates.isEmpty else {
             return "the service may not survive the loss of \(view.machines.names([leader.id]))"
         }
-        return "the cluster can lose \(counted(takers.count, "more peer")), because only "
-            + "\(view.machines.names(takers)) could run the service then"
+        return "the cluster can lose \(counted(candidates.count, "more peer")), because only "
+            + "\(view.machines.names(candidates)) could run the service then"
     }
 
-    /// Where the service runs, or that it is down; `nil` if no peer that answers has a service.
+    /// A phrase that says where the service runs, or that it is down.
+    ///
+    /// It is `nil` if none of the peers that replied has a service.
     private var serviceSummary: String? {
         guard let name = view.serviceName else { return nil }
         guard !serviceHosts.isEmpty else { return "\(name) \(absenceOfService)" }
@@ -92,10 +105,10 @@ extension Verdict: CustomStringConvertible {
         return "\(name) \(state) on \(view.machines.names(serviceHosts))"
     }
 
-    /// The peers whose service runs.
+    /// The peers on which the service is running.
     ///
-    /// There may be one without an agreed leader, if this machine reaches only the leader, and there
-    /// may be two after a split.
+    /// There may be such a peer even without an agreed leader, if the client can reach only the
+    /// leader. There may be two after the cluster has split.
     private var serviceHosts: [NodeID] {
         view.ids { peer in
             guard peer.isLeader, let command = peer.command else { return false }
@@ -103,14 +116,18 @@ extension Verdict: CustomStringConvertible {
         }
     }
 
-    /// A peer on another machine that does not answer may still run the service.
+    /// The phrase for a service that runs on none of the peers that replied, such as `is down` or
+    /// `may be down`.
+    ///
+    /// The wording is cautious if the service could still be running on an unreachable machine.
     private var absenceOfService: String {
         if let leader = view.leaderReport {
             return leader.command == nil && leader.isShortened ? "may be down" : "is down"
         }
         let unreachable = view.peers.filter { $0.report == nil }
         guard !view.machines.areLoopback(unreachable.map(\.id)) else { return "is down" }
-        // Even a refusal proves nothing here, because it may come from the leader's firewall.
+        // Even a refused connection proves nothing here, because the refusal may come from the
+        // leader's firewall.
         if case .leaderSilent = view.agreement { return "may be down" }
         let silent = unreachable.count { $0.unreachableReason != .refused }
         return silent < view.quorum
@@ -119,12 +136,14 @@ extension Verdict: CustomStringConvertible {
 }
 
 extension Verdict {
-    /// What the service does on the agreed leader.
+    /// The status of the user's service on the agreed leader.
     package enum LeaderService {
         case running, failing, warming, stopped
     }
 
-    /// Without an agreed leader, or in a cluster without a service, this has no meaning.
+    /// The status of the user's service on the agreed leader.
+    ///
+    /// The value is meaningless if there is no agreed leader, or if the cluster has no service.
     package var leaderService: LeaderService {
         if first(of: [.serviceFails]) != nil { return .failing }
         if first(of: [.leaderWarming]) != nil { return .warming }

@@ -2,23 +2,45 @@ package import Raft
 package import RaftClient
 internal import RaftWire
 
-/// Whether the service runs once, and whether another machine is ready to take it over.
+/// The judgment of a cluster's health: whether the service runs on exactly one machine, and whether
+/// another machine is ready to take it over.
 ///
-/// It is a pure function of what the peers report. Every command, page and metric renders or
-/// filters it, and the simulator tests it by killing each peer.
+/// A verdict is a pure function of a `ClusterView`, which holds the reports that a client has
+/// collected from the peers. `raftctl state`, `check`, `wait --ready` and `drain`, the metrics and
+/// the web page all just display or filter a verdict, so they cannot contradict each other. The
+/// simulator tests the verdict by killing each peer in turn.
+///
+/// A verdict is built in three steps:
+///
+/// 1. The extensions of `ClusterView` in the `Detection` folder examine the reports. They produce a
+///    ``Finding`` for every problem, and the result is ``allFindings``.
+/// 2. The rules in `Precedence.swift` hide each finding that is merely a consequence of another.
+///    For example, an unreachable peer explains why the cluster cannot lose another peer. The
+///    result is ``findings``.
+/// 3. ``sentence(for:)`` puts each finding into words, and suggests one next step.
+///
+/// ``hasOneLeader``, ``passesCheck`` and ``isReady`` reduce the findings to the exit statuses of
+/// the commands.
 package struct Verdict: Sendable {
+    /// The peers' reports, on which the verdict is based.
     package let view: ClusterView
 
-    /// All that was found, consequences included; the worst comes first.
+    /// Every finding, including those that are consequences of other findings, with the worst
+    /// first.
     package let detected: [Finding]
 
-    /// What a person should read: the causes, the worst first.
+    /// The findings to show to the operator, with the worst first.
+    ///
+    /// Findings that are only consequences of other findings are left out.
     package let findings: [Finding]
 
-    /// What a rolling restart has to wait for.
+    /// The findings that must go away before a rolling restart may stop the next peer.
     package let obstaclesToRollout: [Finding]
 
-    /// Judges a view, with the findings that only the asking machine can make.
+    /// Judges the health of the cluster that a view describes.
+    ///
+    /// The caller can add findings that do not come from the peers' reports, such as an error in
+    /// the client's own cluster file.
     package init(_ view: ClusterView, adding local: [Finding] = []) {
         self.view = view
         let parts = [
@@ -28,40 +50,58 @@ package struct Verdict: Sendable {
         ]
         detected = parts.flatMap(\.self).worstFirst
         let causes = detected.causes
-        // A follower of a healthy cluster often lacks the last entry, which matters only to a rollout.
+        // Advice that holds up a rollout is not shown. For example, a follower in a healthy cluster
+        // often lacks the latest entry, which matters only to a rolling restart.
         findings = causes.filter { $0.severity > .advice || !$0.holdsRollout }
         obstaclesToRollout = causes.filter(\.holdsRollout)
     }
 
+    /// The severity of the worst finding, or `advice` if there are no findings.
     package var severity: Finding.Severity { detected.first?.severity ?? .advice }
 
-    /// The status of `raftctl state`: there is an agreed leader, and no second history.
+    /// Whether the peers agree on a leader and have not split into two clusters.
+    ///
+    /// This decides the exit status of `raftctl state`.
     package var hasOneLeader: Bool { first(of: Finding.Code.ofElection + [.twoHistories]) == nil }
 
-    /// The status of `raftctl check`, and the metric `raft_healthy`.
+    /// Whether the cluster has neither a fault nor an outage.
+    ///
+    /// This decides the exit status of `raftctl check` and the value of the metric `raft_healthy`.
     package var passesCheck: Bool { severity < .fault }
 
-    /// The status of `raftctl wait --ready`.
+    /// Whether a rolling restart may stop the next peer.
+    ///
+    /// This decides the exit status of `raftctl wait --ready`.
     package var isReady: Bool { obstaclesToRollout.isEmpty }
 
-    /// Whether asking again is of no use to a check: all is well, or a peer is down.
+    /// Whether a health check can stop polling the peers, because the cluster is healthy or a peer
+    /// is down.
     package var isSettled: Bool { passesCheck || first(of: [.unreachable]) != nil }
 
-    /// The worst finding with one of these codes, even a consequence; about one peer, if given.
+    /// Returns the worst finding that has one of the given codes, even if a cause hides it from the
+    /// operator.
+    ///
+    /// If `id` is given, only findings about that peer count.
     package func first(of codes: [Finding.Code], about id: NodeID? = nil) -> Finding? {
         detected.first { codes.contains($0.code) && id.map($0.peers.contains) != false }
     }
 }
 
 extension ClusterView {
+    /// The judgment of the cluster's health, which is computed again on every access.
     package var verdict: Verdict { Verdict(self) }
 
-    /// One finding about all peers that satisfy a condition, if there are any.
+    /// Returns a single finding about all peers whose reports satisfy a condition.
+    ///
+    /// The list is empty if there are no such peers.
     func find(_ code: Finding.Code, where isFound: (StateReport) -> Bool) -> [Finding] {
         find(code, by: { isFound($0) ? "" : nil })
     }
 
-    /// One finding for each detail, about the peers that report it.
+    /// Groups the peers by the detail that the closure returns, and returns one finding for each
+    /// group.
+    ///
+    /// Peers for which the closure returns `nil` are skipped.
     func find(_ code: Finding.Code, by detail: (StateReport) -> String?) -> [Finding] {
         reports.compactMap(detail).distinct.map { text in
             Finding(code, ids { detail($0) == text }, detail: text)
@@ -70,7 +110,7 @@ extension ClusterView {
 }
 
 extension Array where Element: Hashable {
-    /// The first of all equal elements, in their order.
+    /// The elements in their original order, without duplicates.
     var distinct: Self {
         var seen = Set<Element>()
         return filter { seen.insert($0).inserted }

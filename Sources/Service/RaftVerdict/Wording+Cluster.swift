@@ -4,26 +4,35 @@ package import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
 
-// The sentences that depend on more than the peers of their finding.
+// The messages for findings whose wording depends on the whole cluster, and not just on the peers
+// that the finding names.
 extension ClusterView {
-    /// The number of spare peers in words, with the reason if too few of them would lead.
+    /// A phrase that says how many more peers the cluster can lose.
+    ///
+    /// It includes the reason if the limit is the number of peers that are willing to lead.
     var outlook: String {
-        let words =
+        let phrase =
             spare > 0
             ? "the cluster can lose \(counted(spare, "more peer"))"
             : "the cluster cannot lose another peer"
-        guard spare < spareVoters else { return words }
+        guard spare < spareVoters else { return phrase }
         return successors.isEmpty
-            ? "\(words), because no other peer would lead"
-            : "\(words), because only \(machines.names(successors.map(\.id))) would lead then"
+            ? "\(phrase), because no other peer would lead"
+            : "\(phrase), because only \(machines.names(successors.map(\.id))) would lead then"
     }
 
+    /// A remark in parentheses that says what is blocking a membership change.
+    ///
+    /// It is empty if the leader reports nothing.
     var changeWait: String {
         waitingFor.map { " (a change waits, because \(machines.replacingIDs(in: $0).printable))" }
             ?? ""
     }
 
-    /// Puts the real name of this machine's file into advice that the peers' logs give too.
+    /// Replaces the default name `cluster.json` in a piece of advice with the actual name of the
+    /// client's cluster file.
+    ///
+    /// The advice uses the default name because the peers write the same text to their logs.
     func namingFile(in advice: String) -> String {
         advice.split(separator: " " as Character).map { word in
             let usual = ClusterConfiguration.localPath
@@ -32,6 +41,7 @@ extension ClusterView {
         }.joined(separator: " ")
     }
 
+    /// The message for a cluster that has a majority, but no peer that is willing to lead.
     var whyNoPeerWouldLead: Verdict.Sentence {
         guard !reports.contains(where: { $0.isUnfit && $0.priority != 0 }) else {
             return ("no peer that may lead can have the floating address", "check their networks")
@@ -43,6 +53,7 @@ extension ClusterView {
         return (cause, "\(start), or use raftctl undrain")
     }
 
+    /// The message for a cluster in which a majority replies, but does not agree on a leader.
     var disagreement: Verdict.Sentence {
         let wait = "wait for an election with raftctl wait"
         return switch agreement {
@@ -65,16 +76,18 @@ extension ClusterView {
 
     private var timeLimit: String { patience.map { " within \($0.inWords)" } ?? "" }
 
+    /// A phrase that says how few of the members replied, and why the other members did not.
     var howFewAnswer: String {
         let count = members.count { report(of: $0) != nil }
         let reasons = peers.compactMap(\.unreachableReason).distinct
-        // A refusal comes at once, so a longer time limit would not help.
+        // A refusal arrives immediately, so a longer timeout would not help and is not mentioned.
         let details = (reasons == [.refused] ? "" : timeLimit) + explanation(of: reasons)
         guard members.count > 1 else { return "the only peer does not answer\(details)" }
         guard count > 0 else { return "none of the \(members.count) peers answer\(details)" }
         return "only \(count) of \(members.count) peers answer\(count == 1 ? "s" : "")\(details)"
     }
 
+    /// Returns advice on how to regain a majority, given the members that did not reply.
     func howToGetMajority(from absent: [NodeID]) -> String {
         for case .unresolved? in peers.map(\.unreachableReason) { return "check the name server" }
         guard absent.count == members.count else {
@@ -89,14 +102,15 @@ extension ClusterView {
         guard ids(.noAnswer).count == peers.count else {
             return "start \(absent.count == 1 ? "it" : "them")"
         }
-        // Peers drop datagrams that name another cluster, without a reply.
+        // A peer silently drops datagrams that carry another cluster's name, so the peers may be
+        // running after all.
         return "start them; if they run, check that they are in cluster \"\(cluster)\""
             + "\(hasKeys ? " with this machine's key" : ""), or try a longer --timeout"
     }
 
-    /// The reasons why peers are unreachable, in parentheses.
+    /// Lists the reasons why peers are unreachable, in parentheses.
     ///
-    /// Each reason names its peers, unless it applies to all peers.
+    /// Each reason is preceded by the peers that it applies to, unless it applies to all of them.
     private func explanation(of reasons: [UnreachableReason]) -> String {
         guard reasons != [.noAnswer] else { return "" }
         let parts = reasons.map { reason in
@@ -112,13 +126,15 @@ extension ClusterView {
             ? "connection refused" : machines.replacingIDs(in: reason.description).printable
     }
 
-    /// As many of the absent members as a majority needs: `db1 or db3`, `2 of db1, db2 and db3`.
+    /// Describes how many of the absent members must return to form a majority, as in `db1 or db3`
+    /// or `2 of db1, db2 and db3`.
     package func enough(of absent: [NodeID]) -> String {
         let missing = quorum - (members.count - absent.count)
         return missing == 1
             ? machines.alternatives(absent) : "\(missing) of \(machines.names(absent))"
     }
 
+    /// Returns the message for peers that are all unreachable for the same reason.
     func whyUnreachable(_ ids: [NodeID]) -> Verdict.Sentence {
         let silence = "\(machines.names(ids)) \(ids.count == 1 ? "does" : "do") not answer"
         let reason = peers.first { $0.id == ids.first }?.unreachableReason ?? .noAnswer
@@ -143,11 +159,18 @@ extension ClusterView {
             ? "start raftd again" : "start raftd there, or open its port in the firewall"
     }
 
-    /// The service stops only once if the leader's restart completes a majority with the new timing.
+    /// Returns the message for peers that still use the old timing, including which peer to restart
+    /// next.
+    ///
+    /// Peers with different timings ignore each other. The service stops only once if the leader's
+    /// restart is the one that gives the new timing a majority. Suppose that peer 1 leads peers 2
+    /// and 3. The advice is to restart peer 2, then peer 1, then peer 3. If peer 1 went first, the
+    /// service would move to a peer with the old timing, and would have to stop a second time.
     func whoNeedsRestart(_ ids: [NodeID]) -> Verdict.Sentence {
         let leader = leaderReport?.id
         let restarted = members.count { report(of: $0) != nil && !ids.contains($0) }
-        let next = ids.first { ($0 == leader) == (restarted + 1 >= quorum) } ?? ids[0]
+        let isLeaderNext = restarted + 1 >= quorum
+        let next = ids.first { isLeaderNext ? $0 == leader : $0 != leader } ?? ids[0]
         let cause =
             "\(machines.names(ids)) still need\(ids.count == 1 ? "s" : "") a restart for the"
         let absent = leader == nil ? [] : members.filter { report(of: $0) == nil }

@@ -3,7 +3,10 @@ internal import RaftClient
 package import RaftWire
 
 extension CommandReport {
-    /// The reason why the command does not do its work, or does not end; `nil` if there is none.
+    /// A description of why the service is not working or cannot be stopped, such as `exited with
+    /// status 1`.
+    ///
+    /// It is `nil` if there is no problem.
     package var trouble: String? {
         switch state {
         case .idle, .starting, .running, .stopping: reason?.printable ?? keepsFailing
@@ -13,19 +16,28 @@ extension CommandReport {
         }
     }
 
-    /// The trouble, as the end of a sentence that begins with the service.
+    /// The service's problem, worded to follow the service's name in a sentence, as in "nginx
+    /// exited with status 1".
+    ///
+    /// It is `nil` if there is no problem.
     package var predicate: String? {
-        let isBare = [.idle, .starting, .running, .stopping].contains(state) && reason != nil
-        return trouble.map { isBare ? "does not run, because \($0)" : $0 }
+        let isPlainReason =
+            [.idle, .starting, .running, .stopping].contains(state) && reason != nil
+        return trouble.map { isPlainReason ? "does not run, because \($0)" : $0 }
     }
 
-    /// The words for a command that runs again, but has not yet outlived its last runs.
+    /// A description of a service that has been restarted after repeated failures, and has not yet
+    /// run longer than the failed runs did.
+    ///
+    /// It is `nil` for any other service.
     package var keepsFailing: String? {
         guard let failures, state == .starting || state == .running else { return nil }
-        let how = failedCheck ? " its check" : lastStatus.map { " with status \($0)" } ?? ""
+        let status = lastStatus.map { " with status \($0)" } ?? ""
+        let how = failedCheck ? " its check" : status
         return "keeps failing\(how), \(failures) times in a row"
     }
 
+    /// A description of how the service's last run ended, such as `exited with status 1`.
     private var ends: String {
         guard !failedCheck else { return "failed its check" }
         guard let lastStatus else { return "exited" }

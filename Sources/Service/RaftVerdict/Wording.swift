@@ -3,21 +3,28 @@ internal import Raft
 internal import RaftClient
 internal import RaftWire
 
-// One sentence for each finding: the cause, and one next step.
+// Puts each finding into words.
 extension Verdict {
+    /// The message for a finding, which consists of what is wrong and one next step for the
+    /// operator.
     package typealias Sentence = (cause: String, remedy: String)
 
-    /// The line of a finding.
+    /// Returns the message for a finding as a single line, with the cause followed by the remedy.
     package func text(of finding: Finding) -> String {
         let (cause, remedy) = sentence(for: finding)
         return remedy.isEmpty ? cause : "\(cause): \(remedy)"
     }
 
+    /// Returns the cause and the remedy of a finding in words.
+    ///
+    /// The remedy is empty if the cause already includes the next step.
     package func sentence(for finding: Finding) -> Sentence {
         let ids = finding.peers
         let detail = finding.detail.printable
         let names = view.machines.names(ids)
-        let (are, have, s) = ids.count == 1 ? ("is", "has", "s") : ("are", "have", "")
+        let are = ids.count == 1 ? "is" : "are"
+        let have = ids.count == 1 ? "has" : "have"
+        let s = ids.count == 1 ? "s" : ""
         let log = view.script.map { "see \($0) logs" } ?? "see the log there"
         let dmesg = "see dmesg there"
         let restart = view.script.map { "run \($0) stop, and then \($0)" } ?? "restart raftd there"
@@ -107,7 +114,8 @@ extension Verdict {
             ("the service does not work yet, because its standby on \(names) is warming", "wait")
         case .serviceNotRunning:
             ("the service \(detail) on \(names) at present", "if that lasts, \(log)")
-        // The configuration words these with their next step, as for `raftd --check`.
+        // These texts come from the configuration module and already include the next step. `raftd
+        // --check` prints the same texts.
         case .badFile, .unsignedWithoutKeys, .evenNumber: (detail, "")
         case .reloadRefused:
             (
@@ -277,6 +285,8 @@ extension Verdict {
         }
     }
 
+    /// Returns advice on how to raise the election timeout to the given value, or `nil` if no value
+    /// is given.
     private func advice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
             "type raftctl update \(view.cluster.inShell) "

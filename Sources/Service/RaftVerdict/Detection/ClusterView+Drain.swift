@@ -2,31 +2,39 @@ package import Raft
 package import RaftClient
 package import RaftWire
 
-// Whether the machine of some drained peers may be stopped.
+// Decides whether it is safe to stop the machine of some drained peers. A drained peer has been
+// told by the operator to give up the leadership and not to seek it again.
 extension ClusterView {
-    /// Why the cluster cannot do without these peers; `nil` if it can.
+    /// Explains why the cluster cannot do without the given peers, or returns `nil` if it can.
+    ///
+    /// The cluster can do without them if another peer leads and the remaining peers form a working
+    /// majority.
     package func obstacle(toLosing ids: [NodeID]) -> String? {
         guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
         guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
-        let others = peers.filter { !ids.contains($0.id) }.map { peer in
-            obstacleToVoting(of: peer).map { " (\(machines.names([peer.id])): \($0))" }
+        let otherPeers = peers.filter { !ids.contains($0.id) }
+        let problems = otherPeers.compactMap { peer in
+            reasonNotInQuorum(peer).map { " (\(machines.names([peer.id])): \($0.sentence))" }
         }
-        guard others.count(where: { $0 == nil }) < quorum else { return nil }
-        return "the cluster has no majority without this machine"
-            + others.compactMap(\.self).joined()
+        let workingPeerCount = otherPeers.count - problems.count
+        guard workingPeerCount < quorum else { return nil }
+        return "the cluster has no majority without this machine" + problems.joined()
     }
 
-    /// Why the service has not shown that it works without these peers; `nil` if it has.
+    /// Explains why the service has not yet proved that it works without the given peers.
+    ///
+    /// The result is `nil` once another peer leads and the service has run there without problems
+    /// for a short while.
     package func obstacleToService(without ids: [NodeID]) -> String? {
         guard let leader = leaderReport, !ids.contains(leader.id) else {
             return obstacle(toLosing: ids)
         }
-        let doubts: [Finding.Code] = [
+        let problemCodes: [Finding.Code] = [
             .leaderLacksCommand, .serviceFails, .leaderWarming, .serviceNotRunning, .unchecked,
             .replyShortened, .stateMachineBlocked, .stateMachineWarming,
         ]
-        if let doubt = verdict.first(of: doubts, about: leader.id) {
-            return verdict.sentence(for: doubt).cause
+        if let problem = verdict.first(of: problemCodes, about: leader.id) {
+            return verdict.sentence(for: problem).cause
         }
         guard let command = leader.command,
             command.since < CommandReport.trial || command.failing != nil
@@ -36,6 +44,8 @@ extension ClusterView {
 }
 
 extension CommandReport {
-    /// How long a service must run before a machine may rely on it, because a broken one starts too.
+    /// How long a service must have run before `raftctl` relies on it.
+    ///
+    /// A broken service starts too, and fails only a moment later.
     package static let trial = Duration.seconds(2)
 }

@@ -3,39 +3,54 @@ internal import RaftClient
 internal import RaftConfiguration
 internal import RaftWire
 
-// Whether the peers and this machine use the same `cluster.json`.
+// Checks whether the peers and the client's own machine use the same cluster file (`cluster.json`).
 extension ClusterView {
+    /// The findings about the cluster files, such as a rejected reload or files that differ.
     var fileFindings: [Finding] {
         find(.reloadRefused, by: \.refusal) + find(.needsRestart, by: \.restartKeys) + differences
             + mixedBootstrap + sharedHosts
     }
 
-    /// The peers whose file differs from this machine's, which is the one that the operator sees.
+    /// The findings about peers whose cluster file differs from the client's.
+    ///
+    /// The client's file is the reference, because it is the file that the operator sees.
     private var differences: [Finding] {
         let files = reports.compactMap(\.configuration)
-        guard let own = configuration ?? leaderReport?.configuration ?? files.first else {
+        guard let reference = configuration ?? leaderReport?.configuration ?? files.first else {
             return []
         }
-        // A peer that waits for a restart has the old timing, even if this machine's file has it too.
+        // A peer that is waiting for a restart still uses the old timing. It must be reported even
+        // if the client's file has the old timing too, so the new timing may have to come from
+        // another peer.
         let old = reports.first { $0.restartKeys != nil }?.configuration
-        let new = old.flatMap { old in ([own] + files).first { !$0.hasSameTiming(as: old) } } ?? own
+        let new =
+            old.flatMap { old in ([reference] + files).first { !$0.hasSameTiming(as: old) } }
+            ?? reference
         return find(.otherTiming) { $0.configuration?.hasSameTiming(as: new) == false }
-            + find(.awaitsReload) { $0.configuration?.hasSameIDs(as: own) == false }
+            + find(.awaitsReload) { $0.configuration?.hasSameIDs(as: reference) == false }
             + find(.otherLayout) {
-                $0.configuration?.safety == own.safety && $0.configuration?.layout != own.layout
+                $0.configuration?.safety == reference.safety
+                    && $0.configuration?.layout != reference.layout
             }
     }
 
+    /// A finding if some cluster files have `"bootstrap": false` and some do not.
+    ///
+    /// The setting prevents a second cluster only if every file has it.
     private var mixedBootstrap: [Finding] {
         let lacking = ids(where: \.mayBootstrap)
-        guard mayBootstrap ? lacking.count < reports.count : !lacking.isEmpty else { return [] }
+        let isMixed = mayBootstrap ? lacking.count < reports.count : !lacking.isEmpty
+        guard isMixed else { return [] }
         let owners =
             (lacking.isEmpty ? [] : [machines.names(lacking)])
             + (mayBootstrap ? ["this machine"] : [])
         return [Finding(.mixedBootstrap, lacking, detail: owners.joined(separator: " and of "))]
     }
 
-    /// The hosts with so many members that the rest is no majority; loopback is for trying things out.
+    /// A finding for each host that runs so many members that losing the host would leave no
+    /// majority.
+    ///
+    /// Loopback addresses are exempt, because such a cluster is only an experiment.
     private var sharedHosts: [Finding] {
         let hosts = members.map { id in
             address(of: id).flatMap { $0.isLoopback ? nil : $0.host.lowercased() }

@@ -2,9 +2,13 @@ package import Raft
 internal import RaftClient
 package import RaftWire
 
-// Whether there is one cluster with one leader, and whether its members are those of the file.
+// Checks that there is one cluster with one leader, and that its members are the peers listed in
+// the cluster file.
 extension ClusterView {
-    /// Why there is no leader, or that it lacks the lease.
+    /// A finding that explains why there is no agreed leader, or that says that the leader does not
+    /// hold its lease.
+    ///
+    /// The list is empty if a leader holds the lease.
     var electionFindings: [Finding] {
         if let leader = leaderReport {
             return leader.holdsLease ? [] : [Finding(.noLease, [leader.id])]
@@ -21,7 +25,10 @@ extension ClusterView {
         }
     }
 
-    /// Why no election can give a leader before the operator acts.
+    /// A finding if no election can succeed until the operator intervenes.
+    ///
+    /// That happens when `"bootstrap": false` keeps peers with empty disks from creating or
+    /// recovering a cluster. The value is `nil` otherwise.
     private var restraint: Finding? {
         let empty = ids(where: \.waitsToJoin)
         if !empty.isEmpty, reports.allSatisfy(\.isEmpty) { return Finding(.nothingToJoin, empty) }
@@ -33,8 +40,12 @@ extension ClusterView {
         return Finding(.disksMissing)
     }
 
+    /// The findings about the membership, such as a second cluster with the same name or a
+    /// membership change in progress.
     var memberFindings: [Finding] {
-        // A founder with entries names its elder among the two histories.
+        // A peer that has bootstrapped a cluster of its own and has log entries also lists the
+        // older cluster's peer under a different cluster id. `splitClusterFindings` reports that
+        // case, so such a peer is skipped here.
         let heard = reports.filter(\.otherHistory.isEmpty).map { ($0.id, $0.stranger) }
         var found =
             Stranger.findings(heard) + twoHistories + find(.waitsToJoin, where: \.waitsToJoin)
@@ -47,27 +58,33 @@ extension ClusterView {
         return found
     }
 
+    /// A finding if the peers have split into two clusters with different cluster ids.
     private var twoHistories: [Finding] {
-        guard let one = reports.first(where: { !$0.otherHistory.isEmpty }) else { return [] }
-        let history = one.configuration?.standing?.history
-        let own = ids { $0.configuration?.standing?.history == history }
-            .filter { !one.otherHistory.contains($0) }
-        let others = Set(one.otherHistory + ids { $0.lastLog != .zero }).subtracting(own).sorted()
-        let sides = "one on \(machines.names(own)) and another on \(machines.names(others))"
-        return [Finding(.twoHistories, own + others, detail: sides)]
+        guard let reporter = reports.first(where: { !$0.otherHistory.isEmpty }) else { return [] }
+        let clusterID = reporter.configuration?.standing?.history
+        let sameSide = ids { $0.configuration?.standing?.history == clusterID }
+            .filter { !reporter.otherHistory.contains($0) }
+        let otherSide = Set(reporter.otherHistory + ids { $0.lastLog != .zero }).subtracting(
+            sameSide
+        ).sorted()
+        let sides = "one on \(machines.names(sameSide)) and another on \(machines.names(otherSide))"
+        return [Finding(.twoHistories, sameSide + otherSide, detail: sides)]
     }
 }
 
 extension StateReport {
-    /// Whether the peer has neither a term nor a record.
+    /// Whether the peer is completely new, with neither a term nor a membership record.
     fileprivate var isEmpty: Bool { term == .zero && configuration?.standing?.history == nil }
 
-    /// Whether the peer may only join, and hears no cluster.
+    /// Whether a new peer is waiting to join, because it may not bootstrap a cluster and has not
+    /// heard from one.
     fileprivate var waitsToJoin: Bool { !mayBootstrap && isEmpty && stranger == nil }
 }
 
 extension Stranger {
-    /// A finding for each kind among the strangers that these peers hear.
+    /// Returns one finding for each kind of foreign peer that the given peers report.
+    ///
+    /// A foreign peer uses this cluster's name, but is not accepted as a member.
     package static func findings(_ heard: [(peer: NodeID, stranger: Stranger?)]) -> [Finding] {
         let codes: [Finding.Code] = [.secondCluster, .memberHeard, .clusterExists]
         return zip([Kind.foreign, .member, .elder], codes).compactMap { kind, code in

@@ -3,15 +3,17 @@ package import RaftClient
 internal import RaftWire
 
 extension ClusterView {
-    /// The outages that single peers know of, even in a view that lacks all other peers.
+    /// The outages that can be detected from a single peer's report, even if no other peer has
+    /// replied.
     ///
-    /// Such a view has no agreed leader, so a peer that says that it leads counts as the leader.
+    /// Such a view has no agreed leader, so any peer that claims to lead is treated as the leader.
     package var peerOutages: [Finding] {
         let anywhere = (memberFindings + serviceFindings + addressFindings).filter {
             $0.severity == .outage
         }
         let onLeaders = reports.filter(\.isLeader).flatMap { leader in
-            // No check runs during a pause, so an unchecked service may well work.
+            // Health checks do not run while a peer is paused, so an unchecked service may well be
+            // working.
             let service = findings(onLeader: leader).filter {
                 $0.code != .unchecked || !leader.isPaused
             }

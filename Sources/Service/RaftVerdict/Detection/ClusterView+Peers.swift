@@ -3,8 +3,11 @@ package import RaftClient
 internal import RaftStore
 package import RaftWire
 
-// What keeps single peers from standing in for another one, and the store from taking changes.
+// Detects the problems that keep a peer from replacing a failed peer, and those that keep the
+// key-value store from accepting writes.
 extension ClusterView {
+    /// The findings about individual peers, such as a peer that is unreachable, has a disk fault or
+    /// is still catching up.
     var peerFindings: [Finding] {
         let parts: [[Finding]] = [
             peers.compactMap(\.unreachableReason).distinct.map { Finding(.unreachable, ids($0)) },
@@ -25,23 +28,26 @@ extension ClusterView {
                 guard peer.report != nil, leaderReport != nil, members.contains(peer.id) else {
                     return nil
                 }
-                return obstacleToReadiness(of: peer).map {
-                    Finding(.notReady, [peer.id], detail: $0)
+                return reasonNotReady(peer).map {
+                    Finding(.notReady, [peer.id], detail: $0.sentence)
                 }
             },
         ]
         return parts.flatMap(\.self)
     }
 
-    /// The size of the store on the peer that knows most; `nil` if it was never used.
+    /// The statistics of the key-value store, taken from the peer with the latest revision.
+    ///
+    /// The value is `nil` if the store has never been used.
     package var store: StoreReport? {
         reports.compactMap(\.store).max { $0.revision < $1.revision }
     }
 
+    /// The findings about a key-value store that cannot save writes or is running out of space.
     var storeFindings: [Finding] {
         let working = reports.count { $0.takesWrites && $0.diskFault != .damaged }
         let stalled = working < min(quorum, reports.count) ? [Finding(.storeStalled)] : []
-        // The alert `RaftStoreFull` fires at 90 % too.
+        // The Prometheus alert `RaftStoreFull` uses the same threshold of 90%.
         let limit = StoreLimits.storeBytes
         guard let store, store.bytes > limit / 10 * 9 else { return stalled }
         let largest = StoreLimits.keyBytes + StoreLimits.valueBytes + StoreLimits.overhead
@@ -50,52 +56,67 @@ extension ClusterView {
         return stalled + [Finding(code, detail: usage)]
     }
 
-    /// The peers that run a version without a record, although their cluster has one.
+    /// The peers whose release is too old to use membership records, in a cluster that already has
+    /// such a record.
     var outdatedPeers: [NodeID] {
         let hasRecord = reports.contains { $0.configuration?.standing?.history != nil }
         return hasRecord ? ids(where: \.isEarlierVersion) : []
     }
 
+    /// The followers whose round trips to the leader are too long to keep the leader's lease alive.
     var distantPeers: [NodeID] { leaderReport?.distant ?? [] }
 
-    /// Why a peer cannot stand in for another one yet; `nil` if it votes, has the log, and has
-    /// no standby that is warming.
+    /// Returns a phrase that explains why a peer is not ready, such as "its disk takes no writes".
     ///
-    /// A failed start does not count: it stays in the report until the peer leads again.
+    /// The result is `nil` if the peer is ready. See `NotReadyReason` for the possible reasons.
     package func obstacleToReadiness(of peer: PeerView) -> String? {
-        if let obstacle = obstacleToVoting(of: peer) { return obstacle }
-        if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
-            return "its path to another follower is cut"
-        }
-        guard let own = peer.report, own.wouldLead else { return nil }
-        if own.isSlow { return "its state machine is behind" }
-        guard let command = own.command, command.waiting == .warming else { return nil }
-        return command.reason == nil ? "its standby is warming" : "its standby keeps failing"
+        reasonNotReady(peer)?.sentence
     }
 
-    /// Why a peer does not count in a majority that commits entries; `nil` if it does.
-    func obstacleToVoting(of peer: PeerView) -> String? {
-        guard let own = peer.report else { return "it does not answer" }
-        guard !outdatedPeers.contains(own.id) else { return "it runs an earlier version" }
-        guard own.takesWrites else { return "its disk takes no writes" }
-        guard own.mayVote != false else { return "it may not vote yet" }
+    /// Returns the first reason why a peer could not make up for the loss of another peer.
+    ///
+    /// The result is `nil` if the peer votes, has the whole log, and has no standby that is still
+    /// warming up. A failed start of the service does not count, because it stays in the peer's
+    /// report until the peer leads again.
+    func reasonNotReady(_ peer: PeerView) -> NotReadyReason? {
+        if let reason = reasonNotInQuorum(peer) { return reason }
+        if let cut = cutPath(afterLossOf: ids(where: \.isLeader)), cut.peers.contains(peer.id) {
+            return .pathToFollowerCut
+        }
+        guard let own = peer.report, own.wouldLead else { return nil }
+        if own.isSlow { return .stateMachineBehind }
+        guard let command = own.command, command.waiting == .warming else { return nil }
+        return command.reason == nil ? .standbyWarming : .standbyFailing
+    }
+
+    /// Returns the first reason why a peer does not count toward the majority that commits entries.
+    ///
+    /// The result is `nil` if the peer does count.
+    func reasonNotInQuorum(_ peer: PeerView) -> NotReadyReason? {
+        guard let own = peer.report else { return .unreachable }
+        guard !outdatedPeers.contains(own.id) else { return .outdatedRelease }
+        guard own.takesWrites else { return .diskNotWritable }
+        guard own.mayVote != false else { return .notAllowedToVote }
         guard let leader = leaderReport, own.leadership == leader.leadership else {
-            return "it does not follow an agreed leader"
+            return .notFollowingAgreedLeader
         }
-        if leader.suspectsRevert(of: own.id) { return "it may have been reverted to a snapshot" }
+        if leader.suspectsRevert(of: own.id) { return .revertedToSnapshot }
         guard !own.unheard.contains(leader.id), !leader.unheard.contains(own.id) else {
-            return "its path to the leader is cut"
+            return .pathToLeaderCut
         }
-        if distantPeers.contains(own.id), spare == 0 { return "it is too far from the leader" }
-        // A follower learns of a commit later than it gets the entry. If its last entry is from
-        // this leader, the entries before it are the leader's too (§5.3).
+        if distantPeers.contains(own.id), spare == 0 { return .tooFarFromLeader }
+        // A follower's commit index lags behind its log, so the log is the better measure. If the
+        // last entry is from the leader's term, all earlier entries match the leader's too (§5.3).
         let matching = own.lastLog.term == leader.term ? own.lastLog.index : own.commitIndex
-        return matching >= leader.commitIndex ? nil : "it lacks entries of the log"
+        return matching >= leader.commitIndex ? nil : .missingLogEntries
     }
 }
 
 extension StateReport {
-    /// Whether the peer knows no disk ids; a later version leaves its own out only for want of room.
+    /// Whether the peer runs a release from before disk ids and membership records (0.2.0 or
+    /// older).
+    ///
+    /// A later release leaves that information out only if its reply has no room for it.
     var isEarlierVersion: Bool {
         !isShortened && configuration?.standing == nil && (version == nil || version == "0.2.0")
     }
@@ -106,6 +127,7 @@ extension StateReport {
 }
 
 extension CatchUp {
+    /// What the peer still has to receive, such as `12 entries` or `340 kB of a snapshot`.
     fileprivate var rest: String {
         switch self {
         case .entries(let missing): missing == 1 ? "1 entry" : "\(missing) entries"

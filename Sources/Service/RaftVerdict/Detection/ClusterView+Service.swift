@@ -3,8 +3,11 @@ package import RaftClient
 internal import RaftCommandLine
 package import RaftWire
 
-// Whether the service runs on the leader, and whether another peer could run it.
+// Checks whether the user's service runs on the leader, and whether another peer could take it
+// over.
 extension ClusterView {
+    /// The findings about the user's service, on the leader and on the peers that might take it
+    /// over.
     var serviceFindings: [Finding] {
         let leader = leaderReport?.id
         let parts: [[Finding]] = [
@@ -26,7 +29,8 @@ extension ClusterView {
             find(
                 .interrupted,
                 by: { $0.command?.interruptions.map { $0 == 1 ? "once" : "\($0) times" } }),
-            // Only advice, because the service may never use its right to become another user.
+            // This is only advice, because the service may never use its right to switch to another
+            // user.
             find(.mayEscape) { $0.command?.mayEscape == true },
             reports.contains { $0.command?.standby != nil }
                 ? find(.mixedStandbys) { mayLead($0) && $0.command?.standby == nil } : [],
@@ -34,6 +38,8 @@ extension ClusterView {
         return parts.flatMap(\.self)
     }
 
+    /// The findings about the floating IP addresses, which move to whichever machine runs the
+    /// service.
     var addressFindings: [Finding] {
         let unfit = find(.networkUnfit) { peer -> String? in
             guard peer.isUnfit, mayLead(peer), peer.id != leaderReport?.id else { return nil }
@@ -51,15 +57,17 @@ extension ClusterView {
                 by: { $0.command.flatMap { $0.hasStrayAddress ? $0.addresses : nil } })
     }
 
-    /// What people call the service: its systemd unit, or else the name of the cluster.
+    /// The name by which messages refer to the service: its systemd unit, or else the cluster's
+    /// name.
     ///
-    /// It is `nil` if no peer that answers has a service.
+    /// It is `nil` if none of the peers that replied has a service.
     package var serviceName: String? {
         let commands = ([leaderReport] + reports).compactMap { $0?.command }
         return commands.first.map { $0.unit?.printable ?? cluster }
     }
 
-    /// The successors of which nothing suggests that they could not take over the service.
+    /// The followers that could be elected and that show no sign of being unable to run the
+    /// service.
     var serviceSuccessors: [StateReport] {
         let failed = failedFollowers.flatMap(\.peers)
         return successors.filter { peer in
@@ -70,18 +78,28 @@ extension ClusterView {
         }
     }
 
-    /// Whether a peer is a member, and no witness.
+    /// Returns whether a peer is a member that is allowed to lead.
+    ///
+    /// A witness, which is a member with priority 0, only votes.
     func mayLead(_ peer: StateReport) -> Bool { peer.priority != 0 && members.contains(peer.id) }
 
-    /// A follower cannot know whether the cause is gone, so beside another successor the warning ends.
+    /// A finding about the followers on which the service failed when it last ran.
+    ///
+    /// A follower cannot know whether the cause has been fixed. So the warning expires after an
+    /// hour, provided that some electable follower has no such failure.
     private var failedFollowers: [Finding] {
-        let hasOther = successors.contains { $0.command?.hasFailed != true }
+        let hasHealthySuccessor = successors.contains { $0.command?.hasFailed != true }
         return find(.failedBefore) { peer in
             guard peer.id != leaderReport?.id, let command = peer.command else { return false }
-            return command.hasFailed && (!hasOther || command.since < .seconds(3_600))
+            guard command.hasFailed else { return false }
+            return !hasHealthySuccessor || command.since < .seconds(3_600)
         }
     }
 
+    /// The findings about state machines that are blocked, are behind, or cannot take a snapshot.
+    ///
+    /// A slow state machine is an outage on the leader, and a fault if every possible successor is
+    /// slow.
     private var stateMachineFindings: [Finding] {
         let warming = find(.stateMachineWarming) { $0.stateMachine == .warming && $0.wouldLead }
         let slow = find(.stateMachineBlocked) { $0.stateMachine == .blocked } + warming
@@ -97,45 +115,52 @@ extension ClusterView {
 
     private var onLeader: [Finding] { leaderReport.map(findings(onLeader:)) ?? [] }
 
-    /// Why the service does not work on a peer that leads.
+    /// Returns a finding that explains why the service does not work on the given leader.
+    ///
+    /// The list is empty if the service works there, or if the peer has no service.
     func findings(onLeader leader: StateReport) -> [Finding] {
         guard let command = leader.command else { return [] }
-        if let words = command.predicate {
-            return [Finding(.serviceFails, [leader.id], detail: words)]
+        if let detail = command.predicate {
+            return [Finding(.serviceFails, [leader.id], detail: detail)]
         }
         if command.waiting == .warming { return [Finding(.leaderWarming, [leader.id])] }
         if command.state != .running {
-            let words = command.state == .stopping ? "is stopping" : "does not run"
-            return [Finding(.serviceNotRunning, [leader.id], detail: words)]
+            let detail = command.state == .stopping ? "is stopping" : "does not run"
+            return [Finding(.serviceNotRunning, [leader.id], detail: detail)]
         }
         return command.isUnchecked ? [Finding(.unchecked, [leader.id])] : []
     }
 
-    /// The members that may lead, and lack the command that others have.
+    /// A finding about the members that may lead but have no service configured, although other
+    /// members have one.
     private var withoutCommand: [Finding] {
         guard reports.contains(where: { $0.command != nil && $0.priority != 0 }) else { return [] }
-        func lacks(_ peer: StateReport) -> Bool { peer.lacksCommand && mayLead(peer) }
-        let isLeading = leaderReport.map(lacks) == true
-        return find(isLeading ? .leaderLacksCommand : .commandMissing, where: lacks)
+        func isMissingCommand(_ peer: StateReport) -> Bool { peer.lacksCommand && mayLead(peer) }
+        let isMissingOnLeader = leaderReport.map(isMissingCommand) == true
+        return find(
+            isMissingOnLeader ? .leaderLacksCommand : .commandMissing, where: isMissingCommand)
     }
 
-    /// A finding if there are successors, but none of them could take the service over at once.
+    /// A finding if some followers could be elected, but none of them could take over the service
+    /// immediately.
     private var withoutSuccessor: [Finding] {
         let hasService = leaderReport?.command != nil
         let successors = successors
         let unable = successors.filter { $0.command?.isUnable ?? (hasService && $0.lacksCommand) }
         let standbys = successors.compactMap(\.command?.waiting)
-        // A warming peer that wins the election hands over only to a ready one, never to a cold one.
+        let areAllUnable = unable.count == successors.count
+        // A peer that wins the election while its standby is still warming hands over only to a
+        // peer whose standby is ready, and never to a peer that has no standby.
+        let couldWaitForWarmUp = standbys.contains(.warming) && !standbys.contains(.ready)
         guard leaderReport?.command?.waiting != .warming, !unable.isEmpty,
-            unable.count == successors.count
-                || standbys.contains(.warming) && !standbys.contains(.ready)
+            areAllUnable || couldWaitForWarmUp
         else { return [] }
         let ids = unable.map(\.id)
         let commands = unable.compactMap(\.command)
         guard !commands.isEmpty else { return [Finding(.commandMissing, ids)] }
         let warming = commands.filter { $0.waiting == .warming }
         guard !warming.isEmpty else {
-            // In the order of the peers, and each reason once.
+            // List each reason once, in the order of the peers.
             var reasons: [String] = []
             for reason in commands.compactMap(\.obstacleToStart) where !reasons.contains(reason) {
                 reasons.append(reason)
@@ -147,12 +172,19 @@ extension ClusterView {
         ]
     }
 
-    /// Why the others could not elect a leader, or take the service over at once, after a drain.
+    /// Returns the finding that makes it unsafe to drain the given peers, or `nil` if there is
+    /// none.
+    ///
+    /// Draining is unsafe if the remaining peers could not elect a leader, or could not take over
+    /// the service immediately.
     package func obstacle(toDraining ids: [NodeID]) -> Finding? {
         cutPath(afterLossOf: ids) ?? obstacle(toHandingOverFrom: ids)
     }
 
-    /// Why no other peer could take the service over at once, if one of these peers leads.
+    /// Returns the finding that keeps the other peers from taking over the service immediately.
+    ///
+    /// The result is `nil` if a peer could take over, or if the leader is not among the given
+    /// peers.
     package func obstacle(toHandingOverFrom ids: [NodeID]) -> Finding? {
         guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
         let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
@@ -168,41 +200,63 @@ extension ClusterView {
         {
             return Finding(.stillStopping, stuck.map(\.id))
         }
-        // A drained leader hands over to a follower that lags as soon as it has caught up.
+        // A follower that lags behind counts as a successor too, because a drained leader hands
+        // over to it as soon as it has caught up.
         return drained.withoutSuccessor.first
             ?? drained.changingReports { $0.catchUp = nil }.withoutSuccessor.first
     }
 }
 
 extension StateReport {
-    /// Version 0.3.0 marks no reply as shortened, but sheds its version before its command.
+    /// Whether the report proves that the peer has no service configured.
+    ///
+    /// A shortened reply proves nothing. Release 0.3.0 does not mark its replies as shortened, but
+    /// it drops the version before it drops the service's state, so the version must be present.
     var lacksCommand: Bool { !isShortened && command == nil && version != nil }
 
     fileprivate var failsCheck: Bool { command?.failing == .check }
 
+    /// Whether the peer's state machine is blocked, or still has a backlog of commands to apply.
     var isSlow: Bool { stateMachine == .warming || stateMachine == .blocked }
 
+    /// Whether the peer declines to lead because its machine could not serve at the floating IP
+    /// addresses.
     var isUnfit: Bool { command?.isUnfit == true }
 }
 
 extension CommandReport {
-    /// How long a follower whose command has failed counts as no successor.
+    /// How long after a failure of the service a follower is considered unable to take the service
+    /// over.
     package static let distrust = Duration.seconds(10)
 
-    /// `warming` or `ready`; `nil` after the answer, and without `--standby`.
+    /// The state of a standby that is still waiting to take over, which is either `warming` or
+    /// `ready`.
+    ///
+    /// A standby is a service that `--standby` starts ahead of time. The value is `nil` once the
+    /// standby has taken over, or if there is no standby.
     package var waiting: Standby? { standby == .answered ? nil : standby }
 
-    /// Why a follower's command or standby does not start, such as a process that cannot be ended.
+    /// The reason why a follower cannot start its service or standby, such as an old process that
+    /// cannot be killed.
+    ///
+    /// It is `nil` if the follower reports no such problem.
     fileprivate var obstacleToStart: String? {
-        state == .cannotStart ? reason ?? "unknown reason" : state == .idle ? reason : nil
+        if state == .cannotStart { return reason ?? "unknown reason" }
+        return state == .idle ? reason : nil
     }
 
+    /// Whether the service's last run failed its health check or exited with an error, and the
+    /// service has not been restarted since.
     var hasFailed: Bool {
-        state == .backingOff && (failedCheck || exits > 0 && lastStatus != 0)
+        guard state == .backingOff else { return false }
+        let exitedWithError = exits > 0 && lastStatus != 0
+        return failedCheck || exitedWithError
     }
 
+    /// Whether the service could not take over right now if its peer became the leader.
     fileprivate var isUnable: Bool {
-        waiting == .warming || state == .cannotStart || failing == .check
-            || hasFailed && since < Self.distrust
+        let hasFailedRecently = hasFailed && since < Self.distrust
+        return waiting == .warming || state == .cannotStart || failing == .check
+            || hasFailedRecently
     }
 }

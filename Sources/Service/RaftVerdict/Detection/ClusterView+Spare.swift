@@ -2,23 +2,29 @@ internal import Raft
 package import RaftClient
 internal import RaftWire
 
-// How many peers the cluster can lose.
+// Works out how many more peers the cluster can lose, and which network paths between peers are
+// cut.
 extension ClusterView {
-    /// The number of peers that the cluster can lose and still have a majority and a willing leader.
+    /// The number of peers that the cluster can lose while keeping a majority and a peer that is
+    /// willing to lead.
     package var spare: Int { min(spareVoters, max(0, willing.count - 1)) }
 
     /// The followers that could be elected if the leader were lost.
     var successors: [StateReport] { willing.filter { !$0.isLeader } }
 
+    /// The number of working voters beyond those that a majority needs.
     var spareVoters: Int { max(0, voters().count - quorum) }
 
-    /// A peer that is far behind wins no election before it has the log.
+    /// The working voters that are willing to lead and could win an election.
+    ///
+    /// A peer that is catching up is excluded, because it cannot win until it has the log.
     private var willing: [StateReport] { voters().filter { $0.wouldLead && $0.catchUp == nil } }
 
-    /// The members that follow the agreed leader, can vote, and all hear each other.
+    /// Returns the members that follow the agreed leader, are able to vote, and can all reach each
+    /// other.
     ///
-    /// Of two peers with a cut path, one is left out: the one with more such paths, then one that
-    /// would not lead, but never the leader.
+    /// If the path between two peers is cut, one of the two is left out, but never the leader. The
+    /// peer with more cut paths goes first. In a tie, a peer that is unwilling to lead goes first.
     private func voters(without lost: [NodeID] = []) -> [StateReport] {
         guard let leadership = agreement.leadership else { return [] }
         let members = members
@@ -38,65 +44,81 @@ extension ClusterView {
         return voters
     }
 
-    /// Why the loss of one peer would stop the service, in a cluster that is meant to survive it.
+    /// A finding if losing a single peer would stop the service, in a cluster that is meant to
+    /// survive such a loss.
     var spareFindings: [Finding] {
         guard let leader = leaderReport, members.count >= 3, spare == 0 else { return [] }
         let others = reports.filter { $0.id != leader.id && members.contains($0.id) }
-        let isFault = spareVoters == 0 || successors.isEmpty && others.contains(where: \.wouldLead)
-        // With only witnesses beside it, the leader was never meant to be replaced.
+        let lacksSuccessor = successors.isEmpty && others.contains(where: \.wouldLead)
+        let isFault = spareVoters == 0 || lacksSuccessor
+        // If all other members are witnesses, which only vote, the leader was never meant to be
+        // replaced.
         guard isFault || others.contains(where: { $0.priority != 0 }) else { return [] }
         let drained = find(.successorsDrained) { $0.isDrained && $0.id != leader.id && mayLead($0) }
         if !isFault, successors.isEmpty, !drained.isEmpty { return drained }
         return [Finding(.noSpare).asFault(if: isFault)]
     }
 
-    /// The cut paths, and the wait for those that are still being tried.
+    /// The findings about network paths between members that are cut or are still being probed.
     package var pathFindings: [Finding] {
         let all = talkingMembers
         let trying = all.filter { report in all.contains { report.untried.contains($0.id) } }
         return cutPaths(among: all) + find(.pathsUntried, where: trying.contains)
     }
 
-    /// A cut path among the other members, if they would be no majority after the loss of these.
+    /// Returns a finding about a cut path that would leave no working majority if the given peers
+    /// were lost.
+    ///
+    /// The result is `nil` if a majority would remain, or if no path between the remaining members
+    /// is cut.
     func cutPath(afterLossOf lost: [NodeID]) -> Finding? {
         guard voters(without: lost).count < quorum else { return nil }
         return cutPaths(among: talkingMembers.filter { !lost.contains($0.id) }).first
     }
 
-    /// A peer with a damaged log answers no other peer, whatever its paths are.
+    /// The members that are expected to reply to other peers.
+    ///
+    /// A peer with a damaged log is excluded, because it ignores the other peers even if the
+    /// network works.
     private var talkingMembers: [StateReport] {
         reports.filter { members.contains($0.id) && $0.diskFault != .damaged }
     }
 
-    /// The paths between two peers that answer this machine, but do not hear each other.
+    /// Returns findings about peers that reply to the client, but cannot reach each other.
     private func cutPaths(among peers: [StateReport]) -> [Finding] {
-        // The path to a reverted peer works, so it must not be blamed on a firewall.
+        // A peer that was reverted to a VM snapshot seems silent although the network works. It
+        // gets a finding of its own, so that the operator does not blame a firewall.
         let reverted = peers.map(\.id).filter { id in peers.contains { $0.suspectsRevert(of: id) } }
-        var left = peers.filter { !reverted.contains($0.id) }
+        var remaining = peers.filter { !reverted.contains($0.id) }
         var findings = reverted.isEmpty ? [] : [Finding(.reverted, reverted)]
         func cuts(of report: StateReport) -> [NodeID] {
-            left.filter { report.isCut(from: $0) }.map(\.id)
+            remaining.filter { report.isCut(from: $0) }.map(\.id)
         }
-        while let worst = left.max(by: { cuts(of: $0).count < cuts(of: $1).count }),
+        while let worst = remaining.max(by: { cuts(of: $0).count < cuts(of: $1).count }),
             case let others = cuts(of: worst), !others.isEmpty
         {
             // A peer that is cut off from the leader is as good as down.
             let ids = [worst.id] + others
             let isFault = spareVoters == 0 || ids.contains { $0 == leaderReport?.id }
             findings.append(Finding(.pathCut, ids).asFault(if: isFault))
-            left.removeAll { $0.id == worst.id }
+            remaining.removeAll { $0.id == worst.id }
         }
         return findings
     }
 }
 
 extension StateReport {
-    /// Whether the peer is not drained, no witness, and can have the floating addresses.
+    /// Whether the peer is willing to become the leader.
+    ///
+    /// It is unwilling if it is drained, has priority 0, or cannot serve at the floating IP
+    /// addresses.
     var wouldLead: Bool { !isDrained && priority != 0 && !isUnfit }
 
-    /// Whether another peer stays unheard, although its datagrams arrive.
+    /// Returns whether this peer's report suggests that another peer was reverted to a VM snapshot.
     ///
-    /// Replays alone prove nothing, because anybody can record datagrams and send them again.
+    /// The symptom is that the other peer's datagrams arrive, but are all dropped as replays, so
+    /// that the peer seems silent. Replays alone prove nothing, because anybody can record
+    /// datagrams and send them again.
     func suspectsRevert(of other: NodeID) -> Bool {
         unheard.contains(other) && replayed.contains(other)
     }

@@ -2,38 +2,55 @@ package import Raft
 package import RaftClient
 internal import RaftWire
 
-/// Follows the service after a drain, to tell a failure on all other machines from a slow start.
+/// Tracks the service after a drain, to distinguish a slow start from a failure on every other
+/// machine.
 ///
-/// No single view shows that, because failing peers take turns: while peer 2 reports its failure,
-/// peer 3 is already starting the service again.
+/// `raftctl drain` moves the service off a machine. It then polls the cluster, and passes each view
+/// to ``update(with:at:)``. No single view shows that the move has failed, because the leadership
+/// keeps passing from one failing peer to the next. The tracker therefore remembers where the
+/// service has already failed.
+///
+/// Suppose that peer 1 is drained, and that the service is broken on peers 2 and 3. While peer 2
+/// reports its failure, peer 3 is already starting the service. By the time that peer 3 reports its
+/// failure, peer 2 is starting the service again. Each view on its own looks like a service that is
+/// about to come up.
 package struct ServiceMove {
+    /// How far the move of the service has progressed.
     package enum Status: Equatable, Sendable {
-        /// The service has shown that it works on another machine.
+        /// The service has proved that it works on another machine.
         case works
-        /// Another peer leads, and its present attempt has not failed.
+        /// Another peer leads, and its current attempt to run the service has not failed.
         case starting
         /// The service has failed on every other machine that could run it.
         case failed
-        /// No other peer leads, or the service has failed there and may still move on.
+        /// No other peer leads yet, or the service has failed on the new leader and may still move
+        /// to another peer.
         case undecided
     }
 
-    /// With `--on-exit restart` the service does not move, so the other machines never get a turn.
+    /// The number of failures on a single leader after which the move counts as failed.
+    ///
+    /// With `--on-exit restart`, a failing service stays where it is, so the other machines are
+    /// never tried.
     private static let failuresOfOneLeader: UInt64 = 3
 
     private let drained: [NodeID]
     private let start: Instant
 
-    /// How often the service had ended on each peer when that peer was first seen.
+    /// How many times the service had already exited on each peer when the tracker first saw that
+    /// peer.
     private var earlierExits: [NodeID: UInt64] = [:]
 
     /// The peers on which the service has failed since the drain.
     private var failed: Set<NodeID> = []
 
-    /// The peers that answered in the previous view, so that one lost reply rules no peer out.
+    /// The peers that replied in the previous view.
+    ///
+    /// They are remembered so that a single lost reply does not rule a peer out as a new home for
+    /// the service.
     private var answered: [NodeID]
 
-    /// Begins with a view from before the drain.
+    /// Creates a tracker from a view of the cluster that was taken before the drain.
     package init(awayFrom drained: [NodeID], before view: ClusterView, at now: Instant) {
         self.drained = drained
         start = now
@@ -41,7 +58,7 @@ package struct ServiceMove {
         for peer in view.reports { earlierExits[peer.id] = peer.command?.exits }
     }
 
-    /// Records the failures in the next view, and returns how far the move has come.
+    /// Records the failures that a new view shows, and returns how far the move has progressed.
     package mutating func update(with view: ClusterView, at now: Instant) -> Status {
         let others = view.reports.filter { !drained.contains($0.id) }
         for peer in others { recordFailure(of: peer, at: now) }
@@ -53,10 +70,10 @@ package struct ServiceMove {
             return .undecided
         }
         let isDown = leader.command?.isDown ?? leader.lacksCommand
-        let isOneUntried = others.contains { peer in
+        let hasUntriedPeer = others.contains { peer in
             !failed.contains(peer.id) && view.mayLead(peer) && peer.couldGetTurn
         }
-        if failed.contains(leader.id), !isOneUntried, !hasLostReply, !isRecovering(leader) {
+        if failed.contains(leader.id), !hasUntriedPeer, !hasLostReply, !isRecovering(leader) {
             return .failed
         }
         guard isDown else { return .starting }
@@ -65,7 +82,9 @@ package struct ServiceMove {
         return isStuckHere ? .failed : .undecided
     }
 
-    /// Whether a second attempt runs, which unlike a third one may well succeed.
+    /// Returns whether the leader is running the service again after at most one exit.
+    ///
+    /// A second attempt may well succeed, unlike a third.
     private func isRecovering(_ leader: StateReport) -> Bool {
         leader.command?.state == .running && exits(of: leader) < 2
     }
@@ -73,14 +92,16 @@ package struct ServiceMove {
     private mutating func recordFailure(of peer: StateReport, at now: Instant) {
         guard let command = peer.command else { return }
         if earlierExits[peer.id] == nil { earlierExits[peer.id] = command.exits }
-        // A follower reports its last failure until it leads again, so only the age tells.
+        // A follower keeps reporting its last failure until it leads again, so only the age of the
+        // failure shows whether it happened after the drain.
         let isNew = command.since <= now - start
-        // A standby is started again at once, so only its count of exits shows the failure.
+        // A standby is restarted immediately, so its failure shows only in its exit count.
         let hasExited = exits(of: peer) > 0 && command.failing != nil
-        if command.isDown && isNew || hasExited { failed.insert(peer.id) }
+        let hasNewFailure = command.isDown && isNew
+        if hasNewFailure || hasExited { failed.insert(peer.id) }
     }
 
-    /// How often the service has ended on a peer since the drain.
+    /// Returns how many times the service has exited on a peer since the drain.
     private func exits(of peer: StateReport) -> UInt64 {
         guard let exits = peer.command?.exits, let earlier = earlierExits[peer.id] else { return 0 }
         return exits - min(exits, earlier)
@@ -88,7 +109,7 @@ package struct ServiceMove {
 }
 
 extension StateReport {
-    /// Whether a failing leader could hand the service over to this peer.
+    /// Whether a leader whose service is failing could hand the service over to this peer.
     fileprivate var couldGetTurn: Bool {
         guard wouldLead, mayVote != false, catchUp == nil, !lacksCommand else { return false }
         return command?.failing != .check && command?.failing != .stuck
