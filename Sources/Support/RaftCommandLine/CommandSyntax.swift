@@ -1,14 +1,18 @@
-/// The syntax and the help of one command.
+/// The syntax and the help text of one subcommand, such as `state` in `raftctl state`.
 package struct CommandSyntax: Sendable {
-    /// An argument that is not a flag.
+    /// A positional argument of a subcommand.
     package struct Operand: Sendable {
         let name: String
         let isOptional: Bool
 
-        /// Whether it takes all further words; only the last operand may.
+        /// Whether the operand consumes all remaining arguments.
+        ///
+        /// Only the last operand may do so.
         let isRepeated: Bool
 
-        /// The allowed words; empty for any.
+        /// The values that the operand accepts.
+        ///
+        /// An empty list allows any value.
         let choices: [String]
 
         package init(
@@ -21,7 +25,7 @@ package struct CommandSyntax: Sendable {
             self.choices = choices
         }
 
-        /// The operand as the usage line writes it.
+        /// The operand as it appears in the usage line, such as `[NAME...]`.
         var spelling: String {
             let words =
                 (choices.isEmpty ? name : choices.joined(separator: "|"))
@@ -30,24 +34,26 @@ package struct CommandSyntax: Sendable {
         }
     }
 
-    /// The word that selects it, after the name of the program.
+    /// The word that selects the subcommand on the command line.
     package let name: String
 
-    /// Its purpose, in a few words.
+    /// The subcommand's purpose in a few words, for the list of commands.
     let summary: String
 
-    /// Its description, in paragraphs.
+    /// The full description of the subcommand, with empty lines between paragraphs.
     let explanation: String
 
-    /// The flags that it accepts besides those of the program.
+    /// The flags that the subcommand accepts in addition to the program's global flags.
     let flags: [Flag]
 
     let operands: [Operand]
 
-    /// The name and the purpose of the words after `--`; `nil` if they are operands.
+    /// The help entry for the arguments after `--`, which form a command to run.
+    ///
+    /// It is `nil` if those arguments are ordinary operands.
     let rest: ProgramSyntax.Section?
 
-    /// The flags of the program that it rejects, because they would have no effect.
+    /// The program's global flags that this subcommand rejects, because they would have no effect.
     let excluded: [Flag]
 
     let examples: [String]

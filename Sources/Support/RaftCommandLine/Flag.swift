@@ -1,14 +1,19 @@
-/// A flag of a program, declared once for the parser, the help and the completions.
+/// A command-line flag, declared once for the parser, the help, the manual page and the shell
+/// completions.
 package struct Flag: Sendable {
+    /// The kind of value that a flag takes.
     package enum Value: Hashable, Sendable {
+        /// The flag takes no value.
         case none
-        /// A value that must follow, under this name in the help.
+        /// The flag requires a value, for which the help shows the given placeholder.
         case required(String)
-        /// A value that may follow, under this name in the help.
+        /// The flag takes an optional value, for which the help shows the given placeholder.
         case optional(String)
-        /// One of these words.
+        /// The flag requires one of the given words.
         case choice([String])
+        /// The flag requires the path of a file.
         case file
+        /// The flag requires the path of a directory.
         case directory
     }
 
@@ -17,13 +22,13 @@ package struct Flag: Sendable {
 
     let value: Value
 
-    /// Its purpose, in a few words; the help wraps the text.
+    /// The flag's purpose in a few words, which the help wraps to fit.
     let summary: String
 
-    /// Whether the help leaves it out, because only the program itself passes it.
+    /// Whether the flag is left out of the help, because the program only passes it to itself.
     let isHidden: Bool
 
-    /// Whether an empty value is valid: a script may pass on a variable that is not set.
+    /// Whether the flag accepts an empty value, which a script may pass if a variable is not set.
     let mayBeEmpty: Bool
 
     package init(
@@ -51,7 +56,9 @@ package struct Flag: Sendable {
 
     package var takesValue: Bool { value != .none }
 
-    /// The placeholder for its value in the help; `nil` for a flag without one.
+    /// The placeholder for the flag's value in the help, such as `FILE`.
+    ///
+    /// It is `nil` if the flag takes no value.
     var valueName: String? {
         switch value {
         case .none: nil
@@ -63,6 +70,7 @@ package struct Flag: Sendable {
         }
     }
 
-    /// The flag with its value, as the help writes it.
+    /// The flag and the placeholder for its value as they appear in the help, such as `--config
+    /// FILE`.
     var spelling: String { valueName.map { "\(name) \($0)" } ?? name }
 }

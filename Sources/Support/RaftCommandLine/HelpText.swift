@@ -3,7 +3,9 @@ internal import RaftJSON
 extension ProgramSyntax {
     static let columns = 80
 
-    /// The usage line of a command, or of the program; wrapped if it is too long.
+    /// Returns the usage line of the named subcommand, or of the whole program if `name` is `nil`.
+    ///
+    /// A line that is too long is wrapped.
     package func usage(_ name: String? = nil) -> String {
         let command = command(name)
         let words = command.map(usageWords(of:)) ?? usageWords
@@ -25,7 +27,7 @@ extension ProgramSyntax {
             + (command.rest.map { ["[-- \($0.title)]"] } ?? [])
     }
 
-    /// Everything about the program, for `--help`.
+    /// The text that `--help` prints for the whole program.
     var helpText: String {
         let names = commands.isEmpty ? [] : [Self.pairs(commands.map { ($0.name, $0.summary) })]
         let parts =
@@ -34,7 +36,7 @@ extension ProgramSyntax {
         return parts.joined(separator: "\n\n") + "\n"
     }
 
-    /// Everything about a command, for `--help`.
+    /// Returns the text that `--help` prints for a subcommand.
     func helpText(_ command: CommandSyntax) -> String {
         let flags = command.shownFlags.isEmpty ? [] : [Self.list(command.shownFlags, command.rest)]
         let parts =
@@ -54,8 +56,9 @@ extension ProgramSyntax {
                 + (rest.map { [("-- \($0.title)", $0.text)] } ?? []))
     }
 
-    /// Two columns, the second one wrapped; a cell of the first column that is too wide gets a line
-    /// of its own.
+    /// Formats names and their descriptions as two columns, and wraps the descriptions.
+    ///
+    /// A name that is too wide for the first column gets a line of its own.
     private static func pairs(_ pairs: [(String, String)]) -> String {
         let width = min(pairs.map(\.0.count).max() ?? 0, 24)
         let margin = String(repeating: " ", count: width + 4)
@@ -68,13 +71,14 @@ extension ProgramSyntax {
 }
 
 extension Flag {
-    /// The flag in the usage line, in brackets because it may be left out.
+    /// The flag as it appears in the usage line, where brackets show that it is optional.
     fileprivate var inUsage: String { "[\(spelling)]" }
 }
 
 extension String {
-    /// The text wrapped to the width of the help; an indented paragraph, such as a table, stays as
-    /// it is.
+    /// The text with each paragraph wrapped to the width of the help.
+    ///
+    /// An indented paragraph, such as a table, is left unchanged.
     fileprivate var reflowed: String {
         parts(around: "\n\n").filter { !$0.isEmpty }.map { paragraph in
             guard !paragraph.hasPrefix(" ") else { return String(paragraph) }
@@ -93,7 +97,9 @@ extension String {
 }
 
 extension [String] {
-    /// The words in lines of at most this width, unless a single word is longer.
+    /// Joins the words into lines of at most the given width.
+    ///
+    /// A word that is longer than the width gets a line of its own.
     fileprivate func filled(width: Int) -> [String] {
         var lines: [String] = []
         for word in self {

@@ -1,7 +1,7 @@
 internal import RaftJSON
 
 extension ProgramSyntax {
-    /// The program's page for `man`, in the `man(7)` macros.
+    /// The program's manual page, written with the roff macros of `man(7)`.
     var manualPage: String {
         let header = ".TH \(name.uppercased()) \(manualSection) \"\" \"raft \(Self.version)\""
         let synopsis = usage().replacing(text: "usage: ", with: "")
@@ -38,13 +38,17 @@ extension ProgramSyntax {
             .map { $0.isEmpty ? ".PP" : String($0).roff }
     }
 
-    /// Paragraphs, in which each line above an indented one is a term that the indented lines explain.
+    /// Converts a list of definitions to roff.
+    ///
+    /// An unindented line that is followed by indented lines is a term, and the indented lines are
+    /// its definition.
     private static func definitions(_ text: String) -> [String] {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         return zip(lines, lines.dropFirst() + [""]).flatMap { line, next in
             let words = String(line.drop { $0 == " " }).roff
             if line.isEmpty { return [".PP"] }
-            return !line.hasPrefix(" ") && next.hasPrefix(" ") ? [".TP", ".B \(words)"] : [words]
+            let isTerm = !line.hasPrefix(" ") && next.hasPrefix(" ")
+            return isTerm ? [".TP", ".B \(words)"] : [words]
         }
     }
 
@@ -56,7 +60,7 @@ extension ProgramSyntax {
 }
 
 extension Flag {
-    /// The flag and its purpose, as an indented paragraph.
+    /// The roff lines that describe the flag in the manual page.
     fileprivate var roff: [String] {
         let value = valueName.map { " \\fI\($0.roff)\\fR" } ?? ""
         return [".TP", "\\fB\(name.roff)\\fR\(value)", summary.roff]
@@ -64,7 +68,7 @@ extension Flag {
 }
 
 extension String {
-    /// The text with escapes, so that roff finds no commands in it.
+    /// The text with escapes that keep roff from interpreting any part of it as a command.
     fileprivate var roff: String {
         let text = replacing(text: "\\", with: "\\e").replacing(text: "-", with: "\\-")
         return text.hasPrefix(".") || text.hasPrefix("'") ? "\\&\(text)" : text

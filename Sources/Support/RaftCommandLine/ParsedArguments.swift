@@ -1,21 +1,36 @@
+/// A command line that has been split into its subcommand, flags and operands.
+///
+/// ``ProgramSyntax/parse(_:)`` creates this value. The program then reads the flags through
+/// accessors that convert and validate their values.
 package struct ParsedArguments: Hashable, Sendable {
-    /// The name of the command; `nil` if the program has no commands, or none was given.
+    /// The name of the subcommand.
+    ///
+    /// It is `nil` if the program has no subcommands, or if none was given.
     package private(set) var command: String?
 
-    /// The words after the command that are neither flags nor their values.
+    /// The positional arguments, which are the words other than the subcommand, the flags and the
+    /// flags' values.
     package private(set) var operands: [String] = []
 
-    /// The words after `--`; `nil` if there is no `--`.
+    /// The arguments after `--`, which form a command to run.
+    ///
+    /// The value is `nil` if there is no `--`, or if the arguments after it count as operands.
     package private(set) var rest: [String]?
 
-    /// The number of words before the first operand, if there is one.
+    /// The index of the first operand in the command line.
+    ///
+    /// It is `nil` if no operand appears before `--`.
     private(set) var wordsBeforeOperands: Int?
 
-    /// The values of each flag, by its name and in their order; an empty text for a flag without a
-    /// value.
+    /// The values that were given for each flag, in command-line order and keyed by the flag's
+    /// name.
+    ///
+    /// A flag without a value is recorded as an empty string.
     private var values: [String: [String]] = [:]
 
-    /// Splits a line into its parts, and checks only the flags and their values.
+    /// Splits a command line into its parts.
+    ///
+    /// Only the flags and their values are checked here, and not the subcommand or the operands.
     init(_ arguments: [String], _ syntax: ProgramSyntax) throws(UsageError) {
         var remaining = arguments[...]
         while let argument = remaining.popFirst() {
@@ -27,14 +42,18 @@ package struct ParsedArguments: Hashable, Sendable {
                 }
                 break
             }
-            // In `raftd sleep --verbose`, the flag belongs to the command, which lacks its `--`.
-            let isCommands = syntax.rest != nil && !operands.isEmpty && !syntax.isOwn(argument)
-            if argument.looksLikeFlag, !isCommands {
+            // In `raftd sleep --verbose`, the user has forgotten the `--`. The unknown flag belongs
+            // to `sleep`, so it must not be reported as a flag of `raftd`.
+            let belongsToService =
+                syntax.rest != nil && !operands.isEmpty && !syntax.isOwn(argument)
+            if argument.looksLikeFlag, !belongsToService {
                 try take(argument, from: &remaining, syntax)
             } else if command == nil, !syntax.commands.isEmpty {
                 command = argument
             } else {
-                wordsBeforeOperands = wordsBeforeOperands ?? arguments.count - remaining.count - 1
+                if wordsBeforeOperands == nil {
+                    wordsBeforeOperands = arguments.count - remaining.count - 1
+                }
                 operands.append(argument)
             }
         }
@@ -42,7 +61,7 @@ package struct ParsedArguments: Hashable, Sendable {
 
     var flagNames: [String] { values.keys.sorted() }
 
-    /// Takes `--flag`, `--flag value` or `--flag=value`.
+    /// Parses a flag of the form `--flag`, `--flag value` or `--flag=value`, and records its value.
     private mutating func take(
         _ argument: String, from remaining: inout ArraySlice<String>, _ syntax: ProgramSyntax
     ) throws(UsageError) {
@@ -50,14 +69,15 @@ package struct ParsedArguments: Hashable, Sendable {
         let name = parts[0] == "-h" ? Flag.help.name : String(parts[0])
         let own = syntax.flags(of: syntax.command(command))
         guard let flag = (own + syntax.everyFlag).first(where: { $0.name == name }) else {
+            let mayBeNegativeNumber = Double(argument) != nil && syntax.rest == nil
             let hint =
-                Double(argument) != nil && syntax.rest == nil
+                mayBeNegativeNumber
                 ? "; if it is a value, write -- before it" : name.flagHint(own.map(\.name))
             throw mistake("there is no flag \(name.printable)\(hint)")
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
-        let isValueLeftOut =
-            attached == nil && remaining.first.map { syntax.isOwn($0, in: command) } ?? false
+        let isFollowedByFlag = remaining.first.map { syntax.isOwn($0, in: command) } ?? false
+        let isValueLeftOut = attached == nil && isFollowedByFlag
         var following = isValueLeftOut ? [] : remaining
         values[flag.name, default: []].append(try value(of: flag, attached, from: &following))
         if !isValueLeftOut { remaining = following }
@@ -82,10 +102,10 @@ package struct ParsedArguments: Hashable, Sendable {
             return value
         case .optional:
             if let attached { return attached }
-            // Before the command, a word is the command.
-            guard let next = remaining.first,
-                UInt64(next) != nil || command != nil && !next.hasPrefix("-")
-            else { return "" }
+            guard let next = remaining.first else { return "" }
+            // Until the subcommand has been seen, any word other than a number is the subcommand.
+            let isWordAfterCommand = command != nil && !next.hasPrefix("-")
+            guard UInt64(next) != nil || isWordAfterCommand else { return "" }
             remaining.removeFirst()
             return next
         }
@@ -95,28 +115,31 @@ package struct ParsedArguments: Hashable, Sendable {
 extension ParsedArguments {
     package func has(_ flag: Flag) -> Bool { values[flag.name] != nil }
 
-    /// The value of the flag; empty if it was given without one, `nil` if it was not given.
+    /// Returns the value of a flag, or `nil` if the flag was not given.
     ///
-    /// If the flag was given several times, the last value counts.
+    /// The value is empty if the flag was given without one. If the flag was given several times,
+    /// the last value counts.
     package func value(_ flag: Flag) -> String? { values[flag.name]?.last }
 
-    /// All values of the flag, in their order.
+    /// Returns all values that were given for a flag, in command-line order.
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
 
-    /// The words that give these flags the same values on another command line.
+    /// Returns the arguments that pass the given flags on to another program, with the same values.
     package func words(for flags: [Flag]) -> [String] {
         flags.flatMap { flag in
             values(flag).flatMap { value -> [String] in
                 guard flag.takesValue else { return [flag.name] }
-                let isMistakable =
+                let isAmbiguous =
                     value.isEmpty || value.utf8.starts(with: "-".utf8)
                     || value.utf8.starts(with: "=".utf8)
-                return isMistakable ? ["\(flag.name)=\(value)"] : [flag.name, value]
+                return isAmbiguous ? ["\(flag.name)=\(value)"] : [flag.name, value]
             }
         }
     }
 
-    /// A sentence for each flag that was given with different values, unless it takes several.
+    /// Returns a message for each flag that was given more than once with different values.
+    ///
+    /// The flags in `repeatable` are exempt.
     package func conflicts(except repeatable: [Flag] = []) -> [String] {
         flagNames.compactMap { name in
             guard let given = values[name], Set(given).count > 1,
@@ -126,7 +149,9 @@ extension ParsedArguments {
         }
     }
 
-    /// The value of the flag as a whole number; anything else is an error.
+    /// Returns the value of a flag as an integer, or `nil` if no value was given.
+    ///
+    /// Any value other than an integer in the range is a usage error.
     package func number(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> UInt64? {
         guard let text = value(flag), !text.isEmpty else { return nil }
         guard let number = UInt64(text), range.contains(number) else {
@@ -136,7 +161,10 @@ extension ParsedArguments {
         return number
     }
 
-    /// The value of the flag as a number above zero; anything else is an error.
+    /// Returns the value of a flag as a positive decimal number, or `nil` if the flag was not
+    /// given.
+    ///
+    /// Any value other than a positive number up to `greatest` is a usage error.
     package func decimal(_ flag: Flag, upTo greatest: Double) throws(UsageError) -> Double? {
         guard let text = value(flag) else { return nil }
         guard let number = Double(text), number > 0, number <= greatest else {
@@ -145,7 +173,9 @@ extension ParsedArguments {
         return number
     }
 
-    /// The value of the flag as one of these words; any other word is an error.
+    /// Returns the enum case that the value of a flag names, or `nil` if the flag was not given.
+    ///
+    /// Any other value is a usage error.
     package func choice<Choice: CaseIterable & RawRepresentable<String>>(
         _ flag: Flag, of type: Choice.Type = Choice.self
     ) throws(UsageError) -> Choice? {
@@ -157,22 +187,25 @@ extension ParsedArguments {
         return choice
     }
 
-    /// The error for a mistake in this command line.
+    /// Creates a usage error with the given message, for the subcommand of this command line.
     package func mistake(_ description: String) -> UsageError {
         UsageError(description, command: command)
     }
 
-    /// The error for a flag with an invalid value.
+    /// Creates the usage error for a flag whose value is not of the expected kind.
     package func refusal(_ flag: Flag, _ expected: String, _ found: String) -> UsageError {
         mistake("\(flag.name) takes \(expected), not \(found.printable)")
     }
 }
 
 extension String {
-    /// Whether the word is meant as a flag, even if a word processor has replaced its hyphens.
+    /// Whether the argument is meant as a flag, even if a word processor has replaced its hyphens
+    /// with dashes.
     fileprivate var looksLikeFlag: Bool { self != "-" && first?.isDash == true }
 
-    /// A hint about an unknown flag, if it is clear which one was meant.
+    /// Returns a hint for the error message about this unknown flag.
+    ///
+    /// The hint is empty unless it is clear which of the known flags was meant.
     fileprivate func flagHint(_ known: [String]) -> String {
         if let space = firstIndex(of: " "), known.contains(String(self[..<space])) {
             return "; \(self[..<space]) and its value must be two words"

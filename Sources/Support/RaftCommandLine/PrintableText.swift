@@ -1,42 +1,48 @@
 internal import RaftJSON
 
 extension String {
-    /// The text for a message: on one line, without keys, and with escapes for invisible
-    /// characters.
+    /// The text in a form that is safe to include in a message.
+    ///
+    /// It fits on one line, secret keys are redacted, and invisible characters are escaped.
     package var printable: String { isKey ? Self.hiddenKey : withoutKeys.withEscapes }
 
-    /// The text with escapes for invisible characters; a byte that is not UTF-8 becomes `\xff`.
+    /// The text with its invisible characters escaped.
+    ///
+    /// A byte that is not valid UTF-8 is written in the form `\xff`.
     package var withEscapes: String {
         unicodeScalars.map { scalar in
-            // The module POSIX represents such a byte by this character.
+            // RaftPOSIX maps each byte that is not valid UTF-8 to a scalar in this range.
             guard 0x10FF80...0x10FFFF ~= scalar.value else { return String(scalar).visible }
             return "\\x" + String(scalar.value & 0xFF, radix: 16)
         }.joined()
     }
 
-    /// The text right-aligned in this width, or left-aligned if the width is negative.
+    /// Returns the text right-aligned in the given width, or left-aligned if the width is negative.
     package func padded(to width: Int) -> String {
         let gap = String(repeating: " ", count: max(0, abs(width) - count))
         return width < 0 ? self + gap : gap + self
     }
 
-    /// Whether this is a key of the cluster, or most of one, and nothing else.
+    /// Whether the whole text looks like a cluster's secret key, or like most of one.
     ///
-    /// People copy keys with spaces, colons, hyphens and quotation marks.
+    /// Spaces, colons, hyphens and quotation marks are ignored, because people copy them along with
+    /// a key.
     package var isKey: Bool {
         let digits = utf8.filter { !" :-\"'\t\r\n".utf8.contains($0) }
         return digits.count >= Self.keyDigits && digits.allSatisfy(\.isHexadecimalDigit)
     }
 
-    /// The fewest digits in a row that count as a key: most of the 64 digits of a key, and more
-    /// than a UUID or a commit has.
+    /// The smallest number of consecutive hexadecimal digits that is treated as a secret key.
+    ///
+    /// A key has 64 digits. The limit catches most of a key, but not a UUID or a commit hash.
     private static let keyDigits = 48
 
     private static let hiddenKey = "(a key)"
 
-    /// The text with its keys replaced.
+    /// The text with everything that looks like a secret key replaced by a placeholder.
     ///
-    /// A part of a path does not count as a key: Docker gives volumes names of 64 digits.
+    /// A component of a path is not treated as a key, because Docker names its volumes with 64
+    /// hexadecimal digits.
     package var withoutKeys: String {
         var shown: [UInt8] = []
         var rest = Array(utf8)[...]
@@ -58,15 +64,17 @@ extension UInt8 {
 }
 
 extension [String] {
-    /// The words as a list in a sentence: `a`, `a or b`, `a, b or c`.
+    /// Joins the words into a list for a sentence, such as `a`, `a or b` or `a, b or c`.
     package func listed(with conjunction: String) -> String {
         guard let last, count > 1 else { return joined() }
         return "\(dropLast().joined(separator: ", ")) \(conjunction) \(last)"
     }
 }
 
-/// The results of `--check`, a line for each thing that was checked.
+/// The output of `raftd --check` or `raftctl check`, with one marked line for each item that was
+/// checked.
 package struct Checklist: Hashable, Sendable {
+    /// The symbol at the start of a line, which shows a success, a warning or a failure.
     package enum Mark: String, Hashable, Sendable {
         case good = "✓"
         case doubtful = "!"
@@ -80,13 +88,14 @@ package struct Checklist: Hashable, Sendable {
 
     package init() {}
 
-    /// Adds a line; the text is made printable.
+    /// Adds a line, after redacting secret keys and escaping invisible characters in its text.
     package mutating func add(_ mark: Mark, _ text: String) {
         lines.append("\(mark.rawValue) \(text.printable)")
         if mark == .bad { isGood = false }
     }
 
-    /// Adds the last line of another list and all that are not good, with a name before each text.
+    /// Adds the warnings, the failures and the last line of another checklist, each prefixed with
+    /// `name`.
     package mutating func add(summaryOf other: Checklist, _ name: String) {
         let notable = other.lines.dropLast().filter { !$0.hasPrefix(Mark.good.rawValue) }
         lines += (notable + other.lines.suffix(1)).map {

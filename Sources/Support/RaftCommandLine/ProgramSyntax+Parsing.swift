@@ -1,18 +1,19 @@
 internal import RaftJSON
 
-/// The result of parsing a command line.
+/// What a program should do after its command line has been parsed.
 package enum Invocation: Hashable, Sendable {
-    /// Print this text on standard output, and exit with 0.
+    /// Print this text, such as the help, on standard output and exit with status 0.
     case print(String)
 
+    /// Run the program with these arguments.
     case run(ParsedArguments)
 }
 
 extension ProgramSyntax {
-    /// Parses the arguments, without the name of the program.
+    /// Parses and validates a command line, which must not include the program's name.
     ///
-    /// `--help`, `--version`, `--man-page`, `--completions SHELL` and the word `help` are answered
-    /// here, and the rest of the line is then ignored.
+    /// `--help`, `--version`, `--man-page`, `--completions SHELL` and the subcommand `help` are
+    /// handled here. The rest of the command line is then ignored.
     package func parse(_ arguments: [String]) throws(UsageError) -> Invocation {
         let parsed = try ParsedArguments(arguments, self)
         if let text = try answer(parsed) { return .print(text) }
@@ -20,6 +21,8 @@ extension ProgramSyntax {
         return .run(parsed)
     }
 
+    /// Returns the text that a built-in request such as `--help` or `--version` prints, or `nil` if
+    /// there is no such request.
     private func answer(_ parsed: ParsedArguments) throws(UsageError) -> String? {
         if parsed.has(.version) { return "\(name) \(Self.version)\n" }
         if parsed.has(.manualPage) { return manualPage }
@@ -34,6 +37,7 @@ extension ProgramSyntax {
         try existing(name).map(helpText(_:)) ?? helpText
     }
 
+    /// Checks that the subcommand exists, and that it accepts the given flags and operands.
     private func check(_ parsed: ParsedArguments, _ arguments: [String]) throws(UsageError) {
         guard parsed.command != nil || !needsCommand else {
             throw UsageError("a command is missing; \(commandList)")
@@ -62,30 +66,35 @@ extension ProgramSyntax {
     private func check(
         _ operand: CommandSyntax.Operand, _ word: String?, _ subject: String
     ) throws(UsageError) {
-        let isTaken = word.map { operand.choices.isEmpty || operand.choices.contains($0) }
-        guard isTaken ?? operand.isOptional else {
+        let isAllowed = word.map { operand.choices.isEmpty || operand.choices.contains($0) }
+        let isValid = isAllowed ?? operand.isOptional
+        guard isValid else {
             let choices = operand.choices.isEmpty ? "" : ": \(operand.choices.listed(with: "or"))"
             let found = word.map { ", not \($0.printable)" } ?? ""
             throw UsageError("\(subject) needs \(operand.name)\(choices)\(found)", command: subject)
         }
     }
 
-    /// The error for a surplus word; it suggests a flag if only one flag has such values.
+    /// Creates the error for a surplus argument.
+    ///
+    /// If the argument looks like the value of a particular flag, the message suggests that flag.
     private func unexpected(_ word: String, _ command: String?) -> UsageError {
-        let takers = self.command(command)?.flags.filter {
+        let idFlags = self.command(command)?.flags.filter {
             $0.valueName?.contains(text: "ID") == true
         }
         let flag =
-            UInt64(word) != nil && takers?.count == 1
-            ? takers?.first : flags.first { $0.value == .file && word.hasSuffix(".json") }
+            UInt64(word) != nil && idFlags?.count == 1
+            ? idFlags?.first : flags.first { $0.value == .file && word.hasSuffix(".json") }
         let hint = flag.map { "; did you mean \($0.name) \(word.printable)?" } ?? ""
         return UsageError("unexpected argument \"\(word.printable)\"\(hint)", command: command)
     }
 
-    /// The error for a command that lacks its `--`; the command begins with the word at this place.
-    private func commandWithoutDashes(_ arguments: [String], at place: Int) -> UsageError {
-        let flags = arguments.prefix(place)
-        let words = arguments.dropFirst(place)
+    /// Creates the error for a command to run that is not preceded by `--`.
+    ///
+    /// That command begins at `index` in the arguments.
+    private func commandWithoutDashes(_ arguments: [String], at index: Int) -> UsageError {
+        let flags = arguments.prefix(index)
+        let words = arguments.dropFirst(index)
         guard let first = words.first, !first.hasSuffix(".json") else {
             return unexpected(words.first ?? "", nil)
         }
@@ -97,7 +106,9 @@ extension ProgramSyntax {
             "the command comes after --: " + line.map(\.inShell).joined(separator: " ").printable)
     }
 
-    /// The command with this name, if one is named; an unknown name is an error.
+    /// Returns the subcommand with the given name, or `nil` if `name` is `nil`.
+    ///
+    /// An unknown name is a usage error.
     private func existing(_ name: String?) throws(UsageError) -> CommandSyntax? {
         guard let name else { return nil }
         if let command = command(name) { return command }

@@ -1,7 +1,17 @@
-/// The command line of a program: its syntax and its help.
+/// The declaration of a program's command line, from which the parser and all help texts are
+/// derived.
 ///
-/// A program has commands (`raftctl state`), or flags alone (`raftd --id 1`), or both; flags may
-/// stand anywhere on the line.
+/// A program has subcommands (`raftctl state`), only flags (`raftd --id 1`), or both. Flags may
+/// appear anywhere on the command line. Each subcommand is a ``CommandSyntax``, and each flag is a
+/// ``Flag``.
+///
+/// A program declares its syntax once, and calls ``parse(_:)`` at startup. The result is either a
+/// text to print or the ``ParsedArguments`` to run with. An invalid command line throws a
+/// ``UsageError``, which ``message(for:)`` formats for standard error.
+///
+/// The usage line, `--help`, the manual page and the completion scripts for bash, zsh and fish are
+/// all generated from the same declaration, so they always match what the parser accepts. This
+/// module only returns text, and never prints or exits.
 package struct ProgramSyntax: Sendable {
     /// A section of the help, such as `Exit status`.
     package struct Section: Sendable {
@@ -16,37 +26,43 @@ package struct ProgramSyntax: Sendable {
 
     package let name: String
 
-    /// Its purpose, in a few words.
+    /// The program's purpose in a few words, for the title of the manual page.
     let summary: String
 
-    /// Its description, in paragraphs.
+    /// The full description of the program, with empty lines between paragraphs.
     let explanation: String
 
-    /// The flags of the program; every command accepts them too, unless it excludes some.
+    /// The program's global flags, which every subcommand accepts unless it excludes them.
     let flags: [Flag]
 
-    /// The flags that are accepted only without a command.
+    /// The flags that are accepted only if no subcommand is given.
     let flagsWithoutCommand: [Flag]
 
     let commands: [CommandSyntax]
 
-    /// The command to suggest for a word that other programs use, such as `state` for `status`.
+    /// Maps words that are familiar from other programs to the subcommand to suggest instead, such
+    /// as `status` to `state`.
     let suggestedCommands: [String: String]
 
-    /// Whether the program cannot run without a command.
+    /// Whether the program requires a subcommand.
     let needsCommand: Bool
 
-    /// The name and the purpose of the words after `--`; `nil` if there cannot be any.
+    /// The help entry for the arguments after `--`, which form a command to run.
+    ///
+    /// It is `nil` if the program takes no such command.
     let rest: Section?
 
     let sections: [Section]
 
-    /// Sections that only the manual page has, in which an indented line explains the one above.
+    /// Additional sections that appear only in the manual page.
+    ///
+    /// Each is a list of definitions, in which indented lines explain the term above them.
     let reference: [Section]
 
     let examples: [String]
 
-    /// The section of its manual page: 1 for a command, 8 for a daemon.
+    /// The manual section that the program's page belongs to, which is 1 for a user command and 8
+    /// for a daemon.
     let manualSection: Int
 
     package init(
@@ -71,13 +87,16 @@ package struct ProgramSyntax: Sendable {
         self.manualSection = manualSection
     }
 
-    /// The version of all programs of this project: that of the next release, as in the first line
-    /// of `.packaging/changelog`.
+    /// The version that all programs of this project report.
+    ///
+    /// It is the version of the next release, and matches the first line of `.packaging/changelog`.
     package static let version = "0.5.0"
 
     func command(_ name: String?) -> CommandSyntax? { commands.first { $0.name == name } }
 
-    /// The flags that are accepted with a command, or without one.
+    /// Returns the flags that a subcommand accepts.
+    ///
+    /// If `command` is `nil`, the result is the flags that are accepted without a subcommand.
     func flags(of command: CommandSyntax?) -> [Flag] {
         guard let command else { return flagsWithoutCommand + flags }
         return command.flags
@@ -88,22 +107,25 @@ package struct ProgramSyntax: Sendable {
         flags(of: command).filter { !$0.isHidden }
     }
 
-    /// The flags that the help shows, and those that every program has.
+    /// Returns the flags to list in the help and in completions, which are the visible flags plus
+    /// `--help` and `--version`.
     func listedFlags(of command: CommandSyntax?) -> [Flag] { shownFlags(of: command) + Self.common }
 
     /// The flags that every program has.
     private static let common: [Flag] = [.help, .version]
 
-    /// All flags that can be typed.
+    /// Every flag that the program recognizes with any subcommand, including hidden and built-in
+    /// flags.
     var everyFlag: [Flag] {
         flagsWithoutCommand + flags + commands.flatMap(\.flags) + Self.common
             + [.manualPage, .completions]
     }
 
-    /// Whether the words after `--` are a command to run, and no operands.
+    /// Returns whether the arguments after `--` form a command to run, as opposed to being
+    /// operands.
     func takesRest(in command: String?) -> Bool { (rest ?? self.command(command)?.rest) != nil }
 
-    /// Whether a word is one of the program's flags, or the `--` that ends them.
+    /// Returns whether an argument is one of the program's flags, or the `--` that ends the flags.
     func isOwn(_ word: String, in command: String? = nil) -> Bool {
         let name = word.prefix { $0 != "=" }
         return word == "--" ? takesRest(in: command) : everyFlag.contains { $0.name == name }

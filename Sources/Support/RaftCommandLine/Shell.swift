@@ -1,6 +1,6 @@
 internal import RaftJSON
 
-/// A shell that can complete command lines.
+/// A shell for which a program can generate a completion script.
 package enum Shell: String, Hashable, Sendable, CaseIterable {
     case bash
     case zsh
@@ -8,7 +8,7 @@ package enum Shell: String, Hashable, Sendable, CaseIterable {
 }
 
 extension ProgramSyntax {
-    /// The script that completes command lines of the program in this shell.
+    /// Returns the script that provides tab completion for the program in the given shell.
     package func completions(_ shell: Shell) -> String {
         switch shell {
         case .bash: bashCompletions
@@ -20,15 +20,16 @@ extension ProgramSyntax {
 }
 
 extension CommandSyntax {
-    /// The known words that may follow its name.
+    /// The fixed values that the subcommand's operands accept, which a shell can offer as
+    /// completions.
     fileprivate var operandWords: [String] { operands.flatMap(\.choices) }
 }
 
 extension String {
-    /// The text for use between the single quotation marks of a shell.
+    /// The text, escaped for use between single quotes in a shell.
     fileprivate var escapedForShell: String { replacing(text: "'", with: "'\\''") }
 
-    /// The word with quotation marks if a shell needs them.
+    /// The text as a single shell argument, which is quoted only if necessary.
     package var inShell: String {
         let isPlain = allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=,+@%".contains($0))
@@ -69,7 +70,8 @@ extension ProgramSyntax {
         "        \(pattern)) words=\"\((words + flags.map(\.name)).joined(separator: " "))\" ;;"
     }
 
-    /// The completion for the value of each flag that has one.
+    /// The branches of a bash `case` statement that complete the value after each flag that
+    /// requires one.
     private var valueCases: [String] {
         everyFlag.reduce(into: []) { lines, flag in
             guard let action = flag.inBash else { return }
@@ -80,7 +82,9 @@ extension ProgramSyntax {
 }
 
 extension Flag {
-    /// The completion for its value; `nil` if a value does not have to follow.
+    /// The bash command that completes the flag's value.
+    ///
+    /// It is `nil` if the flag does not require a value.
     fileprivate var inBash: String? {
         switch value {
         case .none, .optional: nil
@@ -95,10 +99,10 @@ extension Flag {
         "mapfile -t COMPREPLY < <(compgen \(action) -- \"$word\")"
     }
 
-    /// Completes a path.
+    /// Returns the bash command that completes a path.
     ///
-    /// Only paths use `-o filenames`, because it makes bash treat any word as a directory if one
-    /// has that name.
+    /// Only paths use `-o filenames`, because that option makes bash treat any word as a directory
+    /// if a directory with that name exists.
     private func paths(_ action: String) -> String { "compopt -o filenames; \(compgen(action))" }
 }
 
@@ -123,7 +127,7 @@ extension ProgramSyntax {
 }
 
 extension Flag {
-    /// The flag as arguments of `complete`.
+    /// The arguments that describe the flag to the fish command `complete`.
     fileprivate var inFish: String {
         let text = "-l \(name.dropFirst(2)) -d '\(summary.escapedForShell)'"
         return switch value {
@@ -179,7 +183,7 @@ extension ProgramSyntax {
 }
 
 extension Flag {
-    /// The flag as an argument of `_arguments`.
+    /// The argument that describes the flag to the zsh function `_arguments`.
     fileprivate var inZsh: String {
         let text = summary.escapedForShell.replacing(text: "[", with: "(")
             .replacing(text: "]", with: ")")

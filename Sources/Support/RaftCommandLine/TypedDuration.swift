@@ -1,4 +1,4 @@
-/// A unit in which people write times.
+/// A unit in which a duration can be given on the command line.
 package enum TimeUnit: String, Hashable, Sendable, CaseIterable {
     case milliseconds = "ms"
     case seconds = "s"
@@ -14,7 +14,9 @@ package enum TimeUnit: String, Hashable, Sendable, CaseIterable {
         }
     }
 
-    /// The unit that a word means; `min` and `sec` are those of systemd.
+    /// Parses a unit's suffix, such as `ms`.
+    ///
+    /// The systemd spellings `min` and `sec` are accepted too.
     fileprivate init?(word: some StringProtocol) {
         switch word {
         case "min": self = .minutes
@@ -25,12 +27,15 @@ package enum TimeUnit: String, Hashable, Sendable, CaseIterable {
 }
 
 extension Duration {
-    /// The longest time that can be typed: far more than any flag accepts.
+    /// The longest duration that can be parsed, in microseconds.
+    ///
+    /// It is far longer than any flag accepts.
     private static let greatestMicroseconds = 1e15
 
-    /// Parses a time such as `5s`, `500ms`, `1.5s` or `1m30s`; `nil` for anything else.
+    /// Parses a duration such as `5s`, `500ms`, `1.5s` or `1m30s`, or returns `nil` if the text is
+    /// invalid.
     ///
-    /// A number alone is in `unit`.
+    /// A number without a suffix is interpreted in the given unit.
     package init?(typed text: String, inUnit unit: TimeUnit) {
         if let number = Double(text) {
             self.init(number, unit)
@@ -56,14 +61,15 @@ extension Duration {
         self = .microseconds(Int64(microseconds.rounded()))
     }
 
-    /// Milliseconds, rounded to one decimal place, such as `61.3`.
+    /// The duration as a number of milliseconds with one decimal place, such as `61.3`.
     package var inMilliseconds: String {
         let rounded: Duration = self + .microseconds(50)
         let tenths = rounded.attoseconds / Duration.microseconds(100).attoseconds
         return "\(tenths / 10).\(tenths % 10)"
     }
 
-    /// The time as it can be typed, in the greatest unit that needs no fraction.
+    /// The duration as a user would type it, in the largest unit that needs no fraction, such as
+    /// `90s`.
     fileprivate var typed: String {
         let (seconds, attoseconds) = components
         let microseconds = seconds * 1_000_000 + attoseconds / 1_000_000_000_000
@@ -74,7 +80,10 @@ extension Duration {
 }
 
 extension ParsedArguments {
-    /// The value of the flag as a time in this range; a number alone is in `unit`.
+    /// Returns the value of a flag as a duration, or `nil` if the flag was not given.
+    ///
+    /// A number without a suffix is interpreted in `unit`. Any value other than a duration in the
+    /// range is a usage error.
     package func duration(
         _ flag: Flag, in range: ClosedRange<Duration>, unit: TimeUnit
     ) throws(UsageError) -> Duration? {

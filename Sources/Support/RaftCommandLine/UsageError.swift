@@ -1,8 +1,10 @@
-/// A mistake on the command line.
+/// An error that describes what is wrong with a command line.
 package struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
 
-    /// The name of the command that was meant, if that is clear.
+    /// The subcommand whose usage line should accompany the error.
+    ///
+    /// It is `nil` if the subcommand is not known.
     package let command: String?
 
     package init(_ description: String, command: String? = nil) {
@@ -12,22 +14,24 @@ package struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ProgramSyntax {
-    /// The message for standard error: the mistake, and the usage line.
+    /// Returns the text to print on standard error, which is the error followed by the usage line.
     package func message(for error: UsageError) -> String {
         "\(name): \(error)\n\(usage(error.command))\n"
     }
 }
 
 extension String {
-    /// The end of a message that asks whether one of these words was meant; `nil` if none is similar.
+    /// Returns a suffix for an error message, such as `; did you mean state?`, that suggests the
+    /// most similar of the given words.
     ///
-    /// Case is ignored, and a prefix of a word counts as similar to the word.
+    /// The result is `nil` if no word is similar enough. Case is ignored, and a prefix of a word
+    /// counts as similar to that word.
     package func suggestion(from words: [String]) -> String? {
-        let one = lowercased()
+        let typed = lowercased()
         let distances = words.map { word in
             let other = word.lowercased()
-            let isBeginning = count > 2 && (one.hasPrefix(other) || other.hasPrefix(one))
-            return (word: word, distance: isBeginning ? 1 : one.distance(to: other))
+            let isPrefix = count > 2 && (typed.hasPrefix(other) || other.hasPrefix(typed))
+            return (word: word, distance: isPrefix ? 1 : typed.distance(to: other))
         }
         guard let best = distances.min(by: { $0.distance < $1.distance }),
             best.distance <= max(1, best.word.count / 4)
@@ -35,7 +39,7 @@ extension String {
         return "; did you mean \(best.word)?"
     }
 
-    /// The Levenshtein distance to another string.
+    /// Returns the Levenshtein distance to another string.
     private func distance(to other: String) -> Int {
         let letters = Array(other)
         var row = Array(0...letters.count)
@@ -43,9 +47,9 @@ extension String {
             var diagonal = row[0]
             row[0] = line + 1
             for (column, otherLetter) in letters.enumerated() {
-                let exchange = diagonal + (letter == otherLetter ? 0 : 1)
+                let substitution = diagonal + (letter == otherLetter ? 0 : 1)
                 diagonal = row[column + 1]
-                row[column + 1] = Swift.min(exchange, diagonal + 1, row[column] + 1)
+                row[column + 1] = Swift.min(substitution, diagonal + 1, row[column] + 1)
             }
         }
         return row[letters.count]
@@ -53,9 +57,11 @@ extension String {
 }
 
 extension String {
-    /// Why this is probably not the intended path, and how to fix it; `nil` if it looks right.
+    /// A message that says why this text is probably not the intended path, and how to fix it.
     ///
-    /// No shell expands `~` or `$HOME` after `--data-dir=`, in quotation marks, in a file, or under
+    /// It is `nil` if the path looks right.
+    ///
+    /// No shell expands `~` or `$HOME` after `--data-dir=`, inside quotes, in a file, or under
     /// systemd. Docker keeps the quotation marks in an environment file. A script with Windows line
     /// endings adds a carriage return to the last word of a line.
     package var pathMistake: String? {
@@ -70,7 +76,10 @@ extension String {
             "white space at its \(last.isWhitespace ? "end" : "start") belongs to the name; leave it out"
     }
 
-    /// The part that a shell would have expanded: `~`, `~user`, `$HOME` or `${HOME}`.
+    /// The part of a path that a shell would have expanded, such as `~`, `~user`, `$HOME` or
+    /// `${HOME}`.
+    ///
+    /// It is `nil` if the path has no such part.
     private var unreplacedPart: String? {
         let parts = split(separator: "/", omittingEmptySubsequences: false)
         if let home = parts.first(where: { $0 == "~" }) { return String(home) }

@@ -1,48 +1,65 @@
 internal import Raft
 
-/// One connection, as a value: its requests, its responses and its deadlines.
+/// The state machine of a single HTTP connection, which holds its buffers and deadlines but does no
+/// I/O.
+///
+/// A connection handles one request at a time. Pipelined requests stay in the parser's buffer until
+/// the previous response has been sent.
 struct Connection: Sendable {
+    /// What the connection is currently doing.
+    ///
+    /// The dates record when the phase began.
     enum Phase: Hashable, Sendable {
-        /// It waits for the rest of a request, or for the next one.
+        /// The connection is waiting for a request, or for the rest of one.
         case reading
-        /// Its request waits for a response.
+        /// A complete request is waiting for the server's response.
         case waiting(Request)
-        /// The client still has to take the response; if `closes`, the connection then ends.
+        /// A response is being sent.
+        ///
+        /// If `closes` is true, the connection is closed afterwards.
         case sending(closes: Bool, from: Instant)
-        /// It sends events until it is closed.
+        /// The connection carries server-sent events until it is closed.
         case streaming(from: Instant)
-        /// Everything is sent; what the client still sends is read and ignored.
+        /// The last response has been sent, and any further input is read and discarded.
+        ///
+        /// Closing the socket right away could reset the connection before the client has read the
+        /// response.
         case ending(from: Instant)
         case closed
     }
 
     let client: Client
 
-    /// The value of `Date` in the next response; `nil` if there is no clock.
+    /// The value for the `Date` header of the next response.
+    ///
+    /// It is `nil` if the server has no wall clock.
     var date: String?
 
     private(set) var phase = Phase.reading
     private var parser: RequestParser
     private var limits: Limits { parser.limits }
 
-    /// The bytes to send next.
+    /// The bytes to write to the socket next.
     private(set) var output: ArraySlice<UInt8> = []
 
-    /// A long body that follows the output.
+    /// A large response body, which is sent after `output`.
     ///
-    /// It is not copied. So it is in memory once, however many clients ask for it and read nothing.
+    /// The body is shared instead of being copied into `output`. It is therefore in memory only
+    /// once, even if many clients request it and then read nothing.
     private var body: ArraySlice<UInt8> = []
 
-    /// When the client was last active: it began a request, or took some bytes.
+    /// When the connection last made progress, for example by starting a request or sending some
+    /// bytes.
     private(set) var since: Instant
 
-    /// The number of bytes that the connection still reads and discards before it closes.
+    /// How many more bytes of input the connection will discard after its last response before it
+    /// closes.
     private var endingBytes: Int
 
-    /// Whether the request that is being read has begun.
+    /// Whether the first bytes of the next request have arrived.
     private var hasBegun = false
 
-    /// Whether the client will send nothing more.
+    /// Whether the client has closed its sending side of the connection.
     private var hasEnded = false
 
     init(of client: Client, _ limits: Limits, at now: Instant) {
@@ -52,7 +69,9 @@ struct Connection: Sendable {
         since = now
     }
 
-    /// When to close it, if nothing happens before.
+    /// When the connection times out unless it makes progress first.
+    ///
+    /// It is `nil` if no timeout applies in the current phase.
     var deadline: Instant? {
         switch phase {
         case .reading: since + (hasBegun ? limits.requestTime : limits.idleTime)
@@ -64,7 +83,8 @@ struct Connection: Sendable {
         }
     }
 
-    /// The facts by which a server finds a connection.
+    /// The parts of a connection's state that `HTTPServer` indexes, so that it does not have to
+    /// scan every connection.
     struct Traits {
         var deadline: Instant?
         var isWaiting = false
@@ -79,8 +99,10 @@ struct Connection: Sendable {
         return traits
     }
 
-    /// Eviction order: finished connections first; streams and requests that are being answered
-    /// last.
+    /// How important it is to keep this connection when the server has to evict one.
+    ///
+    /// Finished connections have the lowest priority. Event streams and requests that are waiting
+    /// for a response have the highest.
     var worth: Int {
         switch phase {
         case .ending, .closed: 0
@@ -89,15 +111,16 @@ struct Connection: Sendable {
         }
     }
 
-    /// Whether everything is sent, so that it is closed as soon as the client has seen that.
+    /// Whether the last response has been sent, and the connection is only waiting for the client
+    /// to close its side.
     var isEnding: Bool {
         if case .ending = phase { true } else { false }
     }
 
-    /// The request that waits for a response, if any.
+    /// The request that is waiting for a response, or `nil` if there is none.
     var request: Request? { if case .waiting(let request) = phase { request } else { nil } }
 
-    /// When it began to send events; `nil` if it sends none.
+    /// When the connection became an event stream, or `nil` if it is not one.
     var streamingSince: Instant? {
         guard case .streaming(let begin) = phase else { return nil }
         return begin
@@ -105,7 +128,10 @@ struct Connection: Sendable {
 
     // MARK: Receiving
 
-    /// Whether to read more; a client that does not wait for responses has to wait for this.
+    /// Whether the server should read more bytes from the socket.
+    ///
+    /// Reading stops while the buffer is full of pipelined requests, which slows down a client that
+    /// does not wait for its responses.
     var wantsBytes: Bool {
         switch phase {
         case .waiting, .sending(closes: false, from: _): !hasEnded && !parser.isFull
@@ -128,7 +154,9 @@ struct Connection: Sendable {
         }
     }
 
-    /// Notes that the client sends nothing more; it still gets the responses to its requests.
+    /// Records that the client has closed its sending side.
+    ///
+    /// The client still gets the responses to the requests that it has already sent.
     mutating func end() {
         hasEnded = true
         switch phase {
@@ -153,7 +181,8 @@ struct Connection: Sendable {
         }
     }
 
-    /// Rejects a request that is invalid or incomplete, and then closes the connection.
+    /// Sends an error response to an invalid or incomplete request, and closes the connection
+    /// afterwards.
     private mutating func refuse(_ status: Status, at now: Instant) {
         send(
             limits.refusal(status, parser.method), for: parser.method == .head ? .head : .get,
@@ -162,20 +191,23 @@ struct Connection: Sendable {
         since = now
     }
 
-    /// How many bytes of requests it holds.
+    /// The number of received bytes that the connection is buffering.
     var receivedBytes: Int { parser.heldBytes }
 
-    /// How many bytes of responses it holds.
+    /// The number of response bytes that have not been sent yet.
     var unsentBytes: Int { output.count + body.count }
 
-    /// Rejects a request that there is no room for.
+    /// Rejects the current request with status 503, because the server's receive buffers are full.
+    ///
+    /// If the connection is not reading a request, it is simply closed.
     mutating func refuseForRoom(at now: Instant) {
         guard phase == .reading else { return phase = .closed }
         parser.refuse(with: .serviceUnavailable)
         refuse(.serviceUnavailable, at: now)
     }
 
-    /// Rejects an incomplete request, or closes the connection, because the time is up.
+    /// Handles a timeout by rejecting a partial request with status 408, or otherwise by closing
+    /// the connection.
     mutating func expire(at now: Instant) {
         if phase == .reading, hasBegun {
             refuse(.requestTimeout, at: now)
@@ -188,18 +220,22 @@ struct Connection: Sendable {
 
     // MARK: Sending
 
-    /// The shortest body that is not copied, in bytes.
+    /// The size in bytes from which a response body is shared instead of being copied into the
+    /// output buffer.
     private static let longBody = 1 << 14
 
     mutating func respond(_ response: Response, at now: Instant) {
         guard let request else { return }
-        let keepsAlive = request.keepsAlive && (!hasEnded || parser.hasBegun)
+        let mayHaveMoreRequests = !hasEnded || parser.hasBegun
+        let keepsAlive = request.keepsAlive && mayHaveMoreRequests
         send(response, for: request.method, of: request.path, keepsAlive: keepsAlive)
         phase = .sending(closes: !keepsAlive, from: now)
         since = now
     }
 
-    /// Queues a response; a short body leaves with its head, in one packet.
+    /// Queues a response for sending.
+    ///
+    /// A short body is appended to the headers, so that they leave in the same packet.
     private mutating func send(
         _ response: Response, for method: Request.Method, of path: String?, keepsAlive: Bool
     ) {
@@ -213,7 +249,9 @@ struct Connection: Sendable {
         }
     }
 
-    /// Begins a stream of events, which has no end; a HEAD request gets only the head.
+    /// Responds to the waiting request with an endless stream of server-sent events.
+    ///
+    /// A HEAD request gets only the headers.
     mutating func beginStream(at now: Instant) {
         guard let request else { return }
         let response = Response(.ok, .events, "")
@@ -223,6 +261,7 @@ struct Connection: Sendable {
         phase = request.method == .get ? .streaming(from: now) : .sending(closes: true, from: now)
     }
 
+    /// Queues the bytes of an event, and disconnects a client that has fallen too far behind.
     mutating func stream(_ bytes: [UInt8], at now: Instant) {
         guard streamingSince != nil else { return }
         if output.isEmpty { since = now }
@@ -230,7 +269,8 @@ struct Connection: Sendable {
         if output.count > limits.streamBytes { phase = .closed }
     }
 
-    /// Notes that the client has taken this many bytes.
+    /// Removes bytes that have been written to the socket from the output, and moves on to the next
+    /// phase once the response is complete.
     mutating func noteSent(_ count: Int, at now: Instant) {
         output.removeFirst(count)
         if output.isEmpty {
@@ -239,7 +279,11 @@ struct Connection: Sendable {
         }
         since = now
         guard output.isEmpty, case .sending(let closes, _) = phase else { return }
-        phase = !closes ? .reading : hasEnded ? .closed : .ending(from: now)
-        if phase == .reading { read(at: now) }
+        if closes {
+            phase = hasEnded ? .closed : .ending(from: now)
+        } else {
+            phase = .reading
+            read(at: now)
+        }
     }
 }

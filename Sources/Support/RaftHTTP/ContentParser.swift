@@ -1,28 +1,33 @@
-/// Reads the content of a request: a given number of bytes, or chunks (RFC 9112, §6 and §7).
+/// An incremental parser for the body of a request, which either has a known length or is chunked
+/// (RFC 9112, §6 and §7).
 struct ContentParser: Sendable {
-    /// How the end of the content is found.
+    /// The way in which a request marks the end of its body.
     enum Framing: Hashable, Sendable {
-        /// The content has this many bytes.
+        /// The body has exactly this many bytes.
         case length(Int)
-        /// The content consists of chunks, each after its length; the last one is empty.
+        /// The body consists of chunks that are each preceded by their size, and ends with an empty
+        /// chunk.
         case chunks
     }
 
-    /// The part that comes next.
+    /// The part of the body that the parser expects next.
     private enum Part {
         case sizeOfChunk
-        /// This many bytes; after those of a chunk, there is a line end.
+        /// The given number of data bytes.
+        ///
+        /// If they belong to a chunk, a line ending follows them.
         case bytes(Int, isChunk: Bool)
         case endOfChunk
-        /// Fields after the last chunk, which are ignored.
+        /// The trailer fields after the last chunk, which are ignored.
         case trailer
         case nothing
     }
 
-    /// The longest line between two chunks, in bytes.
+    /// The maximum length in bytes of a line between two chunks, and of all trailer fields
+    /// together.
     private static let lineBytes = 1_024
 
-    /// The content so far.
+    /// The part of the body that has been decoded so far.
     private(set) var content: [UInt8] = []
 
     private let limit: Int
@@ -30,7 +35,7 @@ struct ContentParser: Sendable {
     private var line: [UInt8] = []
     private var trailerBytes = 0
 
-    /// How many bytes it holds.
+    /// The number of bytes that the parser is buffering.
     var heldBytes: Int { content.count + line.count }
 
     init(_ framing: Framing, atMost limit: Int) {
@@ -42,9 +47,9 @@ struct ContentParser: Sendable {
             }
     }
 
-    /// Takes the bytes that belong to the content.
+    /// Consumes as many of the given bytes as belong to the body.
     ///
-    /// - Returns: How many bytes were taken, and whether the content is complete.
+    /// - Returns: The number of bytes consumed, and whether the body is now complete.
     mutating func take(
         _ bytes: ArraySlice<UInt8>
     ) throws(Status) -> (count: Int, isComplete: Bool) {
@@ -68,7 +73,9 @@ struct ContentParser: Sendable {
         }
     }
 
-    /// Takes a line without its end; `nil` if it is not complete (only CR LF ends a line).
+    /// Consumes bytes up to the end of a line, and returns the line without its CR LF.
+    ///
+    /// The result is `nil` if the line is not complete yet. A bare LF is an error.
     private mutating func takeLine(
         _ rest: inout ArraySlice<UInt8>
     ) throws(Status) -> ArraySlice<UInt8>? {

@@ -1,4 +1,4 @@
-// The characters and words of HTTP's grammar.
+// The character classes and basic rules of HTTP's grammar.
 
 extension UInt8 {
     static let tab = UInt8(ascii: "\t")
@@ -15,48 +15,50 @@ extension UInt8 {
         UInt8(ascii: "A")...UInt8(ascii: "Z") ~= self ? self | 0x20 : self
     }
 
-    /// "tchar" (RFC 9110, §5.6.2).
+    /// Whether the byte may appear in a token such as a method or a header name ("tchar" in RFC
+    /// 9110, §5.6.2).
     fileprivate var isTokenByte: Bool {
         isLetterOrDigit || self == UInt8(ascii: "-") || "!#$%&'*+.^_`|~".utf8.contains(self)
     }
 
-    /// Whether it may stand in a name or an IPv4 address.
+    /// Whether the byte may appear in a host name or an IPv4 address.
     fileprivate var isHostByte: Bool { isLetterOrDigit || ".-_~%!$&'()*+,;=".utf8.contains(self) }
 }
 
 extension ArraySlice<UInt8> {
-    /// The bytes with the letters of ASCII in lower case.
+    /// The bytes with all ASCII letters converted to lowercase.
     var lowercased: ArraySlice<UInt8> { map(\.lowercased)[...] }
 
     var isToken: Bool { !isEmpty && allSatisfy { $0.isTokenByte } }
 
-    /// Whether the bytes are this word of lower-case ASCII, in any case.
+    /// Returns whether the bytes equal the given lowercase ASCII word, ignoring case.
     func spells(_ word: String) -> Bool {
         count == word.utf8.count && elementsEqual(word.utf8) { $0.lowercased == $1 }
     }
 
-    /// The bytes without white space around them.
+    /// The bytes without leading and trailing spaces and tabs.
     var trimmed: ArraySlice<UInt8> {
         var rest = drop { $0 == .space || $0 == .tab }
         while let last = rest.last, last == .space || last == .tab { rest.removeLast() }
         return rest
     }
 
-    /// Parses "uri-host [ ":" port ]", as in `Host` and in absolute-form (RFC 9110, §7.2).
+    /// Parses a host with an optional port, as it appears in the `Host` header or in an absolute
+    /// URL (RFC 9110, §7.2).
     ///
-    /// - Returns: The host in lower case, an IPv6 address in its brackets; empty if there is none.
+    /// - Returns: The host in lowercase, or an empty string if there is none. An IPv6 address keeps
+    ///   its brackets.
     func host() throws(Status) -> String {
         let isLiteral = first == UInt8(ascii: "[")
-        let inner = dropFirst(isLiteral ? 1 : 0).prefix {
-            $0.isHostByte || isLiteral && $0 == .colon
+        let inner = dropFirst(isLiteral ? 1 : 0).prefix { byte in
+            byte == .colon ? isLiteral : byte.isHostByte
         }
         var port = self[inner.endIndex...]
         if isLiteral {
             guard port.popFirst() == UInt8(ascii: "]"), !inner.isEmpty else { throw .badRequest }
         }
-        guard port.isEmpty || port.first == .colon && port.dropFirst().allSatisfy(\.isDigit) else {
-            throw .badRequest
-        }
+        let isPortNumber = port.first == .colon && port.dropFirst().allSatisfy(\.isDigit)
+        guard port.isEmpty || isPortNumber else { throw .badRequest }
         return String(decoding: self[..<port.startIndex].lowercased, as: UTF8.self)
     }
 }

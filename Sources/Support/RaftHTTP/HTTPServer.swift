@@ -1,47 +1,64 @@
 package import Raft
 
-/// An HTTP server, as a value: it takes what clients send, and decides what to send and which
-/// clients to disconnect.
+/// The protocol logic of an HTTP/1.1 server, without any I/O.
 ///
-/// The caller owns the sockets and the clock, and provides the content of the responses.
+/// The server consumes the bytes that clients send, and decides what to send back and which clients
+/// to disconnect. The caller owns the sockets and the clock, and provides the content of the
+/// responses. `raftctl serve` and the key-value store's Unix socket both use it, with `HTTPSockets`
+/// doing the I/O.
 ///
-/// The caller that accepts a connection chooses its number.
+/// The caller identifies each connection by a number of its own choosing, and drives the server
+/// like this:
+///
+/// 1. It calls ``open(_:from:at:)`` for a new connection, and ``receive(_:from:at:)`` with the
+///    bytes that arrive.
+/// 2. It responds to the ``waitingRequests`` with ``respond(_:to:at:)`` or ``beginStream(to:at:)``,
+///    right away or later.
+/// 3. It writes ``output(of:)`` to the socket, and reports the progress with ``didSend(_:to:at:)``.
+/// 4. It calls ``advance(to:)`` at the ``deadline``, and closes the sockets for which
+///    ``isClosed(_:)`` is true.
+///
+/// ``Limits`` bounds the time and the memory that clients can use. When the server is full, it
+/// evicts an existing connection instead of turning the new client away.
 package struct HTTPServer: Sendable {
-    /// The value of `Date`; `nil` if there is no clock.
+    /// The value for the `Date` header of responses.
+    ///
+    /// It is `nil` if the caller has no wall clock.
     package var date: String?
 
     private let limits: Limits
     private var connections: [Int: Connection] = [:]
 
-    // Kept up to date with each change, so that idle connections cost a turn next to nothing.
+    // This index and the two lists below are updated on every change, so that idle connections cost
+    // the event loop almost nothing.
     private var deadlines: [Int: Instant] = [:]
 
-    /// The connections that get events, in order.
+    /// The numbers of the connections that are event streams, in ascending order.
     package private(set) var streamingNumbers: [Int] = []
 
-    /// The connections whose requests wait for a response, in order.
+    /// The numbers of the connections whose request is waiting for a response, in ascending order.
     package private(set) var waitingNumbers: [Int] = []
 
-    /// A connection that is never evicted.
+    /// The number of a connection that must never be evicted, or `nil` if there is none.
     package var spared: Int?
 
     private var lastComment = Instant.zero
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
-    /// The numbers of all connections, in order.
+    /// The numbers of all connections, in ascending order.
     package var numbers: [Int] { connections.keys.sorted() }
 
-    /// How many connections get events.
+    /// The number of connections that are event streams.
     package var streams: Int { streamingNumbers.count }
 
-    /// When to call ``advance(to:)`` next.
+    /// When the caller must next call ``advance(to:)``, or `nil` if no timer is pending.
     package var deadline: Instant? {
         let comment = streams > 0 ? lastComment + limits.commentTime : nil
         return deadlines.values.reduce(comment) { first, next in min(first ?? next, next) }
     }
 
-    /// Changes a connection, if there is one with this number.
+    /// Modifies the connection with the given number, if it exists, and updates the indexes.
     private mutating func change(_ number: Int, _ body: (inout Connection) -> Void) {
         guard let index = connections.index(forKey: number) else { return }
         connections.values[index].date = date
@@ -62,9 +79,10 @@ package struct HTTPServer: Sendable {
 
     // MARK: Receiving
 
-    /// Opens a connection, whose number is higher than all before.
+    /// Registers a new connection, whose number must be higher than all earlier numbers.
     ///
-    /// If there is no room, another connection is evicted, so that no new client is kept out.
+    /// If the server is full, another connection is evicted, so that a new client is never locked
+    /// out.
     package mutating func open(_ number: Int, from client: Client = Client(0, 0), at now: Instant) {
         if openConnections >= limits.connections { makeRoom() }
         store(Connection(of: client, limits, at: now), as: number)
@@ -72,27 +90,30 @@ package struct HTTPServer: Sendable {
 
     private var openConnections: Int { connections.values.count { $0.phase != .closed } }
 
-    /// Evicts a connection, but no event stream as long as these are at most half of all
-    /// connections.
+    /// Evicts one connection to make room for another.
     ///
-    /// - Returns: Whether there was one to evict.
+    /// Event streams are spared as long as they make up at most half of all connections.
+    ///
+    /// - Returns: Whether there was a connection to evict.
     @discardableResult
     package mutating func makeRoom() -> Bool {
         let sparesStreams = 2 * streams <= openConnections
-        return makeRoom {
-            $0.phase != .closed && !(sparesStreams && $0.streamingSince != nil)
+        return makeRoom { connection in
+            let isSpared = sparesStreams && connection.streamingSince != nil
+            return connection.phase != .closed && !isSpared
         }
     }
 
-    /// Evicts one of these connections, so that the client that has most of them loses one.
+    /// Evicts one of the candidate connections, taking it from the client that has the most.
     ///
-    /// It belongs to the network that has most connections, and there to the client that has most.
-    /// Of that client's connections, the one that has been idle longest is closed. Those that are
-    /// being answered or get events come last.
+    /// The server picks the network with the most connections, and then the client in that network
+    /// with the most. It closes that client's connection that has been idle the longest. Event
+    /// streams and requests that are waiting for a response are evicted last.
     ///
-    /// If all clients have equally many, the older half of the event streams is safe, and newcomers
-    /// from many addresses replace each other in the younger half. So they can neither end a stream
-    /// that a client has watched for long, nor keep out later clients.
+    /// If all networks have equally many connections, the older half of the event streams is
+    /// exempt. New clients from many different addresses then only replace each other in the
+    /// younger half. They can neither end a stream that has been open for a long time, nor lock out
+    /// later clients.
     private mutating func makeRoom(among isCandidate: (Connection) -> Bool) -> Bool {
         let all = connections.filter { $0.key != spared && isCandidate($0.value) }
         var candidates = all.ofThoseWithMost(by: \.client.network)
@@ -106,7 +127,7 @@ package struct HTTPServer: Sendable {
         return true
     }
 
-    /// The older half of the event streams.
+    /// The connection numbers of the older half of the event streams.
     private var lastingStreams: Set<Int> {
         let streams = connections.compactMap { number, connection in
             connection.streamingSince.map { (begin: $0, number: number) }
@@ -114,7 +135,9 @@ package struct HTTPServer: Sendable {
         return Set(streams.sorted { $0 < $1 }.prefix(streams.count / 2).map(\.number))
     }
 
-    /// Takes bytes that a client has sent.
+    /// Processes bytes that a client has sent.
+    ///
+    /// A large request is rejected if all connections together are buffering too many bytes.
     package mutating func receive(_ bytes: [UInt8], from number: Int, at now: Instant) {
         change(number) { $0.receive(bytes, at: now) }
         guard let held = connections[number]?.receivedBytes, held > limits.headBytes,
@@ -123,25 +146,29 @@ package struct HTTPServer: Sendable {
         change(number) { $0.refuseForRoom(at: now) }
     }
 
-    /// How many bytes of responses the clients still have to take.
+    /// The total number of response bytes that have not been sent yet.
     package var unsentBytes: Int { connections.values.reduce(0) { $0 + $1.unsentBytes } }
 
-    /// Whether everything is sent to a client, so that the writing side can be closed.
+    /// Returns whether the last response on a connection has been sent, so that the caller can shut
+    /// down the socket's writing side.
     ///
-    /// What the client still sends has to be read for a moment. Otherwise the system would reset
-    /// the connection, and the client might lose the response.
+    /// The caller must keep reading for a moment. Otherwise the kernel would reset the connection,
+    /// and the client might lose the response.
     package func isEnding(_ number: Int) -> Bool { connections[number]?.isEnding ?? false }
 
-    /// Notes that a client sends nothing more.
+    /// Records that a client has closed its sending side of the connection.
     package mutating func end(_ number: Int) { change(number) { $0.end() } }
 
-    /// Whether to read from a client: not after its end, and not while enough of its requests wait.
+    /// Returns whether the caller should read from a connection.
+    ///
+    /// It should not if the input has ended, or while the buffer is full of pipelined requests.
     package func wantsBytes(from number: Int) -> Bool { connections[number]?.wantsBytes ?? false }
 
-    /// Forgets a connection that is closed.
+    /// Removes the state of a connection whose socket has been closed.
     package mutating func forget(_ number: Int) { store(nil, as: number) }
 
-    /// Disconnects clients that are too slow, and sends comments to event streams.
+    /// Disconnects the clients that have timed out, and sends a keep-alive comment on the event
+    /// streams if one is due.
     package mutating func advance(to now: Instant) {
         for (number, deadline) in deadlines where deadline <= now {
             change(number) { $0.expire(at: now) }
@@ -153,23 +180,27 @@ package struct HTTPServer: Sendable {
 
     // MARK: Sending
 
-    /// The requests that wait for a response, in the order of their connections.
+    /// The requests that are waiting for a response, in the order in which their connections were
+    /// opened.
     package var waiting: [(number: Int, request: Request)] {
         waitingNumbers.compactMap { number in request(of: number).map { (number, $0) } }
     }
 
-    /// The request of a connection that waits for a response, if any.
+    /// Returns the request that is waiting for a response on a connection, or `nil` if there is
+    /// none.
     package func request(of number: Int) -> Request? { connections[number]?.request }
 
-    /// Answers the request of a connection.
+    /// Queues the response to the request that is waiting on a connection.
     package mutating func respond(_ response: Response, to number: Int, at now: Instant) {
         change(number) { $0.respond(response, at: now) }
     }
 
-    /// Answers the request of a connection with events from now on.
+    /// Responds to the request that is waiting on a connection with a stream of server-sent events.
     ///
-    /// If there are too many streams, another one is evicted. Its client connects again by itself.
-    /// - Returns: Whether it gets events.
+    /// If there are too many streams, another stream is evicted, and its client reconnects by
+    /// itself.
+    ///
+    /// - Returns: Whether the connection is now an event stream.
     @discardableResult
     package mutating func beginStream(to number: Int, at now: Instant) -> Bool {
         guard let request = connections[number]?.request else { return false }
@@ -191,51 +222,59 @@ package struct HTTPServer: Sendable {
         for number in streamingNumbers { publish(event, to: number, at: now) }
     }
 
-    /// The bytes to send to a client next; more may follow once it has taken these.
+    /// Returns the bytes to write to a connection's socket next.
+    ///
+    /// More bytes may follow once these have been sent.
     package func output(of number: Int) -> ArraySlice<UInt8> { connections[number]?.output ?? [] }
 
-    /// Notes that a client has taken this many bytes of the output.
+    /// Records that the caller has written the given number of output bytes to a connection's
+    /// socket.
     package mutating func noteSent(_ count: Int, to number: Int, at now: Instant) {
         change(number) { $0.noteSent(count, at: now) }
     }
 
-    /// Whether to close a connection.
+    /// Returns whether a connection is finished, so that the caller should close its socket.
     package func isClosed(_ number: Int) -> Bool {
         connections[number].map { $0.phase == .closed } ?? true
     }
 }
 
 extension [Int] {
-    /// Adds a number to this sorted list, or removes it.
+    /// Inserts a number into this sorted list if `isMember` is true, and otherwise removes the
+    /// number.
     fileprivate mutating func include(_ number: Int, if isMember: Bool) {
-        let place = firstIndex { $0 >= number } ?? endIndex
-        guard isMember != (place < endIndex && self[place] == number) else { return }
-        if isMember { insert(number, at: place) } else { remove(at: place) }
+        let index = firstIndex { $0 >= number } ?? endIndex
+        let isPresent = index < endIndex && self[index] == number
+        guard isMember != isPresent else { return }
+        if isMember { insert(number, at: index) } else { remove(at: index) }
     }
 }
 
 extension [Int: Connection] {
-    /// The connections of the owners that have most of them.
-    fileprivate func ofThoseWithMost(by owner: (Connection) -> Client) -> Self {
+    /// Groups the connections by client or network, and returns the connections in the largest
+    /// groups.
+    fileprivate func ofThoseWithMost(by group: (Connection) -> Client) -> Self {
         let shares = Dictionary<Client, Int>(
-            values.map { (owner($0), 1) }, uniquingKeysWith: +)
+            values.map { (group($0), 1) }, uniquingKeysWith: +)
         let most = shares.values.max()
-        return filter { shares[owner($0.value)] == most }
+        return filter { shares[group($0.value)] == most }
     }
 }
 
-/// A client, as far as its address tells who it is: up to 128 bits.
+/// Identifies an HTTP client by its IP address, so that the server can share its connections
+/// fairly.
 package struct Client: Hashable, Sendable {
     private let high: UInt64
     private let low: UInt64
     private let sharesNetwork: Bool
 
-    /// The client with this address.
+    /// Creates the identity of the client with the given 128-bit address.
     ///
     /// - Parameters:
-    ///   - high: The first 64 bits, which are those of its network if it shares one.
-    ///   - low: The other 64 bits.
-    ///   - sharesNetwork: Whether one client may have all addresses that begin with the first 64
+    ///   - high: The first 64 bits of the address, which are the network prefix if `sharesNetwork`
+    ///     is true.
+    ///   - low: The last 64 bits of the address.
+    ///   - sharesNetwork: Whether a single machine may own all addresses with the same first 64
     ///     bits.
     package init(_ high: UInt64, _ low: UInt64, sharesNetwork: Bool = false) {
         self.high = high
@@ -243,6 +282,7 @@ package struct Client: Hashable, Sendable {
         self.sharesNetwork = sharesNetwork
     }
 
-    /// The network of the client; without one, the client itself.
+    /// The identity of the client's /64 network, or of the client itself if its addresses are not
+    /// grouped by network.
     var network: Client { sharesNetwork ? Client(high, 0) : self }
 }

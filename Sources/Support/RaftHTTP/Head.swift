@@ -1,9 +1,9 @@
-/// The lines of a request before the empty one.
+/// The parsed request line and header fields of an HTTP request.
 struct Head {
     let request: Request
     let framing: ContentParser.Framing
 
-    /// Whether the client sends the content only when it is told to go on (RFC 9110, §10.1.1).
+    /// Whether the client waits for `100 Continue` before it sends the body (RFC 9110, §10.1.1).
     let awaitsConsent: Bool
 
     init(_ lines: [ArraySlice<UInt8>], _ limits: Limits) throws(Status) {
@@ -25,19 +25,24 @@ struct Head {
         awaitsConsent = fields.expectsContinue && line.isHTTP11
     }
 
-    /// The path in the first line of a request; `nil` if that line is invalid.
+    /// Returns the path in a request line, or `nil` if the line is invalid.
     static func path(in line: ArraySlice<UInt8>) -> String? { try? RequestLine(line).path }
 }
 
-/// "method SP request-target SP HTTP-version" (RFC 9112, §3).
+/// The first line of a request, which has the form "method SP request-target SP HTTP-version" (RFC
+/// 9112, §3).
 private struct RequestLine {
     let path: String
 
-    /// The part after the first question mark.
+    /// The query string, which follows the first question mark.
+    ///
+    /// It is `nil` if the target has no question mark.
     let query: String?
 
-    /// The host of a target in absolute-form: "a server MUST ignore the received Host header field
-    /// (if any) and instead use the host information of the request-target" (RFC 9112, §3.2.2).
+    /// The host in the request target, or `nil` unless the target is an absolute URL.
+    ///
+    /// For such a target, "a server MUST ignore the received Host header field (if any) and instead
+    /// use the host information of the request-target" (RFC 9112, §3.2.2).
     let host: String?
 
     let isHTTP11: Bool
@@ -50,14 +55,17 @@ private struct RequestLine {
         else { throw .badRequest }
         isHTTP11 = try Self.isHTTP11(line[(second + 1)...])
         method = line[..<first].text
-        (host, path, query) = try Self.parts(
+        let target = try Self.parts(
             of: line[(first + 1)..<second], isAboutServer: method == "OPTIONS")
+        host = target.host
+        path = target.path
+        query = target.query
     }
 
-    /// The method, if it is one of these.
+    /// Returns the request's method, or throws if the method is not among those allowed.
     ///
-    /// One that "is unrecognized or not implemented" gets 501, one that is known "but not allowed
-    /// for the target resource" 405 (RFC 9110, §9.1).
+    /// A method that "is unrecognized or not implemented" gets status 501. A method that is known
+    /// "but not allowed for the target resource" gets status 405 (RFC 9110, §9.1).
     func method(among allowed: [Request.Method]) throws(Status) -> Request.Method {
         let known = Request.Method(rawValue: method)
         if let known, allowed.contains(known) { return known }
@@ -65,8 +73,8 @@ private struct RequestLine {
         throw isStandard ? .methodNotAllowed : .notImplemented
     }
 
-    /// Whether this is HTTP/1.1, or a later version with the same first digit, which is processed
-    /// like it (RFC 9110, §2.5).
+    /// Returns whether a version is HTTP/1.1 or a later 1.x version, which is processed in the same
+    /// way (RFC 9110, §2.5).
     private static func isHTTP11(_ version: ArraySlice<UInt8>) throws(Status) -> Bool {
         let version = Array(version)
         guard version.count == 8, version.starts(with: "HTTP/".utf8), version[5].isDigit,
@@ -76,14 +84,15 @@ private struct RequestLine {
         return version[7] != UInt8(ascii: "0")
     }
 
-    /// Parses a target in origin-form, or in the absolute-form for proxies, which "a server MUST
-    /// accept" (RFC 9112, §3.2.2).
+    /// Splits a request target into its host, path and query.
     ///
-    /// The target `*` is valid only for a method that may ask about the server itself.
+    /// The target is either a path, or the absolute URL that is meant for proxies but that "a
+    /// server MUST accept" (RFC 9112, §3.2.2). The target `*` is valid only for a method that may
+    /// refer to the server as a whole.
     private static func parts(
-        of target: ArraySlice<UInt8>, isAboutServer: Bool
+        of target: ArraySlice<UInt8>, isAboutServer allowsAsterisk: Bool
     ) throws(Status) -> (host: String?, path: String, query: String?) {
-        if isAboutServer, target.elementsEqual("*".utf8) { return (nil, "*", nil) }
+        if allowsAsterisk, target.elementsEqual("*".utf8) { return (nil, "*", nil) }
         guard target.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
         else { throw .badRequest }
         var rest = target
@@ -92,7 +101,7 @@ private struct RequestLine {
         if target.starts(with: scheme) {
             let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
             host = try authority.host()
-            // "An 'http' URI with an empty host identifier" is none (RFC 9110, §4.2.1).
+            // "An 'http' URI with an empty host identifier" is invalid (RFC 9110, §4.2.1).
             guard host?.isEmpty == false else { throw .badRequest }
             rest = target[authority.endIndex...]
         }
@@ -103,33 +112,42 @@ private struct RequestLine {
     }
 }
 
-/// The fields of a request that this server uses.
+/// Collects the header fields of a request that this server uses, and ignores all other fields.
 private struct Fields {
-    /// Whether `Connection` asks to keep the connection; `nil` if it does not say.
+    /// Whether the `Connection` header asks to keep the connection open.
+    ///
+    /// It is `nil` if the request does not say.
     private(set) var keepsAlive: Bool?
 
     private(set) var host: String?
 
-    /// The values of the fields that a request passes on, by their names.
+    /// The values of the header fields that are passed on in `Request`, keyed by their lowercase
+    /// names.
     private(set) var values: [String: String] = [:]
 
     private(set) var expectsContinue = false
 
     private var hosts = 0
 
-    /// The values of `Content-Length` and of `Transfer-Encoding`.
-    private var (lengths, codings): ([String], [String]) = ([], [])
+    /// The value of each `Content-Length` field in the request.
+    private var contentLengths: [String] = []
 
-    /// "field-name ":" OWS field-value OWS" (RFC 9112, §5); a line that continues the previous
-    /// value is rejected, and so is a space before the colon.
+    /// The value of each `Transfer-Encoding` field in the request.
+    private var transferEncodings: [String] = []
+
+    /// Parses a header line of the form "field-name ":" OWS field-value OWS" (RFC 9112, §5).
+    ///
+    /// A line that continues the previous value is rejected, and so is a space before the colon.
     mutating func take(_ line: ArraySlice<UInt8>) throws(Status) {
         guard let colon = line.firstIndex(of: .colon), line[..<colon].isToken else {
             throw .badRequest
         }
         let value = line[(colon + 1)...].trimmed
-        guard value.allSatisfy({ $0 == .tab || $0 >= .space && $0 != 0x7F }) else {
-            throw .badRequest
+        let hasControlCharacter = value.contains { byte in
+            let isControl = byte < .space || byte == 0x7F
+            return isControl && byte != .tab
         }
+        guard !hasControlCharacter else { throw .badRequest }
         guard let name = Self.names.first(where: line[..<colon].spells) else { return }
         try take(name, value.text)
     }
@@ -152,35 +170,39 @@ private struct Fields {
                 default: continue
                 }
             }
-        case "content-length": lengths.append(value)
-        case "transfer-encoding": codings.append(value.lowercased())
+        case "content-length": contentLengths.append(value)
+        case "transfer-encoding": transferEncodings.append(value.lowercased())
         case "if-match", "if-none-match", "content-range", "content-encoding":
-            // Several lines of one field are one list (RFC 9110, §5.3).
+            // Several lines with the same field name form one comma-separated list (RFC 9110,
+            // §5.3).
             values[name] = values[name].map { "\($0), \(value)" } ?? value
         case "expect": expectsContinue = value.lowercased() == "100-continue"
         default: return
         }
     }
 
+    /// Checks that the request has the right number of `Host` fields.
+    ///
     /// "A server MUST respond with a 400 … to any HTTP/1.1 request message that lacks a Host header
     /// field and to any request message that contains more than one" (RFC 9112, §3.2).
     func check(isHTTP11: Bool) throws(Status) {
-        guard hosts == 1 || hosts == 0 && !isHTTP11 else { throw .badRequest }
+        let isValid = isHTTP11 ? hosts == 1 : hosts <= 1
+        guard isValid else { throw .badRequest }
     }
 
-    /// How the end of the content is found.
+    /// Determines how the request marks the end of its body.
     ///
-    /// The status is 400 if the length is unclear, and 501 for "a transfer coding it does not
-    /// understand" (RFC 9112, §6.1 and §6.3).
+    /// The request is rejected with status 400 if its length is ambiguous, and with 501 if the
+    /// server gets "a transfer coding it does not understand" (RFC 9112, §6.1 and §6.3).
     func framing(_ limits: Limits) throws(Status) -> ContentParser.Framing {
-        let isClear = lengths.count + codings.count <= 1
-        guard isClear, lengths.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy(\.isDigit) }) else {
-            throw .badRequest
-        }
-        guard codings.allSatisfy({ $0 == "chunked" }) else { throw .notImplemented }
-        guard codings.isEmpty || limits.contentBytes > 0 else { throw .contentTooLarge }
-        if !codings.isEmpty { return .chunks }
-        let length = lengths.first.map { Int($0) ?? .max } ?? 0
+        let isUnambiguous = contentLengths.count + transferEncodings.count <= 1
+        guard isUnambiguous,
+            contentLengths.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy(\.isDigit) })
+        else { throw .badRequest }
+        guard transferEncodings.allSatisfy({ $0 == "chunked" }) else { throw .notImplemented }
+        guard transferEncodings.isEmpty || limits.contentBytes > 0 else { throw .contentTooLarge }
+        if !transferEncodings.isEmpty { return .chunks }
+        let length = contentLengths.first.map { Int($0) ?? .max } ?? 0
         guard length <= limits.contentBytes else { throw .contentTooLarge }
         return .length(length)
     }

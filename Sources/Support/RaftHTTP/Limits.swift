@@ -1,75 +1,88 @@
-/// The limits that a server sets for its clients, each with its reason.
+/// The limits on size and time that an HTTP server imposes on its clients.
 package struct Limits: Sendable {
-    /// The longest head, in bytes; one line may be as long.
+    /// The maximum size in bytes of a request line and its header fields together.
     ///
-    /// Browsers send the cookies of other services on the same host, of up to 4,096 bytes each
-    /// (RFC 6265, §6.1), and servers should support request lines of 8,000 bytes (RFC 9112, §3).
+    /// A single line may use all of it. Browsers also send the cookies of other services on the
+    /// same host, of up to 4,096 bytes each (RFC 6265, §6.1). Servers should also support request
+    /// lines of 8,000 bytes (RFC 9112, §3).
     package var headBytes = 16_384
 
-    /// The most fields of a head.
+    /// The maximum number of header fields in a request.
     package var fields = 64
 
-    /// The longest content of a request, in bytes; if it is 0, methods that change something are
-    /// rejected.
+    /// The maximum size of a request body in bytes.
+    ///
+    /// If it is 0, the methods PUT, POST and DELETE are rejected.
     package var contentBytes = 0
 
-    /// The most bytes of requests that all connections hold together; a client that exceeds this
-    /// has to try again.
+    /// The maximum number of request bytes that all connections together may buffer.
+    ///
+    /// A client whose request exceeds the limit has to try again.
     package var receivedBytes = 1 << 24
 
-    /// Makes the response to an invalid or incomplete request, whose method may not be known.
+    /// Creates the response to an invalid or incomplete request.
+    ///
+    /// The method is `nil` if it could not be parsed.
     package var refusal: @Sendable (Status, Request.Method?) -> Response = { status, _ in
         Response(status)
     }
 
-    /// The methods that are answered.
+    /// The request methods that the server accepts.
     var methods: [Request.Method] {
         contentBytes > 0 ? Request.Method.allCases : [.get, .head, .options]
     }
 
-    /// The methods that a path allows, for `Allow`; `nil` for all that are answered.
+    /// Returns the methods to list in the `Allow` header for a path.
+    ///
+    /// A result of `nil` stands for all methods that the server accepts.
     package var methodsOfPath: @Sendable (String) -> [Request.Method]? = { _ in nil }
 
-    /// The most connections at once; a new one replaces another.
+    /// The maximum number of simultaneous connections, beyond which a new connection evicts an
+    /// existing one.
     ///
-    /// Many systems let a process have 1,024 open files.
+    /// The default stays well below the 1,024 open files that many systems allow a process.
     package var connections = 512
 
-    /// The most event streams at once; a new one replaces another.
+    /// The maximum number of simultaneous event streams, beyond which a new stream evicts an
+    /// existing one.
     package var streams = 128
 
-    /// How long a request may take from its first byte to its last.
+    /// How long a client may take to send a request, from the first byte to the last.
     ///
-    /// A client that is slow on purpose holds its place for no longer than this.
+    /// This keeps a deliberately slow client from occupying a connection.
     package var requestTime = Duration.seconds(5)
 
-    /// How long a connection may wait for its next request.
+    /// How long a connection may stay idle while it waits for the next request.
     package var idleTime = Duration.seconds(30)
 
-    /// How long a client may take no bytes at all.
+    /// How long a client may go without reading any of the bytes that are waiting for it.
     package var sendingTime = Duration.seconds(10)
 
-    /// How long a response may take from its first byte to its last.
+    /// How long a client may take to read a response, from the first byte to the last.
     ///
-    /// Otherwise a client that takes a byte now and then would hold its place forever. The page,
-    /// the longest response, takes this long at 2.5 kB/s.
+    /// Without this limit, a client that reads a byte now and then could occupy a connection
+    /// forever. The default is enough to load the web page, which is the longest response, at 2.5
+    /// kB/s.
     package var responseTime = Duration.seconds(60)
 
-    /// How long to read from a client after its last response, until it closes its side too.
+    /// How long the server keeps reading after the last response, while it waits for the client to
+    /// close its side.
     ///
-    /// If a socket is closed before everything is read, the system resets the connection, and the
-    /// client may lose the response (RFC 9112, §9.6).
+    /// If a socket is closed with unread input, the kernel resets the connection, and the client
+    /// may lose the response (RFC 9112, §9.6).
     package var endingTime = Duration.seconds(1)
 
-    /// The most bytes to read during that time.
+    /// The maximum number of bytes that the server reads and discards after the last response on a
+    /// connection.
     package var endingBytes = 1 << 18
 
-    /// The most bytes that may wait for a client of events; a slower client is disconnected, and
-    /// connects again by itself.
+    /// The maximum number of unsent bytes on an event stream.
+    ///
+    /// A client that falls further behind is disconnected, and reconnects by itself.
     package var streamBytes = 1 << 18
 
-    /// How often an event stream gets a comment, so that neither the client nor a proxy takes the
-    /// connection for dead.
+    /// How often a comment is sent on each event stream, so that neither the client nor a proxy
+    /// considers the connection dead.
     package var commentTime = Duration.seconds(10)
 
     package init() {}

@@ -1,21 +1,28 @@
-/// A response as a client reads it; `Content-Length` says where it ends.
+/// An HTTP response as a client parses it.
+///
+/// The body's length must be given by `Content-Length`.
 package struct ReceivedResponse: Hashable, Sendable {
-    /// The status; 0 if the first line has none.
+    /// The status code, or 0 if the response has no valid status line or is too long.
     package let status: Int
 
-    /// The value of `ETag`, without its quotation marks; `nil` if there is none.
+    /// The value of the `ETag` header without its quotation marks, or `nil` if there is none.
     package private(set) var tag: String?
 
     package let body: [UInt8]
 
-    /// The size limits of the head and of the body, in bytes.
-    ///
-    /// The body has room for a full store in JSON, even if every byte is escaped.
-    private static let (headBytes, bodyBytes) = (1 << 16, 32 << 20)
+    /// The maximum size in bytes of the status line and the header fields together.
+    private static let headBytes = 1 << 16
 
-    /// Parses the response at the start of these bytes; `nil` if it is not complete.
+    /// The maximum size of the body in bytes.
     ///
-    /// A response that is too long, or says that it is, has the status 0 and no body.
+    /// This is enough for a full key-value store in JSON, even if every byte is escaped.
+    private static let bodyBytes = 32 << 20
+
+    /// Parses the response at the start of the given bytes, or returns `nil` if the response is not
+    /// complete yet.
+    ///
+    /// A response that is too long, or announces a body that is too long, gets status 0 and an
+    /// empty body.
     package init?(_ bytes: [UInt8]) {
         var head = bytes.prefix(Self.headBytes)
         let first = head.popLine()?.split(separator: .space).dropFirst().first
@@ -41,14 +48,17 @@ package struct ReceivedResponse: Hashable, Sendable {
 extension ArraySlice<UInt8> {
     var text: String { String(decoding: self, as: UTF8.self) }
 
-    /// Takes the first line, without its end; `nil` if it is not complete.
+    /// Removes the first line and returns it without its line ending, or returns `nil` if the line
+    /// is not complete.
     fileprivate mutating func popLine() -> ArraySlice<UInt8>? {
         guard let end = firstIndex(of: .lineFeed) else { return nil }
         defer { self = self[(end + 1)...] }
         return self[..<end].dropLast()
     }
 
-    /// The rest of this line, if it begins with the name in any case.
+    /// Returns the value of this header line if the line begins with the given name, ignoring case.
+    ///
+    /// Otherwise the result is `nil`.
     fileprivate func value(of name: String) -> ArraySlice<UInt8>? {
         guard starts(with: name.utf8, by: { $0.lowercased == $1 }) else { return nil }
         return dropFirst(name.utf8.count).trimmed

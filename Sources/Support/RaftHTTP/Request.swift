@@ -1,11 +1,14 @@
-/// A valid request.
+/// An HTTP request that has been parsed and validated.
 package struct Request: Hashable, Sendable {
-    /// The methods that a server can support; the first three change nothing.
+    /// The request methods that a server can support.
+    ///
+    /// GET, HEAD and OPTIONS never change anything.
     package enum Method: String, Hashable, Sendable, CaseIterable {
         case get = "GET"
         case head = "HEAD"
-        /// Reads the status of the response to GET, and the allowed methods; HAProxy's default
-        /// health check.
+        /// Asks for the status that a GET request would have, and for the allowed methods.
+        ///
+        /// HAProxy uses this method for its default health check.
         case options = "OPTIONS"
         case put = "PUT"
         case post = "POST"
@@ -14,31 +17,37 @@ package struct Request: Hashable, Sendable {
 
     package let method: Method
 
-    /// The path, as it was sent, without the query; `*` if OPTIONS asks about the server itself.
+    /// The path exactly as it was sent, without the query string.
+    ///
+    /// It is `*` if an OPTIONS request refers to the server as a whole.
     package let path: String
 
-    /// The part after the first question mark, as it was sent; `nil` if there is none.
+    /// The query string exactly as it was sent, without the question mark.
+    ///
+    /// It is `nil` if there is none.
     package var query: String?
 
-    /// The value of `If-Match`, `nil` if there is none.
+    /// The value of the `If-Match` header, or `nil` if there is none.
     package var ifMatch: String?
 
-    /// The value of `If-None-Match`, `nil` if there is none.
+    /// The value of the `If-None-Match` header, or `nil` if there is none.
     package var ifNoneMatch: String?
 
-    /// The value of `Content-Range`, `nil` if there is none.
+    /// The value of the `Content-Range` header, or `nil` if there is none.
     package var contentRange: String?
 
-    /// The value of `Content-Encoding`, `nil` if there is none.
+    /// The value of the `Content-Encoding` header, or `nil` if there is none.
     package var contentEncoding: String?
 
     package var content: [UInt8] = []
 
-    /// The host in the request, in lower case and without its port, an IPv6 address in its
-    /// brackets; `nil` if there is none, which HTTP/1.0 allows.
+    /// The host that the request is addressed to, in lowercase and without the port.
+    ///
+    /// An IPv6 address keeps its brackets. The value is `nil` if the request names no host, which
+    /// HTTP/1.0 allows.
     package let host: String?
 
-    /// Whether the connection is to be kept for another request.
+    /// Whether the connection should stay open for another request.
     package let keepsAlive: Bool
 
     package init(
@@ -52,7 +61,9 @@ package struct Request: Hashable, Sendable {
 }
 
 extension Request.Method {
-    /// The bytes of a request to a socket on this machine, with these additional fields.
+    /// Encodes a request with this method for a socket on the local machine.
+    ///
+    /// Each element of `fields` is an additional header line.
     package func request(_ target: String, fields: [String] = [], content: [UInt8] = []) -> [UInt8]
     {
         let lines =

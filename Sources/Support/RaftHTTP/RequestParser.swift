@@ -1,14 +1,16 @@
-/// Reads requests from the bytes of one connection, as they come in (RFC 9112).
+/// An incremental parser for the HTTP requests on one connection (RFC 9112).
 ///
-/// It is strict: it rejects everything that could be understood in two ways. After a rejection it
-/// reads nothing more, because it is unclear where the next request begins. Never traps, whatever
-/// the input.
+/// The parser is strict, and rejects anything that could be interpreted in two ways. After an error
+/// it parses nothing more, because it cannot know where the next request begins. It never traps,
+/// whatever the input.
 package struct RequestParser: Sendable {
     /// The result of an attempt to read a request.
     package enum Outcome: Hashable, Sendable {
-        /// The request is not complete.
+        /// More bytes are needed to complete the request.
         case incomplete
-        /// A request; the bytes after it are kept for later.
+        /// A complete request was parsed.
+        ///
+        /// Any bytes after it are kept for the next request.
         case request(Request)
         /// The request is rejected with this status, and the connection has to be closed.
         case refused(Status)
@@ -16,25 +18,31 @@ package struct RequestParser: Sendable {
 
     let limits: Limits
     private var buffer: [UInt8] = []
+    /// The error that stopped the parser, together with what was known about the rejected request.
+    ///
+    /// It is `nil` if there has been no error.
     private var refusal: (status: Status, method: Request.Method?, path: String?)?
 
-    /// How far the buffer was searched for the end of the line that begins at `lineStart`.
+    /// How far the buffer has been scanned for the end of the line that begins at `lineStart`.
     private var searched = 0
     private var lineStart = 0
     private var lines: [Range<Int>] = []
 
-    /// A request whose content is being read.
+    /// The request whose head has been parsed and whose body is still being read, or `nil` if there
+    /// is none.
     private var pending: (request: Request, content: ContentParser)?
 
-    /// Whether the client waits for `100 Continue` before it sends the content.
+    /// Whether the client is waiting for `100 Continue` before it sends the body.
     private var awaitsConsent = false
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
-    /// Whether a request has begun.
+    /// Whether any bytes of the next request have arrived.
     package var hasBegun: Bool { !buffer.isEmpty || pending != nil }
 
-    /// The method of the request that is being read, or was rejected; `nil` if it is not known.
+    /// The method of the request that is being parsed or was rejected.
+    ///
+    /// It is `nil` if the method is not known.
     var method: Request.Method? {
         if let refusal { return refusal.method }
         if let pending { return pending.request.method }
@@ -42,37 +50,42 @@ package struct RequestParser: Sendable {
         return Request.Method.allCases.first { start.starts(with: "\($0.rawValue) ".utf8) }
     }
 
-    /// The path of that request; `nil` if it is not known.
+    /// The path of the request that is being parsed or was rejected.
+    ///
+    /// It is `nil` if the path is not known.
     var path: String? {
         if let refusal { return refusal.path }
         return pending?.request.path ?? lines.first.flatMap { Head.path(in: buffer[$0]) }
     }
 
-    /// Whether enough of the next requests has arrived, while an earlier one is being answered.
+    /// Whether the buffer holds so much pipelined input that the server should stop reading until
+    /// it has responded to the current request.
     var isFull: Bool { buffer.count > limits.headBytes }
 
-    /// How many bytes of requests it holds.
+    /// The number of request bytes that the parser is buffering.
     var heldBytes: Int { buffer.count + (pending?.content.heldBytes ?? 0) }
 
-    /// Drops everything, and reads nothing more.
+    /// Rejects the current request, discards the buffered input, and ignores all further input.
     mutating func refuse(with status: Status) {
         refusal = (status, method, path)
         buffer = []
         pending = nil
     }
 
-    /// Whether to send `100 Continue`; true only once.
+    /// Returns whether the server should send `100 Continue` now.
+    ///
+    /// The result is true at most once for each request.
     mutating func takeConsent() -> Bool {
         defer { awaitsConsent = false }
         return awaitsConsent && refusal == nil
     }
 
-    /// Adds bytes; after a rejection, they are dropped.
+    /// Adds received bytes to the buffer, unless a request has been rejected.
     package mutating func append(_ bytes: [UInt8]) {
         if refusal == nil { buffer += bytes }
     }
 
-    /// The next request, if it is complete.
+    /// Parses the next request from the buffered bytes.
     package mutating func next() -> Outcome {
         if let refusal { return .refused(refusal.status) }
         do throws(Status) {
@@ -96,7 +109,9 @@ package struct RequestParser: Sendable {
         }
     }
 
-    /// Takes a line; false if none is complete (only CR LF ends a line).
+    /// Scans for the end of the next line, and returns whether a complete line was found.
+    ///
+    /// A line must end with CR LF.
     private mutating func takeLine() throws(Status) -> Bool {
         while searched < buffer.count {
             let byte = buffer[searched]

@@ -1,4 +1,4 @@
-/// The response to a request.
+/// An HTTP response that a server sends.
 package struct Response: Hashable, Sendable {
     package let status: Status
 
@@ -6,13 +6,13 @@ package struct Response: Hashable, Sendable {
 
     package let body: [UInt8]
 
-    /// The value of `ETag`, without its quotation marks; `nil` if there is none.
+    /// The value for the `ETag` header without its quotation marks, or `nil` to omit the header.
     package var tag: String?
 
-    /// Further fields of the head, such as `Raft-Stale: true`.
+    /// Additional header lines, such as `Raft-Stale: true`.
     package var fields: [String] = []
 
-    /// The value of `Content-Security-Policy`, which limits what a page may do.
+    /// The value for the `Content-Security-Policy` header, which limits what a web page may do.
     package let policy: String
 
     package enum MediaType: String, Hashable, Sendable {
@@ -20,13 +20,13 @@ package struct Response: Hashable, Sendable {
         case json = "application/json"
         case text = "text/plain; charset=utf-8"
         case bytes = "application/octet-stream"
-        /// The text format of Prometheus.
+        /// The Prometheus text exposition format.
         case metrics = "text/plain; version=0.0.4; charset=utf-8"
-        /// Server-Sent Events.
+        /// A stream of server-sent events.
         case events = "text/event-stream"
     }
 
-    /// The policy for everything that is no page: it allows nothing.
+    /// The content security policy for every response other than a web page, which allows nothing.
     package static let strictPolicy = "default-src 'none'; frame-ancestors 'none'"
 
     package init(
@@ -48,7 +48,9 @@ package struct Response: Hashable, Sendable {
         self.init(status, .text, status.hasContent ? status.text + "\n" : "")
     }
 
-    /// The head of the response to a request with this method, where `methods` are allowed.
+    /// Encodes the status line and the headers for a request with the given method.
+    ///
+    /// If an `Allow` header is needed, it lists `methods`.
     func head(
         for method: Request.Method, of methods: [Request.Method], keepsAlive: Bool, date: String?
     ) -> [UInt8] {
@@ -62,7 +64,8 @@ package struct Response: Hashable, Sendable {
         return head(date, keepsAlive: keepsAlive, fields + self.fields)
     }
 
-    /// The status line, the common fields and these, and the empty line.
+    /// Encodes the status line, the standard headers, the given header lines and the final empty
+    /// line.
     func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
         var head: [UInt8] = []
         head.reserveCapacity(512)
@@ -73,14 +76,14 @@ package struct Response: Hashable, Sendable {
         for field in fields { head.addLine("", field) }
         head.addLine("Connection: ", keepsAlive ? "keep-alive" : "close")
         head.addLine("Cache-Control: no-store")
-        // These fields protect content from other pages.
+        // These headers keep other websites from embedding or misusing the content.
         if status.hasContent {
             head.addLine("Content-Security-Policy: ", policy)
             head.addLine("X-Content-Type-Options: nosniff")
             head.addLine("Referrer-Policy: no-referrer")
             head.addLine("Cross-Origin-Resource-Policy: same-origin")
         }
-        // Otherwise nginx would buffer the events.
+        // Without this header, nginx would buffer the events.
         if type == .events { head.addLine("X-Accel-Buffering: no") }
         if status == .serviceUnavailable { head.addLine("Retry-After: 1") }
         if status == .unsupportedMediaType { head.addLine("Accept-Encoding: identity") }
@@ -100,19 +103,19 @@ extension [UInt8] {
 }
 
 extension Status {
-    /// The number and the reason, such as `200 OK`.
+    /// The status code and its reason phrase, such as `200 OK`.
     fileprivate var text: String { String(rawValue) + " " + reason }
 }
 
-/// An event for a browser's `EventSource` (HTML Living Standard, §9.2).
+/// A server-sent event for a browser's `EventSource` (HTML Living Standard, §9.2).
 package enum ServerSentEvent: Hashable, Sendable {
     /// A named event with its data.
     case event(String, data: String)
 
-    /// A line that clients ignore.
+    /// A comment line, which clients ignore and which keeps the connection alive.
     case comment
 
-    /// The bytes of the event; each line of its data is a field of its own.
+    /// The encoded event, in which each line of the data has its own `data:` field.
     package var bytes: [UInt8] {
         switch self {
         case .comment: Array(":\n\n".utf8)

@@ -1,6 +1,6 @@
-/// The statuses that this server answers with (RFC 9110, §15).
+/// The HTTP status codes that this server uses (RFC 9110, §15).
 ///
-/// The parsers throw the status with which a request is rejected.
+/// The type is an `Error`, so that a parser can throw the status with which a request is rejected.
 package enum Status: Int, Error {
     case ok = 200
     case noContent = 204
@@ -10,30 +10,31 @@ package enum Status: Int, Error {
     case notFound = 404
     case methodNotAllowed = 405
     case requestTimeout = 408
-    /// The state that the request was made for is over.
+    /// The request was made for a state that no longer holds, such as an earlier term.
     case conflict = 409
     case preconditionFailed = 412
     case contentTooLarge = 413
     case uriTooLong = 414
-    /// The content is compressed.
+    /// The request body is compressed, which the server does not support.
     case unsupportedMediaType = 415
-    /// The request is for another server, whose name leads to this address.
+    /// The request names a host that is not this server, although the name resolves to this
+    /// server's address.
     case misdirectedRequest = 421
-    /// The head is too long, or has too many fields.
+    /// The request's headers are too long or too many.
     case headerFieldsTooLarge = 431
-    /// The method or the transfer coding is unknown.
+    /// The server does not know the request's method or transfer coding.
     case notImplemented = 501
-    /// The answer is no, or the server is busy.
+    /// The server is busy, or the result of a health check is negative.
     case serviceUnavailable = 503
-    /// The outcome of the request is not known in time.
+    /// The server did not learn the outcome of the request in time.
     case gatewayTimeout = 504
     case versionNotSupported = 505
     case insufficientStorage = 507
 
-    /// Whether a response may have a body.
+    /// Whether a response with this status may have a body.
     var hasContent: Bool { self != .noContent && self != .notModified }
 
-    /// The reason phrase, which follows the number in a response.
+    /// The reason phrase, which follows the status code in a response.
     var reason: String {
         switch self {
         case .ok: "OK"

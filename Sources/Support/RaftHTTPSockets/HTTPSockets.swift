@@ -2,12 +2,19 @@ package import RaftHTTP
 package import RaftPOSIX
 package import Raft
 
-/// The connections of an `HTTPServer`: moves bytes between the server and its clients' sockets.
+/// Moves bytes between an `HTTPServer` and the sockets of its clients.
 ///
-/// The caller owns the listener. Each turn does a limited amount of work, so that clients cannot
-/// delay the caller's event loop.
+/// `HTTPServer` implements the protocol and does no I/O. This type owns the accepted sockets and
+/// watches them with epoll. The caller owns the listening socket.
+///
+/// The caller's event loop waits until ``descriptor`` is readable or the ``deadline`` has passed.
+/// It then calls ``receive(into:at:accepting:)``, responds to the server's waiting requests, and
+/// calls ``send(to:from:at:)`` for each connection that may have changed.
+///
+/// Each call does a limited amount of work and never blocks, so that clients cannot delay the event
+/// loop.
 package struct HTTPSockets: ~Copyable {
-    /// A connection, closed when its last reference is gone.
+    /// An accepted socket, which is closed when the last reference to it goes away.
     private final class Connection {
         let stream: FileDescriptor
         var interest = ReadySet.Interest.reading
@@ -15,25 +22,34 @@ package struct HTTPSockets: ~Copyable {
         init(_ stream: consuming FileDescriptor) { self.stream = stream }
     }
 
-    /// How long to accept no connection after the system had no room for one.
+    /// How long to stop accepting connections after the system has run out of resources for them.
     private static let pause = Duration.milliseconds(100)
 
-    /// The number of the listener in the ready set.
+    /// The number that identifies the listening socket in the epoll set.
+    ///
+    /// Connections are numbered from 1.
     private static let listenerNumber = 0
 
     private var listener: CInt
     private let ready: ReadySet
-    private let (readBytes, acceptances): (Int, Int)
+    private let readBytes: Int
+    private let acceptances: Int
     private var connections: [Int: Connection] = [:]
     private var lastNumber = 0
 
-    /// When to accept connections again, if the system had no room for one.
+    /// When to resume accepting connections after the system has run out of resources.
+    ///
+    /// It is `nil` while connections are being accepted.
     package private(set) var deadline: Instant?
 
-    /// The descriptor to wait on: readable when any of the sockets is ready.
+    /// The descriptor for the event loop to wait on, which is readable whenever any of the sockets
+    /// is ready.
     package var descriptor: CInt { ready.descriptor }
 
-    /// In one turn, reads at most `readBytes` from a client, and accepts at most `acceptances`.
+    /// Starts watching a listening socket.
+    ///
+    /// Each iteration of the event loop reads at most `bytesPerRead` bytes from a client, and
+    /// accepts at most `acceptsPerIteration` connections.
     package init(listener: CInt, readBytes: Int, acceptances: Int) throws(SystemError) {
         let ready = try ReadySet()
         try ready.add(listener, as: Self.listenerNumber)
@@ -43,24 +59,27 @@ package struct HTTPSockets: ~Copyable {
         self.acceptances = acceptances
     }
 
-    /// Accepts from another listener, after the caller has closed the last one.
+    /// Switches to a new listening socket, after the caller has closed the previous one.
     package mutating func replaceListener(with other: CInt) throws(SystemError) {
         try ready.add(other, as: Self.listenerNumber)
         listener = other
         deadline = nil
     }
 
-    /// The process at the other end of a connection; `nil` if it is not on this machine.
+    /// Returns the local process at the other end of a connection, or `nil` if the client is not on
+    /// this machine.
     package func client(of number: Int) -> LocalClient? {
         connections[number].flatMap { LocalClient(of: $0.stream) }
     }
 
     // MARK: Receiving
 
-    /// Accepts the connections that `next` returns, and reads what the clients have sent.
+    /// Accepts the new connections that `next` returns, and passes what the clients have sent to
+    /// the server.
     ///
-    /// - Returns: The connections that may have something to send, or be finished.
-    /// - Throws: `SystemError`, if the system has no memory left.
+    /// - Returns: The numbers of the connections that may have output to send, or may need to be
+    ///   closed.
+    /// - Throws: `SystemError` if the system is out of memory.
     package mutating func receive(
         into server: inout HTTPServer, at now: Instant,
         accepting next: () throws(SystemError) -> FileDescriptor?
@@ -69,18 +88,18 @@ package struct HTTPSockets: ~Copyable {
             self.deadline = nil
             try ready.change(listener, as: Self.listenerNumber, to: .reading)
         }
-        var concerned: [Int] = []
+        var affected: [Int] = []
         for member in try ready.next() {
             if member.number == Self.listenerNumber {
                 try accept(next, into: &server, at: now)
-                // A newcomer may have taken the place of any other connection.
-                concerned += server.numbers
+                // A new connection may have evicted any of the existing connections.
+                affected += server.numbers
             } else {
                 if member.canRead { receive(from: member.number, into: &server, at: now) }
-                concerned.append(member.number)
+                affected.append(member.number)
             }
         }
-        return concerned
+        return affected
     }
 
     private mutating func accept(
@@ -96,7 +115,8 @@ package struct HTTPSockets: ~Copyable {
                 connections[lastNumber] = connection
                 server.open(lastNumber, from: Client(connection.stream.remoteHost), at: now)
             } catch {
-                // The system has no room: evict another connection, and try again in the next turn.
+                // The system is out of resources. Evict another connection, and try again in the
+                // next iteration of the event loop.
                 if server.makeRoom() { return }
                 deadline = now + Self.pause
                 return try ready.change(listener, as: Self.listenerNumber, to: [])
@@ -107,7 +127,8 @@ package struct HTTPSockets: ~Copyable {
     private mutating func receive(from number: Int, into server: inout HTTPServer, at now: Instant)
     {
         guard let connection = connections[number] else { return }
-        // If nothing is waited for, this event is the end of the connection.
+        // If the socket is not being watched for reading or writing, this event can only mean that
+        // the connection has ended.
         guard !connection.interest.isEmpty else { return close(number, of: &server) }
         switch try? connection.stream.read(maximumBytes: readBytes) {
         case .bytes(let bytes): server.receive(bytes, from: number, at: now)
@@ -124,7 +145,8 @@ package struct HTTPSockets: ~Copyable {
 
     // MARK: Sending
 
-    /// Sends as much as a client accepts, and closes its connection if it is finished.
+    /// Writes as much output as a client's socket accepts, and closes the connection if it is
+    /// finished.
     package mutating func send(
         to number: Int, from server: inout HTTPServer, at now: Instant
     ) throws(SystemError) {
@@ -141,9 +163,10 @@ package struct HTTPSockets: ~Copyable {
         }
         guard !server.isClosed(number) else { return close(number, of: &server) }
         if server.isEnding(number) { connection.stream.endWriting() }
-        // After the client's last request, the connection stays readable: do not wait for that.
-        let interest: ReadySet.Interest =
-            isFull ? .writing : server.wantsBytes(from: number) ? .reading : []
+        // A socket stays readable forever once its input has ended, so watch for input only if the
+        // server wants more.
+        let inputInterest: ReadySet.Interest = server.wantsBytes(from: number) ? .reading : []
+        let interest = isFull ? .writing : inputInterest
         guard interest != connection.interest else { return }
         connection.interest = interest
         try ready.change(connection.stream.rawValue, as: number, to: interest)
@@ -151,10 +174,11 @@ package struct HTTPSockets: ~Copyable {
 }
 
 extension Client {
-    /// The client with this address, for per-client limits; those without an address count as one.
+    /// Creates the identity under which a client with the given IP address counts toward the
+    /// server's limits.
     ///
-    /// One machine can own a whole IPv6 /64 network. Only link-local addresses count as separate
-    /// machines.
+    /// All clients without an IP address count as a single client. One machine can own a whole IPv6
+    /// /64 network, so IPv6 addresses are grouped by network, except for link-local addresses.
     package init(_ host: SocketAddress.Host?) {
         // The first 10 bits of a link-local address (RFC 4291, §2.5.6).
         let linkLocal: UInt64 = 0b11_1111_1010

@@ -1,33 +1,42 @@
 internal import CRaftBytes
 
-/// Base64 (RFC 4648, section 4).
+/// A strict Base64 encoder and decoder (RFC 4648, section 4).
+///
+/// Vector instructions process most of the input if the processor has them, and portable Swift code
+/// processes the rest.
 package enum Base64 {
     private static let alphabet = Array(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
 
-    /// The value of each character; 255 for one that is not allowed.
+    /// The 6-bit value of each character, indexed by its byte.
+    ///
+    /// A character that is not in the alphabet has the value 255.
     private static let values: [UInt8] = {
         var values = [UInt8](repeating: 255, count: 256)
         for (value, character) in alphabet.enumerated() { values[Int(character)] = UInt8(value) }
         return values
     }()
 
-    /// Encodes bytes, padded to a multiple of four characters.
+    /// Encodes bytes as Base64, padded to a multiple of four characters.
     package static func text(of bytes: [UInt8]) -> String { text(of: bytes, isPortable: false) }
 
-    /// Decodes a text; `nil` if it is not exactly what ``text(of:)`` writes.
+    /// Decodes a Base64 string, or returns `nil` unless the string is exactly what ``encode(_:)``
+    /// would produce.
     package static func bytes(of text: String) -> [UInt8]? {
         let characters = Array(text.utf8)
         return bytes(of: characters.span)
     }
 
-    /// Decodes the rest of a JSON string, and moves `place` to its closing quotation mark.
-    package static func bytes(in text: Span<UInt8>, at place: inout Int) -> [UInt8]? {
-        let start = place
-        place = unsafe text.extracting(start...).withUnsafeBufferPointer {
+    /// Decodes the Base64 content of a JSON string that starts at `position`, and advances
+    /// `position` to the closing quotation mark.
+    ///
+    /// The result is `nil` if the content is not valid Base64.
+    package static func bytes(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
+        let start = position
+        position = unsafe text.extracting(start...).withUnsafeBufferPointer {
             unsafe start + cbytes_skip_to_quote($0.baseAddress, $0.count)
         }
-        return bytes(of: text.extracting(start..<place))
+        return bytes(of: text.extracting(start..<position))
     }
 
     static func text(of bytes: [UInt8], isPortable: Bool) -> String {
@@ -38,10 +47,12 @@ package enum Base64 {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// The number of characters for these bytes.
+    /// Returns the number of characters that the given bytes take up in Base64.
     static func length(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
 
-    /// Fills a text of ``length(of:)`` characters; `isPortable` does without vector instructions.
+    /// Encodes bytes into a buffer of exactly `encodedLength(of:)` characters.
+    ///
+    /// If `isPortable` is true, no vector instructions are used.
     static func write(
         _ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>, isPortable: Bool = false
     ) {
@@ -62,12 +73,15 @@ package enum Base64 {
         }
     }
 
-    /// Decodes characters; `isPortable` does without vector instructions.
+    /// Decodes Base64 characters, or returns `nil` if they are invalid.
+    ///
+    /// If `isPortable` is true, no vector instructions are used.
     static func bytes(of text: Span<UInt8>, isPortable: Bool = false) -> [UInt8]? {
         guard text.count.isMultiple(of: 4) else { return nil }
         var end = text.count
         while end > max(0, text.count - 2), text[end - 1] == UInt8(ascii: "=") { end -= 1 }
-        // The vectors and the loop below write every byte.
+        // The array can start uninitialized, because the vector code and the loop below write every
+        // byte.
         var bytes = unsafe [UInt8](unsafeUninitializedCapacity: end * 3 / 4) { _, count in
             count = end * 3 / 4
         }
@@ -81,7 +95,7 @@ package enum Base64 {
             let value = values[Int(text[index])]
             guard value < 64 else { return nil }
             bits = (bits << 6 | Int(value)) & 0xFFFF
-            // The second, the third and the fourth character of a group complete a byte each.
+            // The second, third and fourth characters of a group each complete one byte.
             let left = 6 - index % 4 * 2
             guard left < 6 else { continue }
             bytes[next] = UInt8(bits &>> left & 255)

@@ -1,39 +1,55 @@
-/// A valid JSON text, and where its values are.
+/// A validated JSON text, together with an index of the values in it.
 ///
-/// A value is decoded only when it is asked for, so a datagram costs hardly any allocation.
+/// ``JSONParser`` creates a document in a single pass, in which it records where each key and value
+/// begins and ends. A value is decoded only when the caller asks for it, so reading a datagram
+/// needs hardly any allocations.
+///
+/// The caller navigates with ``ValueIndex``. It starts at the root, descends with ``field(_:of:)``
+/// and ``elements(of:)``, and reads a value with an accessor such as ``number(at:)``. An accessor
+/// returns `nil` if the value has a different type, and ``path(to:)`` names the value for an error
+/// message.
+///
+/// Use ``JSONValue`` instead if a complete tree is more convenient and speed does not matter.
 package struct JSONDocument: Sendable {
-    /// A value of a document: its number, in the order of the text.
+    /// A reference to one of the values in a JSON document.
     package struct Place: Hashable, Sendable {
         fileprivate let index: Int
 
-        /// The outermost value.
+        /// The document's top-level value.
         package static var root: Place { Place(index: 0) }
     }
 
-    /// A value, or a key; the contents of a list or an object follow it, each key before its value.
+    /// The location of a key or a value in the JSON text.
+    ///
+    /// The tokens are stored in the order of the text. An array or an object is followed by its
+    /// contents, with each key before its value.
     struct Token {
         enum Kind {
             case null, yes, no, number, list, object
-            /// A string whose characters all stand for themselves.
+            /// A string of printable ASCII without escapes, whose bytes can be used directly.
             case plainString
+            /// A string with escapes or other characters that have to be decoded.
             case otherString
         }
 
         let kind: Kind
 
-        /// Its bytes, with brackets or quotation marks.
+        /// The range of the token's bytes in the text, including any brackets or quotation marks.
         var range: Range<Int> { Int(start)..<Int(end) }
 
         var length: Int { Int(end &- start) }
 
-        /// The bytes between its quotation marks.
+        /// The range of the bytes between a string's quotation marks.
         var content: Range<Int> { (Int(start) + 1)..<(Int(end) - 1) }
 
-        /// The first token after it and its contents.
+        /// The index of the first token after this value and everything nested in it.
         var next: Int { Int(following) }
 
-        // Short numbers keep the tokens of a datagram on the allocator's quickest path.
-        private let start, end, following: UInt32
+        // With 32-bit fields, the tokens of a typical datagram are small enough for the allocator's
+        // fast path.
+        private let start: UInt32
+        private let end: UInt32
+        private let following: UInt32
 
         init(_ kind: Kind, from start: Int, to end: Int, next: Int) {
             self.kind = kind
@@ -46,11 +62,13 @@ package struct JSONDocument: Sendable {
     let bytes: [UInt8]
     let tokens: [Token]
 
-    package func isNull(_ place: Place) -> Bool { tokens[place.index].kind == .null }
+    package func isNull(_ value: Place) -> Bool { tokens[value.index].kind == .null }
 
-    package func isObject(_ place: Place) -> Bool { tokens[place.index].kind == .object }
+    package func isObject(_ value: Place) -> Bool { tokens[value.index].kind == .object }
 
-    /// The first field with this name; `nil` if there is none, or if this is no object.
+    /// Returns the value of an object's first field with the given name.
+    ///
+    /// The result is `nil` if there is no such field, or if the value is not an object.
     package func field(_ name: String, of object: Place) -> Place? {
         guard isObject(object) else { return nil }
         var letters = name
@@ -78,29 +96,31 @@ package struct JSONDocument: Sendable {
         string(token).utf8.elementsEqual(name.utf8)
     }
 
-    /// The elements; `nil` if this is no list.
+    /// Returns the elements of an array, or `nil` if the value is not an array.
     package func elements(of list: Place) -> [Place]? {
         tokens[list.index].kind == .list ? contents(of: list) : nil
     }
 
-    private func contents(of place: Place) -> [Place] {
-        var places: [Place] = []
-        var index = place.index + 1
-        while index < tokens[place.index].next {
-            if isObject(place) { index += 1 }
-            places.append(Place(index: index))
+    private func contents(of container: Place) -> [Place] {
+        var values: [Place] = []
+        var index = container.index + 1
+        while index < tokens[container.index].next {
+            if isObject(container) { index += 1 }
+            values.append(Place(index: index))
             index = tokens[index].next
         }
-        return places
+        return values
     }
 
-    /// The way from the outermost value to this one, such as `args.entries[0]`.
-    package func path(to place: Place) -> String {
+    /// Returns the path from the top-level value to the given value, such as `args.entries[0]`.
+    package func path(to target: Place) -> String {
         var path = ""
         var outer = Place.root
-        while outer != place {
+        while outer != target {
             let contents = contents(of: outer)
-            guard let number = contents.lastIndex(where: { $0.index <= place.index }) else { break }
+            guard let number = contents.lastIndex(where: { $0.index <= target.index }) else {
+                break
+            }
             let inner = contents[number]
             path +=
                 isObject(outer)
@@ -111,20 +131,21 @@ package struct JSONDocument: Sendable {
     }
 }
 
-// Values.
+// Accessors that decode individual values.
 extension JSONDocument {
-    /// The flag; `nil` if this is neither `true` nor `false`.
-    package func flag(at place: Place) -> Bool? {
-        switch tokens[place.index].kind {
+    /// Returns a value as a Boolean, or `nil` if the value is neither `true` nor `false`.
+    package func flag(at position: Place) -> Bool? {
+        switch tokens[position.index].kind {
         case .yes: true
         case .no: false
         case _: nil
         }
     }
 
-    /// The whole number; `nil` if this is none, or a negative one.
-    package func number(at place: Place) -> UInt64? {
-        let token = tokens[place.index]
+    /// Returns a value as an unsigned integer, or `nil` if the value is not an integer that fits in
+    /// `UInt64`.
+    package func number(at position: Place) -> UInt64? {
+        let token = tokens[position.index]
         guard token.kind == .number else { return nil }
         var number: UInt64 = 0
         for index in token.range {
@@ -138,31 +159,33 @@ extension JSONDocument {
         return number
     }
 
-    /// The text; `nil` if this is no string.
-    package func text(at place: Place) -> String? {
-        let token = tokens[place.index]
+    /// Returns a value as a string, or `nil` if the value is not a string.
+    package func text(at position: Place) -> String? {
+        let token = tokens[position.index]
         return token.kind == .plainString || token.kind == .otherString ? string(token) : nil
     }
 
-    /// The bytes that a string has in Base64; `nil` if this is no such string.
-    package func bytes(at place: Place) -> [UInt8]? {
-        let token = tokens[place.index]
-        guard token.kind == .plainString else { return text(at: place).flatMap(Base64.bytes(of:)) }
+    /// Returns the bytes that a Base64 string encodes, or `nil` if the value is not such a string.
+    package func bytes(at position: Place) -> [UInt8]? {
+        let token = tokens[position.index]
+        guard token.kind == .plainString else {
+            return text(at: position).flatMap(Base64.bytes(of:))
+        }
         return Base64.bytes(of: bytes.span.extracting(token.content))
     }
 
-    /// The value with all its contents.
-    func value(at place: Place) -> JSONValue {
-        let token = tokens[place.index]
+    /// Decodes a value and everything nested in it.
+    func value(at position: Place) -> JSONValue {
+        let token = tokens[position.index]
         return switch token.kind {
         case .null: .null
         case .yes, .no: .bool(token.kind == .yes)
         case .number: .number(bytes.text(in: token.range))
         case .plainString, .otherString: .string(string(token))
-        case .list: .list(contents(of: place).map(value))
+        case .list: .list(contents(of: position).map(value))
         case .object:
             .object(
-                contents(of: place).map {
+                contents(of: position).map {
                     JSONValue.Member(key: string(tokens[$0.index - 1]), value: value(at: $0))
                 })
         }

@@ -1,5 +1,5 @@
 extension JSONParser {
-    /// Skips a number: `-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?`.
+    /// Skips a number, which has the form `-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?`.
     mutating func skipNumber() throws(JSONProblem) {
         advance(over: "-")
         if !advance(over: "0") { try digits() }
@@ -19,7 +19,7 @@ extension JSONParser {
 }
 
 extension JSONParser {
-    /// Skips a valid string, and returns its kind.
+    /// Validates and skips a string, and returns whether it is plain or has to be decoded.
     @inline(__always)
     mutating func skipString() throws(JSONProblem) -> JSONDocument.Token.Kind {
         let end = bytes.span.endOfPlainText(from: position + 1)
@@ -51,7 +51,7 @@ extension JSONParser {
         throw problem("text in UTF-8")
     }
 
-    /// Reads an escape, after its backslash.
+    /// Parses an escape sequence whose backslash has already been consumed.
     private mutating func escape() throws(JSONProblem) -> Unicode.Scalar {
         let character: Unicode.Scalar
         switch next {
@@ -71,7 +71,8 @@ extension JSONParser {
         return character
     }
 
-    /// Reads four hexadecimal digits, or twice four for a surrogate pair.
+    /// Parses the four hexadecimal digits of a `\u` escape, along with a second escape if the two
+    /// form a surrogate pair.
     private mutating func codePoint() throws(JSONProblem) -> Unicode.Scalar {
         let first = try codeUnit()
         if let scalar = Unicode.Scalar(first) { return scalar }
@@ -85,8 +86,8 @@ extension JSONParser {
 
     private mutating func codeUnit() throws(JSONProblem) -> UInt16 {
         var unit: UInt16 = 0
-        for place in position..<(position + 4) {
-            guard place < bytes.count, let value = bytes[place].hexadecimalValue else {
+        for index in position..<(position + 4) {
+            guard index < bytes.count, let value = bytes[index].hexadecimalValue else {
                 throw problem("four hexadecimal digits")
             }
             unit = unit << 4 | value
@@ -97,7 +98,7 @@ extension JSONParser {
 }
 
 extension UInt8 {
-    /// The value of a hexadecimal digit.
+    /// The value of this byte as a hexadecimal digit, or `nil` if it is not one.
     fileprivate var hexadecimalValue: UInt16? {
         switch self {
         case UInt8(ascii: "0")...UInt8(ascii: "9"): UInt16(self & 0xF)

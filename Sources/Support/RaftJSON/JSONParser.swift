@@ -1,39 +1,47 @@
-/// An error in a JSON text, and its place.
+/// A syntax error in a JSON text, together with its position.
 package struct JSONProblem: Error, Hashable, Sendable {
-    /// The number of bytes before it.
+    /// The byte offset of the error from the start of the text.
     package let offset: Int
 
-    /// The element that should be there.
+    /// A description of what the parser expected at the error's position, such as `a colon`.
     package let expected: String
 }
 
-/// A strict parser for JSON (RFC 8259) that reports the place of an error.
+/// A strict JSON parser (RFC 8259) that reports the position of a syntax error.
 ///
-/// The toolchain's own parser does not report it. That parser also accepts `1.0` as a whole number
-/// and a comma before a closing bracket, hides duplicate keys, and costs every process that links
-/// it 4 MB of memory.
+/// The toolchain's own parser does not report the position. It also accepts `1.0` as an integer,
+/// allows a comma before a closing bracket, and hides duplicate keys. Linking it costs every
+/// process 4 MB of memory.
+///
+/// There are two entry points. ``parseValue(_:)`` builds a ``JSONValue`` tree, which suits
+/// configuration files. ``parseDocument(_:)`` only validates and indexes the text, and returns a
+/// ``JSONDocument`` that decodes values on demand, which suits datagrams. ``JSONWriter`` is the
+/// counterpart that produces JSON.
 package struct JSONParser {
-    /// The deepest nesting of lists and objects: much more than a configuration or a datagram
-    /// needs, and little enough for the stack.
+    /// The maximum nesting depth of arrays and objects.
+    ///
+    /// It is far more than a configuration file or a datagram needs, but small enough not to
+    /// overflow the stack.
     private static let greatestDepth = 32
 
-    /// The keys and values of a datagram with two entries.
+    /// The number of tokens to reserve space for, which is enough for a datagram with two log
+    /// entries.
     private static let usualTokens = 56
 
     let bytes: [UInt8]
     var position = 0
     private var tokens: [JSONDocument.Token] = []
 
-    /// Parses a value; never traps, whatever the input.
+    /// Parses a JSON text into a tree of values, without trapping on any input.
     ///
-    /// - Throws: the first error.
+    /// - Throws: The first syntax error in the text.
     package static func value(of bytes: [UInt8]) throws(JSONProblem) -> JSONValue {
         try document(of: bytes).value(at: .root)
     }
 
-    /// Checks a text, and finds its values; never traps, whatever the input.
+    /// Validates a JSON text and indexes its values, without trapping on any input.
     ///
-    /// - Throws: the first error.
+    /// - Throws: The first syntax error in the text.
     package static func document(of bytes: [UInt8]) throws(JSONProblem) -> JSONDocument {
         var parser = JSONParser(bytes: bytes)
         guard bytes.count <= UInt32.max else { throw parser.problem("a shorter text") }
@@ -44,7 +52,8 @@ package struct JSONParser {
         return JSONDocument(bytes: bytes, tokens: parser.tokens)
     }
 
-    /// The string that begins at this position of a valid text.
+    /// Decodes the string that begins at the given position in a text that has already been
+    /// validated.
     static func string(at position: Int, of bytes: [UInt8]) -> String {
         var parser = JSONParser(bytes: bytes)
         parser.position = position
@@ -70,7 +79,7 @@ extension JSONParser {
         }
     }
 
-    /// Notes a token that ends at the current place.
+    /// Appends a token that ends at the current position.
     @inline(__always)
     private mutating func note(_ kind: JSONDocument.Token.Kind, from start: Int) {
         tokens.append(.init(kind, from: start, to: position, next: tokens.count + 1))
@@ -94,7 +103,7 @@ extension JSONParser {
         }
     }
 
-    /// Parses the elements between two brackets, separated by commas.
+    /// Parses the comma-separated contents of an array or an object, including its brackets.
     @inline(__always)
     private mutating func sequence(
         _ kind: JSONDocument.Token.Kind, closedBy bracket: Unicode.Scalar,
@@ -129,7 +138,9 @@ extension JSONParser {
 }
 
 extension JSONParser {
-    /// The current byte; at the end it is zero, which is never valid in JSON.
+    /// The byte at the current position.
+    ///
+    /// At the end of the text it is zero, which is never valid in JSON.
     var next: UInt8 { position < bytes.count ? bytes[position] : 0 }
 
     @inline(__always)
@@ -143,7 +154,7 @@ extension JSONParser {
         }
     }
 
-    /// Skips this character if it is the next one.
+    /// Consumes the given character if it comes next, and returns whether it did.
     @discardableResult
     @inline(__always)
     mutating func advance(over character: Unicode.Scalar) -> Bool {
@@ -152,15 +163,16 @@ extension JSONParser {
         return true
     }
 
-    /// Skips white space, and then this character if it is the next one.
+    /// Skips any whitespace, and then consumes the given character if it comes next.
     @inline(__always)
     private mutating func skip(_ character: Unicode.Scalar) -> Bool {
         skipSpace()
         return advance(over: character)
     }
 
-    /// The error at the current place; it costs little, because strangers can send invalid
-    /// datagrams.
+    /// Creates a syntax error at the current position.
+    ///
+    /// This has to be cheap, because anybody can send invalid datagrams.
     func problem(_ expected: String) -> JSONProblem {
         JSONProblem(offset: position, expected: expected)
     }

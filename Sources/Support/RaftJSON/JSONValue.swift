@@ -1,5 +1,6 @@
-/// A JSON value as it is written: objects keep the order of their keys and every duplicate, and
-/// numbers keep their spelling, so that an error can quote them.
+/// A JSON value that preserves how it was written, so that an error message can quote it.
+///
+/// Objects keep the order of their keys and any duplicate keys, and numbers keep their spelling.
 package enum JSONValue: Hashable, Sendable {
     case null
     case bool(Bool)
@@ -8,37 +9,39 @@ package enum JSONValue: Hashable, Sendable {
     case list([JSONValue])
     case object([Member])
 
-    /// A key and its value.
+    /// A key of a JSON object, together with its value.
     package struct Member: Hashable, Sendable {
-        /// The key, its escapes resolved.
+        /// The key, with its escape sequences decoded.
         package let key: String
 
         package let value: JSONValue
     }
 
-    /// The first field with this name; `nil` if there is none, or if this is no object.
+    /// Accesses the value of an object's first field with the given name.
+    ///
+    /// The value is `nil` if there is no such field, or if this is not an object.
     package subscript(name: String) -> JSONValue? {
         get { members.first { $0.key == name }?.value }
         set {
             var others = members.filter { $0.key != name }
-            let place = members.firstIndex { $0.key == name } ?? others.count
-            if let newValue { others.insert(Member(key: name, value: newValue), at: place) }
+            let index = members.firstIndex { $0.key == name } ?? others.count
+            if let newValue { others.insert(Member(key: name, value: newValue), at: index) }
             self = .object(others)
         }
     }
 
-    /// The fields; empty if this is no object.
+    /// The fields of an object, or an empty list if this is not an object.
     package var members: [Member] { if case .object(let members) = self { members } else { [] } }
 
-    /// The text; `nil` if this is no string.
+    /// The value as a string, or `nil` if it is not a string.
     package var text: String? { if case .string(let text) = self { text } else { nil } }
 
-    /// The whole number; `nil` if this is none, or a negative one.
+    /// The value as an unsigned integer, or `nil` if it is not an integer that fits in `UInt64`.
     package var number: UInt64? { if case .number(let text) = self { UInt64(text) } else { nil } }
 }
 
 extension JSONValue: CustomStringConvertible {
-    /// The value in JSON, on one line.
+    /// The value encoded as JSON on a single line.
     package var description: String {
         switch self {
         case .null: "null"

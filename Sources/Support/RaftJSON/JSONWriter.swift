@@ -1,16 +1,18 @@
-/// Writes a JSON object, field by field in the given order, without spaces.
+/// Builds a JSON object without whitespace, with the fields in the order in which they are written.
 package struct JSONWriter: Sendable {
-    /// The text so far, without the closing brackets.
+    /// The JSON that has been written so far, which still lacks its closing brackets.
     private var text = RawText()
 
+    /// Whether the innermost open object or array is still empty, so that the next item needs no
+    /// comma.
     private var isFirst = true
 
     package init() { text.add(byte: UInt8(ascii: "{")) }
 
-    /// The finished object.
+    /// A copy of the encoded object, including its closing brace.
     package var object: [UInt8] { (copy self).finish() }
 
-    /// Returns the finished object without copying it.
+    /// Closes the object, and returns its bytes without copying them.
     package consuming func finish() -> [UInt8] {
         close("}")
         return text.finish()
@@ -22,14 +24,14 @@ package struct JSONWriter: Sendable {
 
     package mutating func writeNull(_ key: String) { write(json: "null", key) }
 
-    /// Adds a whole number, or a null if there is none.
+    /// Writes a field with an integer, or with `null` if the number is `nil`.
     package mutating func write(_ number: UInt64?, _ key: String) {
         guard let number else { return writeNull(key) }
         begin(key)
         text.add(number)
     }
 
-    /// Adds a text, or a null if there is none.
+    /// Writes a field with a string, or with `null` if the string is `nil`.
     package mutating func write(_ value: String?, _ key: String) {
         guard let value else { return writeNull(key) }
         guard value.standsForItself else { return write(json: value.quoted, key) }
@@ -37,23 +39,23 @@ package struct JSONWriter: Sendable {
         quote { $0.add(text: value) }
     }
 
-    /// Adds bytes as a text in Base64.
+    /// Writes a field with a Base64 string that encodes the given bytes.
     package mutating func write(base64 bytes: [UInt8], _ key: String) {
         begin(key)
         quote { $0.add(base64: bytes) }
     }
 
-    /// Adds a list of whole numbers.
+    /// Writes a field with an array of integers.
     package mutating func write(_ numbers: [UInt64], _ key: String) {
         write(json: "[\(numbers.map(String.init).joined(separator: ","))]", key)
     }
 
-    /// Adds a list of texts.
+    /// Writes a field with an array of strings.
     package mutating func write(texts: [String], _ key: String) {
         write(json: "[\(texts.map(\.quoted).joined(separator: ","))]", key)
     }
 
-    /// Adds an object whose fields the body writes.
+    /// Writes a field with a nested object, whose own fields are written by the closure.
     package mutating func writeObject<Failure: Error>(
         _ key: String, _ body: (inout JSONWriter) throws(Failure) -> Void
     ) throws(Failure) {
@@ -62,7 +64,8 @@ package struct JSONWriter: Sendable {
         close("}")
     }
 
-    /// Adds a list of objects, whose fields the body writes for each element.
+    /// Writes a field with an array of objects, and calls the closure to write the fields of each
+    /// element.
     package mutating func writeList<Element, Failure: Error>(
         of elements: [Element], _ key: String,
         _ body: (Element, inout JSONWriter) throws(Failure) -> Void
@@ -76,14 +79,16 @@ package struct JSONWriter: Sendable {
         close("]")
     }
 
-    /// Begins an object or a list; an element of a list has no key.
+    /// Writes the opening bracket of an object or an array.
+    ///
+    /// The key is `nil` if the new value is an element of an array.
     package mutating func open(_ bracket: Unicode.Scalar, _ key: String? = nil) {
         begin(key)
         text.add(byte: UInt8(ascii: bracket))
         isFirst = true
     }
 
-    /// Ends the innermost object or list.
+    /// Writes the closing bracket of the innermost object or array.
     package mutating func close(_ bracket: Unicode.Scalar) {
         text.add(byte: UInt8(ascii: bracket))
         isFirst = false
@@ -94,7 +99,9 @@ package struct JSONWriter: Sendable {
         text.add(text: json)
     }
 
-    /// Adds what stands before a value; keys are our own words and need no escapes.
+    /// Writes the comma and the key that precede a value.
+    ///
+    /// Keys are fixed names from the source code, so they are not escaped.
     private mutating func begin(_ key: String?) {
         if !isFirst { text.add(byte: UInt8(ascii: ",")) }
         isFirst = false
@@ -112,12 +119,12 @@ package struct JSONWriter: Sendable {
 }
 
 extension JSONWriter {
-    /// An object on a line of its own; the body writes its fields.
+    /// Returns a JSON object as one line of text, with the fields that the closure writes.
     package static func line(_ body: (inout JSONWriter) -> Void) -> String {
         text(body) + "\n"
     }
 
-    /// A list with an object on each line, so that people can read it too.
+    /// Returns a JSON array with one object on each line, so that people can read it too.
     package static func lines<Element>(
         _ elements: [Element], _ body: (Element, inout JSONWriter) -> Void
     ) -> String {

@@ -1,20 +1,20 @@
 internal import CRaftBytes
 
 extension String {
-    /// The text as a JSON string, so that a line that quotes it stays one line.
+    /// The text as a quoted JSON string, whose escapes keep it on a single line.
     package var quoted: String {
         var bytes: [UInt8] = []
         bytes.append(quoted: self)
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// Whether no character needs an escape.
+    /// Whether the text is printable ASCII that needs no escapes in a JSON string.
     var standsForItself: Bool {
         var text = self
         return text.withUTF8 { unsafe $0.allSatisfy { $0.standsForItself } }
     }
 
-    /// The text with escapes for all characters that break a line, control a terminal or are
+    /// The text with escapes for all characters that would break a line, control a terminal or be
     /// invisible.
     package var visible: String {
         var bytes: [UInt8] = []
@@ -24,7 +24,7 @@ extension String {
 }
 
 extension [UInt8] {
-    /// Adds a text as a JSON string.
+    /// Appends a text as a quoted JSON string.
     mutating func append(quoted text: String) {
         append(UInt8(ascii: "\""))
         for scalar in text.unicodeScalars {
@@ -34,7 +34,8 @@ extension [UInt8] {
         append(UInt8(ascii: "\""))
     }
 
-    /// Adds a scalar in a form that is valid in a JSON string and harmless on a terminal.
+    /// Appends a Unicode scalar, escaped if necessary so that it is valid in a JSON string and
+    /// harmless on a terminal.
     fileprivate mutating func append(visible scalar: Unicode.Scalar) {
         switch scalar {
         case " "..."~": append(UInt8(ascii: scalar))
@@ -52,7 +53,10 @@ extension [UInt8] {
 }
 
 extension Span<UInt8> {
-    /// Where the characters end that stand for themselves: most texts have no others.
+    /// Returns the index at which a run of printable ASCII without quotation marks or backslashes
+    /// ends.
+    ///
+    /// Most JSON strings consist of a single such run.
     @inline(__always)
     func endOfPlainText(from start: Int) -> Int {
         var end = unsafe extracting(start...).withUnsafeBufferPointer {
@@ -64,7 +68,7 @@ extension Span<UInt8> {
 }
 
 extension UInt8 {
-    /// Whether it is a character on every keyboard that needs no escape.
+    /// Whether the byte is a printable ASCII character that needs no escape in a JSON string.
     var standsForItself: Bool {
         UInt8(ascii: " ")...UInt8(ascii: "~") ~= self && self != UInt8(ascii: "\"")
             && self != UInt8(ascii: "\\")
@@ -72,8 +76,10 @@ extension UInt8 {
 }
 
 extension Unicode.Scalar {
-    /// Whether people can see it; an unusual space does not count, because it looks like the common
-    /// one.
+    /// Whether the character leaves a visible mark when it is printed.
+    ///
+    /// An unusual space counts as invisible, because it cannot be distinguished from an ordinary
+    /// space.
     fileprivate var isVisible: Bool {
         switch properties.generalCategory {
         case .control, .format, .privateUse, .surrogate, .unassigned, .spaceSeparator,
@@ -83,7 +89,9 @@ extension Unicode.Scalar {
         }
     }
 
-    /// The character in words, such as `a no-break space`; `nil` for those on every keyboard.
+    /// The character's Unicode name with an article, such as `a no-break space`.
+    ///
+    /// It is `nil` for an ASCII character, or for a character without a name.
     package var inWords: String? {
         guard !isASCII, let name = properties.name?.lowercased() else { return nil }
         return ("aeiou".contains { $0 == name.first } ? "an " : "a ") + name

@@ -1,17 +1,20 @@
 internal import CRaftBytes
 
-/// A text that grows at its end, for code that knows its own syntax.
+/// A fast, append-only buffer for UTF-8 text.
+///
+/// It escapes nothing, so the caller is responsible for the syntax.
 package struct RawText: Sendable {
-    /// The text so far, and then spare room.
+    /// The storage, in which the first `count` bytes are the text and the rest is spare capacity.
     private var buffer: [UInt8]
     private var count = 0
 
-    /// Room for most datagrams, and small enough for the allocator's quickest path.
+    /// The initial size of the buffer in bytes, which holds most datagrams but is small enough for
+    /// the allocator's fast path.
     private static let usualBytes = 984
 
     package init() { buffer = Self.room(for: Self.usualBytes) }
 
-    /// Returns the text without copying it.
+    /// Returns the bytes of the text without copying them.
     package consuming func finish() -> [UInt8] {
         buffer.removeSubrange(count...)
         return buffer
@@ -32,11 +35,14 @@ package struct RawText: Sendable {
         var number = number
         var digits = 1
         var limit = UInt64(10)
-        while digits < 20, number >= limit { (digits, limit) = (digits + 1, limit &* 10) }
+        while digits < 20, number >= limit {
+            digits += 1
+            limit &*= 10
+        }
         unsafe extend(by: digits) { room in
-            for place in room.indices.reversed() {
+            for index in room.indices.reversed() {
                 let rest = number / 10
-                unsafe room[place] = UInt8(truncatingIfNeeded: 48 &+ number &- rest &* 10)
+                unsafe room[index] = UInt8(truncatingIfNeeded: 48 &+ number &- rest &* 10)
                 number = rest
             }
         }
@@ -56,7 +62,7 @@ package struct RawText: Sendable {
         }
     }
 
-    /// Makes the text longer; `fill` must write all of the new bytes.
+    /// Grows the text by `length` bytes, all of which `fill` must write.
     @inline(__always)
     private mutating func extend(by length: Int, fill: (UnsafeMutableBufferPointer<UInt8>) -> Void)
     {
@@ -77,23 +83,23 @@ package struct RawText: Sendable {
 }
 
 extension Span<UInt8> {
-    /// Whether these bytes stand at this place.
-    package func has(_ bytes: Span<UInt8>, at place: Int) -> Bool {
-        unsafe bytes.withUnsafeBufferPointer { unsafe has($0, at: place) }
+    /// Returns whether the given bytes appear at the given offset.
+    package func has(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
+        unsafe bytes.withUnsafeBufferPointer { unsafe has($0, at: offset) }
     }
 
-    package func has(_ word: StaticString, at place: Int) -> Bool {
-        word.withUTF8Buffer { unsafe has($0, at: place) }
+    package func has(_ word: StaticString, at offset: Int) -> Bool {
+        word.withUTF8Buffer { unsafe has($0, at: offset) }
     }
 
     @inline(__always)
-    func has(_ bytes: UnsafeBufferPointer<UInt8>, at place: Int) -> Bool {
-        guard place >= 0, bytes.count <= count - place else { return false }
+    func has(_ bytes: UnsafeBufferPointer<UInt8>, at offset: Int) -> Bool {
+        guard offset >= 0, bytes.count <= count - offset else { return false }
         guard let other = bytes.baseAddress, !bytes.isEmpty else { return true }
-        return unsafe self[place] == other.pointee
+        return unsafe self[offset] == other.pointee
             && withUnsafeBufferPointer { own in
                 unsafe own.baseAddress.map {
-                    unsafe cbytes_are_equal($0 + place, other, bytes.count)
+                    unsafe cbytes_are_equal($0 + offset, other, bytes.count)
                 }
                     ?? false
             }

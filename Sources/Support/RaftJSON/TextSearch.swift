@@ -1,10 +1,12 @@
-// The standard library's searches for a text would link a megabyte of regular expressions into each
-// program.
+// These replace the standard library's substring searches, which would link a megabyte of regular
+// expression code into each program.
 extension StringProtocol {
-    /// The texts before, between and after the occurrences of a separator, the empty ones included.
+    /// Splits the text at every occurrence of a separator, and keeps the empty parts.
     package func parts(around separator: String) -> [SubSequence] {
         precondition(!separator.isEmpty, "a separator has a character")
-        var (parts, start, rest) = ([SubSequence](), startIndex, self[...])
+        var parts: [SubSequence] = []
+        var start = startIndex
+        var rest = self[...]
         while !rest.isEmpty {
             guard rest.starts(with: separator) else {
                 rest = rest.dropFirst()
@@ -19,7 +21,8 @@ extension StringProtocol {
 
     package func contains(text: String) -> Bool { parts(around: text).count > 1 }
 
-    /// Replaces every occurrence of the text's bytes, which makes it safe for escaping.
+    /// Replaces every occurrence of a text, comparing bytes so that the result is safe to use for
+    /// escaping.
     ///
     /// A search by `Character` would miss an apostrophe that is followed by a combining accent,
     /// because Swift counts the two as one character. A shell still sees the apostrophe.
