@@ -20,13 +20,13 @@ USES_VECTORS static size_t add(const uint8_t *bytes, size_t count, uint32_t *rem
 __attribute__((target("sse4.2,sha"))) static size_t compress(
     const uint8_t *bytes, size_t count, uint32_t *state, const uint32_t *constants) {
     const __m128i big_endian = _mm_setr_epi8(3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12);
-    // The instructions keep the working variables a to h in two registers, in this order.
+    // The SHA instructions keep the working variables a to h in two registers, in this order.
     __m128i abef = _mm_set_epi32(state[0], state[1], state[4], state[5]);
     __m128i cdgh = _mm_set_epi32(state[2], state[3], state[6], state[7]);
     size_t done = 0;
     for (; done + 64 <= count; done += 64) {
         const __m128i abef_before = abef, cdgh_before = cdgh;
-        // The last sixteen words of the message schedule.
+        // The most recent sixteen words of the message schedule.
         __m128i words[4];
 #pragma unroll
         for (int step = 0; step < 16; step++) {

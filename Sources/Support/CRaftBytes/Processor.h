@@ -1,4 +1,4 @@
-/// Which instructions the processor has.
+/// Detects which instruction set extensions the processor supports.
 #pragma once
 
 #if defined(__x86_64__)
@@ -8,7 +8,10 @@
 
 enum feature { has_been_asked = 1, has_sse42 = 2, has_sha = 4, has_avx2 = 8 };
 
-/// Asks the processor only once, because a virtual machine takes many microseconds to answer.
+/// Returns whether the processor has a feature.
+///
+/// The result of CPUID is cached, because that instruction takes many microseconds in a virtual
+/// machine.
 static inline bool processor(enum feature feature) {
     static atomic_int known;
     int features = atomic_load_explicit(&known, memory_order_relaxed);
@@ -17,7 +20,7 @@ static inline bool processor(enum feature feature) {
         features = has_been_asked;
         if (__get_cpuid(1, &a, &b, &c, &d) && (c & needed) == needed) {
             features |= has_sse42;
-            // The system must save the wide registers too.
+            // AVX2 is usable only if the kernel saves the 256-bit registers on a context switch.
             unsigned saved = 0;
             if (c & bit_OSXSAVE) __asm__("xgetbv" : "=a"(saved), "=d"(d) : "c"(0));
             if (!__get_cpuid_count(7, 0, &a, &b, &c, &d)) b = 0;

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-// A comparison of two vectors yields all ones in each lane where it holds.
+// Comparing two vectors sets all bits in each lane for which the comparison is true.
 typedef uint8_t bytes16 __attribute__((vector_size(16)));
 typedef uint32_t words4 __attribute__((vector_size(16)));
 typedef uint64_t halves2 __attribute__((vector_size(16)));
@@ -20,7 +20,8 @@ USES_VECTORS static size_t encode(const uint8_t *bytes, size_t count, uint8_t *t
             (words4)__builtin_shufflevector(in, in, 2, 1, 0, 0, 5, 4, 3, 3, 8, 7, 6, 6, 11, 10, 9, 9);
         bytes16 values = (bytes16)((groups >> 18 & 0x3F) | (groups >> 4 & 0x3F00) |
                                    (groups << 10 & 0x3F0000) | (groups << 24 & 0x3F000000));
-        // Each range of the alphabet adds its distance from the range before it.
+        // The alphabet consists of five ranges of ASCII. A value beyond the end of a range is
+        // shifted by the gap between that range and the next.
         bytes16 out = values + 'A' + WHERE(values > 25, 'a' - 'Z' - 1) +
                       WHERE(values > 51, '0' - 'z' - 1) + WHERE(values > 61, '+' - '9' - 1) +
                       WHERE(values > 62, '/' - '+' - 1);
@@ -64,8 +65,8 @@ USES_VECTORS static size_t skip(const uint8_t *text, size_t count) {
 #if defined(__x86_64__)
 #include <immintrin.h>
 
-// Twice as wide, and with tables for half-bytes (Muła and Lemire, "Faster Base64 Encoding and
-// Decoding Using AVX2 Instructions", 2018).
+// The AVX2 versions process twice as many bytes at once, and use lookup tables that are indexed by
+// nibbles (Muła and Lemire, "Faster Base64 Encoding and Decoding Using AVX2 Instructions", 2018).
 #define TABLE(...) _mm256_setr_epi8(__VA_ARGS__, __VA_ARGS__)
 
 __attribute__((target("avx2"))) static size_t encode_wide(
@@ -78,7 +79,8 @@ __attribute__((target("avx2"))) static size_t encode_wide(
         const __m256i values =
             _mm256_mulhi_epu16(in & _mm256_set1_epi32(0x0FC0FC00), _mm256_set1_epi32(0x04000040)) |
             _mm256_mullo_epi16(in & _mm256_set1_epi32(0x003F03F0), _mm256_set1_epi32(0x01000010));
-        // 0 for a capital, 1 for a small letter, and from 2 on for the rest.
+        // The table index is 0 for an uppercase letter, 1 for a lowercase letter, and 2 or more for
+        // the other characters.
         const __m256i range = _mm256_sub_epi8(
             _mm256_subs_epu8(values, _mm256_set1_epi8(51)),
             _mm256_cmpgt_epi8(values, _mm256_set1_epi8(25)));
@@ -96,13 +98,14 @@ __attribute__((target("avx2"))) static size_t decode_wide(
     for (; done + 32 <= count; done += 32, bytes += 24) {
         const __m256i in = _mm256_loadu_si256((const __m256i_u *)(text + done));
         const __m256i high = _mm256_srli_epi32(in, 4) & _mm256_set1_epi8(15);
-        // Each high half has a bit, and each low half the bits of those that it must not follow.
+        // Each high nibble maps to one bit. Each low nibble maps to the bits of those high nibbles
+        // with which it forms an invalid character.
         const __m256i row =
             _mm256_shuffle_epi8(TABLE(16, 16, 1, 2, 4, 8, 4, 8, 16, 16, 16, 16, 16, 16, 16, 16), high);
-        const __m256i barred = _mm256_shuffle_epi8(
+        const __m256i forbidden = _mm256_shuffle_epi8(
             TABLE(21, 17, 17, 17, 17, 17, 17, 17, 17, 17, 19, 26, 27, 27, 27, 26),
             in & _mm256_set1_epi8(15));
-        if (!_mm256_testz_si256(row, barred)) break;
+        if (!_mm256_testz_si256(row, forbidden)) break;
         const __m256i shifts = _mm256_shuffle_epi8(
             TABLE(0, 63 - '/', 62 - '+', 52 - '0', -'A', -'A', 26 - 'a', 26 - 'a', 0, 0, 0, 0, 0, 0, 0, 0),
             _mm256_add_epi8(high, _mm256_cmpeq_epi8(in, _mm256_set1_epi8('/'))));

@@ -35,9 +35,10 @@ char *const *csystem_environment(void) { return environ; }
 static char *const *arguments;
 
 #ifdef __GLIBC__
-/// The GNU C library passes the arguments of `main` to every constructor. Other libraries do not:
-/// then `csystem_arguments` returns null.
-__attribute__((constructor)) static void note_arguments(int count, char *const *values) {
+/// Saves the arguments of `main`, which glibc passes to every constructor.
+///
+/// Other C libraries do not pass them, and `csystem_arguments` then returns null.
+__attribute__((constructor)) static void save_arguments(int count, char *const *values) {
     if (count > 0) arguments = values;
 }
 #endif
@@ -79,12 +80,12 @@ int csystem_look_at_process(int process, struct csystem_process *found) {
     close(file);
     if (count <= 0) return -1;
     text[count] = 0;
-    // The program's name may contain parentheses; the last one ends it.
+    // The program's name is in parentheses but may itself contain some, so search for the last one.
     const char *end = strrchr(text, ')');
     return end && sscanf(end + 1, " %c %d", &found->state, &found->parent) == 2 ? 0 : -1;
 }
 
-/// Notes how a child ended.
+/// Copies a child's exit status or fatal signal from the result of `waitid`.
 static void describe(const siginfo_t *information, struct csystem_exit *exit) {
     exit->by_signal = information->si_code != CLD_EXITED;
     exit->value = information->si_status;

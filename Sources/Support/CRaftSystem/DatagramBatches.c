@@ -7,10 +7,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-/// The limits of one message with segments, and the most messages of one call.
+/// The maximum number of segments and of bytes in one message, and the maximum number of messages
+/// in one `sendmmsg` call.
 enum { most_segments = 64, most_bytes = 65000, most_sent = 64 };
 
-/// Room for a control message with one number.
+/// A buffer for a control message that holds one integer.
 struct control {
     _Alignas(struct cmsghdr) char bytes[CMSG_SPACE(sizeof(int))];
 };
@@ -21,7 +22,9 @@ bool csystem_has_segments(int descriptor) {
     return getsockopt(descriptor, IPPROTO_UDP, UDP_SEGMENT, &size, &length) == 0;
 }
 
-/// How many of these datagrams fit into one message: all but the last have the same length.
+/// Returns how many of the next datagrams can be sent as segments of one message.
+///
+/// All segments except the last must have the same length.
 static size_t count_segments(const size_t *lengths, size_t count) {
     size_t taken = 1;
     while (taken < count && taken < most_segments && (taken + 1) * lengths[0] <= most_bytes &&
@@ -71,7 +74,8 @@ size_t csystem_send_many(
         }
         int accepted = sendmmsg(descriptor, messages, filled, 0);
         if (accepted <= 0) {
-            // A route refuses segments if its packets are too short, or if it has no checksums.
+            // A route rejects segmented messages if its MTU is too small or if it has no checksum
+            // support. In that case, try again with plain datagrams.
             if (segments[0] == 1 || (errno != EIO && errno != EINVAL && errno != EMSGSIZE)) break;
             has_segments = false;
         }

@@ -11,7 +11,7 @@ int csystem_tell_destinations(int descriptor, bool is_ipv6) {
                    : setsockopt(descriptor, IPPROTO_IP, IP_PKTINFO, &on, sizeof on);
 }
 
-/// Finds the address of this machine that a datagram was sent to, if the system tells it.
+/// Extracts the local address that a datagram was sent to, if the kernel has reported it.
 static void read_destination(struct msghdr *message, struct sockaddr_storage *destination) {
     for (struct cmsghdr *part = CMSG_FIRSTHDR(message); part; part = CMSG_NXTHDR(message, part)) {
         if (part->cmsg_level == IPPROTO_IP && part->cmsg_type == IP_PKTINFO) {
@@ -51,7 +51,7 @@ int64_t csystem_receive(
     return length;
 }
 
-/// Adds a control message to a message that has room for it.
+/// Adds a control message to a message whose control buffer is large enough.
 static void attach(struct msghdr *message, int level, int type, const void *data, size_t length) {
     struct cmsghdr *part = CMSG_FIRSTHDR(message);
     part->cmsg_level = level;

@@ -9,13 +9,13 @@
 
 int csystem_queue_errors(int descriptor, bool is_ipv6) {
     int on = 1;
-    // An IPv6 socket may also send to IPv4 destinations; their errors need this option.
+    // An IPv6 socket needs the IPv4 option too, because it may also send to IPv4 destinations.
     if (setsockopt(descriptor, IPPROTO_IP, IP_RECVERR, &on, sizeof on) == -1) return -1;
     if (!is_ipv6) return 0;
     return setsockopt(descriptor, IPPROTO_IPV6, IPV6_RECVERR, &on, sizeof on);
 }
 
-/// The error in an entry of the error queue; null if there is none.
+/// Returns the error in an entry of the error queue, or null if the entry has none.
 static const struct sock_extended_err *find_error(struct msghdr *message) {
     for (struct cmsghdr *part = CMSG_FIRSTHDR(message); part; part = CMSG_NXTHDR(message, part)) {
         bool ipv4 = part->cmsg_level == IPPROTO_IP && part->cmsg_type == IP_RECVERR;
@@ -32,8 +32,7 @@ static bool is_network_error(uint8_t origin) {
 
 int csystem_next_delivery_failure(
     int descriptor, void *destination, struct csystem_delivery_failure *failure) {
-    // The payload of the entry is the datagram itself, which is not needed: there is no room for
-    // it.
+    // The entry's payload is the original datagram. It is not needed, so no buffer is provided.
     _Alignas(struct cmsghdr) char control[512];
     struct msghdr message = {
         .msg_name = destination,

@@ -16,7 +16,7 @@ int csystem_look_at_file(int descriptor, const char *path, struct csystem_file *
             part.stx_nlink};
         return 0;
     }
-    // The system call filter of an old container may not know the call.
+    // Fall back to `fstatat`, because the seccomp filter of an old container may not allow `statx`.
     if (errno != EPERM && errno != ENOSYS) return -1;
     struct stat whole;
     if (fstatat(base, path ? path : "", &whole, flags) == -1) return -1;

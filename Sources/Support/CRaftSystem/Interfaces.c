@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/// Binds a socket and returns it; if that fails, closes it and returns −1.
+/// Binds a socket and returns it, or closes the socket and returns −1 if binding fails.
 static int bound(int descriptor, const void *address, socklen_t length) {
     if (descriptor == -1 || bind(descriptor, address, length) == 0) return descriptor;
     int reason = errno;
@@ -37,7 +37,7 @@ int csystem_frame_socket(int interface, uint16_t protocol) {
 
 int csystem_send_frame(int descriptor, int interface, const uint8_t *frame, size_t length) {
     struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_ifindex = interface};
-    // The protocol follows the two addresses of the frame.
+    // In an Ethernet header, the protocol comes after the two 6-byte MAC addresses.
     memcpy(&address.sll_protocol, frame + 12, sizeof address.sll_protocol);
     return (int)sendto(descriptor, frame, length, 0, (struct sockaddr *)&address, sizeof address);
 }

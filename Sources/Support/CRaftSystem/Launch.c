@@ -1,5 +1,6 @@
-// Between fork and exec, the child of a process with threads may only do what a signal handler may
-// do: no allocation, no lock, and so no Swift. That is why this is C.
+// This code is written in C because of what may happen between fork and exec. The child of a
+// multithreaded process may do only what a signal handler may do. It must not allocate memory or
+// take locks, which rules out Swift.
 #define _GNU_SOURCE
 #include "CRaftSystem.h"
 
@@ -20,15 +21,17 @@
 
 enum { inherited_number = 3, first_free_number = 16, last_number_closed_by_hand = 1023 };
 
-/// Moves the copy of a descriptor to its place; −1 leaves the place as it is.
+/// Duplicates a descriptor to its final number, or does nothing if the descriptor is −1.
 static int place(int copy, int number) { return copy < 0 ? 0 : dup2(copy, number); }
 
-/// Copies a descriptor beyond the numbers that are about to be overwritten; −1 stays −1.
+/// Duplicates a descriptor to a number above those that are about to be overwritten.
+///
+/// A descriptor of −1 is returned unchanged.
 static int copy_away(int descriptor) {
     return descriptor < 0 ? -1 : fcntl(descriptor, F_DUPFD_CLOEXEC, first_free_number);
 }
 
-/// Puts the inherited descriptors in their places, from 3 on.
+/// Gives the inherited descriptors their final numbers, starting at 3.
 static int arrange_inherited(const struct csystem_launch *launch) {
     int copies[csystem_most_inherited];
     for (int i = 0; i < launch->inherited_count; i++)
@@ -38,10 +41,11 @@ static int arrange_inherited(const struct csystem_launch *launch) {
     return 0;
 }
 
-/// Hides all other descriptors from the program, even those that were opened without `O_CLOEXEC`.
+/// Marks all descriptors from `first` upward as close-on-exec, including those that were opened
+/// without `O_CLOEXEC`.
 static void close_on_exec(unsigned first) {
     if (syscall(SYS_close_range, first, ~0U, CLOSE_RANGE_CLOEXEC) == 0) return;
-    // Kernels before 5.11 do not support this.
+    // Kernels before 5.11 lack `CLOSE_RANGE_CLOEXEC`, so mark the descriptors one by one.
     for (unsigned number = first; number <= last_number_closed_by_hand; number++)
         fcntl((int)number, F_SETFD, FD_CLOEXEC);
 }
@@ -68,7 +72,10 @@ static void reset_signals(void) {
     pthread_sigmask(SIG_SETMASK, &none, NULL);
 }
 
-/// The ambient set follows the others.
+/// Drops the capabilities `CAP_NET_ADMIN` and `CAP_NET_RAW`.
+///
+/// The kernel removes them from the ambient set too, because they leave the permitted and
+/// inheritable sets.
 static int drop_network_rights(void) {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3];
@@ -80,18 +87,19 @@ static int drop_network_rights(void) {
     return (int)syscall(SYS_capset, &header, sets);
 }
 
-/// Whether `exec` gives this process all rights of root anyway.
+/// Returns whether `exec` would give this process all of root's capabilities back anyway.
 static bool regains_rights(void) {
     return geteuid() == 0 && prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0) == 0;
 }
 
 static void run(const struct csystem_launch *launch, pid_t parent) {
     if (setpgid(0, 0) == -1) return;
-    // An `exec` that gains rights would cancel the signal at the parent's death.
+    // Keep the capabilities if `exec` would restore them, because an `exec` that gains capabilities
+    // clears the parent-death signal.
     if (launch->drops_network_rights && !regains_rights() && drop_network_rights() == -1) return;
     if (launch->dies_with_parent) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == -1) return;
-        // If the parent died before the line above, the signal never comes.
+        // If the parent died before the call to `prctl`, the signal will never arrive.
         if (getppid() != parent) _exit(127);
     }
     if (launch->adopts_orphans && prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == -1) return;
@@ -110,7 +118,8 @@ _Noreturn static void become(const struct csystem_launch *launch, pid_t parent, 
     _exit(127);
 }
 
-/// Waits until the child runs its program (the pipe closes) or says why it cannot.
+/// Waits until the child has called `exec`, which closes the pipe, or has written an error number
+/// to the pipe.
 static pid_t confirm(pid_t child, int reports) {
     int number = 0;
     ssize_t count;
@@ -125,7 +134,8 @@ static pid_t confirm(pid_t child, int reports) {
 int csystem_launch(const struct csystem_launch *launch) {
     int reports[2];
     if (pipe2(reports, O_CLOEXEC) == -1) return -1;
-    // A handler of the parent must not run in the child: it would write to the parent's pipe.
+    // Block all signals during the fork. If one of the parent's signal handlers ran in the child,
+    // it would write to the parent's pipe.
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);

@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/// Opens a socket, and fills in the address for this path.
+/// Opens a Unix socket, and fills in the address for the given path.
 static int open_socket(const char *path, struct sockaddr_un *address) {
     memset(address, 0, sizeof *address);
     address->sun_family = AF_UNIX;
@@ -20,7 +20,7 @@ static int open_socket(const char *path, struct sockaddr_un *address) {
     return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 }
 
-/// Returns the descriptor if it is ready; otherwise closes it and returns −1.
+/// Returns the descriptor if its setup succeeded, and otherwise closes it and returns −1.
 static int finish(int descriptor, bool is_ready) {
     if (is_ready) return descriptor;
     int reason = errno;
@@ -33,7 +33,7 @@ int csystem_listen_at(const char *path) {
     struct sockaddr_un address;
     int descriptor = open_socket(path, &address);
     if (descriptor == -1) return -1;
-    // Clients cannot connect before `listen`, so the mode may be changed after `bind`.
+    // It is safe to change the mode after `bind`, because clients cannot connect before `listen`.
     return finish(
         descriptor, bind(descriptor, (struct sockaddr *)&address, sizeof address) == 0
                         && chmod(path, 0666) == 0 && listen(descriptor, SOMAXCONN) == 0);

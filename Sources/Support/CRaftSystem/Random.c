@@ -3,7 +3,7 @@
 #include <sys/random.h>
 
 bool csystem_random(uint64_t *number) {
-    // The kernel gives up to 256 bytes whole, even if a signal comes.
+    // A request for up to 256 bytes is always fulfilled completely, even if a signal arrives.
     static _Thread_local uint64_t pool[32];
     static _Thread_local int left;
     if (left == 0) {
