@@ -9,6 +9,9 @@ package struct Finding: Hashable, Sendable {
     ///
     /// The order of the cases matters. Of two findings with the same severity, the one whose code
     /// comes first is reported first.
+    ///
+    /// In the descriptions of the cases, the client is the program that has collected the peers'
+    /// reports, which is usually `raftctl`.
     package enum Code: String, CaseIterable, Sendable {
         /// The peers have split into two clusters with different cluster ids.
         case twoHistories
@@ -193,7 +196,7 @@ package struct Finding: Hashable, Sendable {
         case singlePeer
     }
 
-    /// How serious a finding is, from the least to the most serious.
+    /// How serious a finding is, with the cases ordered from the least to the most serious.
     package enum Severity: Hashable, Sendable, Comparable, CaseIterable {
         /// Nothing is wrong yet.
         case advice

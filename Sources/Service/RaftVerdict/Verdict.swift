@@ -50,8 +50,9 @@ package struct Verdict: Sendable {
         ]
         detected = parts.flatMap(\.self).worstFirst
         let causes = detected.causes
-        // Advice that holds up a rollout is not shown. For example, a follower in a healthy cluster
-        // often lacks the latest entry, which matters only to a rolling restart.
+        // A finding that is only advice but holds up a rollout is not shown. For example, a
+        // follower in a healthy cluster often lacks the latest entry, which matters only to a
+        // rolling restart.
         findings = causes.filter { $0.severity > .advice || !$0.holdsRollout }
         obstaclesToRollout = causes.filter(\.holdsRollout)
     }

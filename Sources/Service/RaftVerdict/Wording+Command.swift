@@ -26,10 +26,11 @@ extension CommandReport {
         return trouble.map { isPlainReason ? "does not run, because \($0)" : $0 }
     }
 
-    /// A description of a service that has been restarted after repeated failures, and has not yet
-    /// run longer than the failed runs did.
+    /// A phrase for a service that is running again but keeps failing, such as `keeps failing with
+    /// status 1, 3 times in a row`.
     ///
-    /// It is `nil` for any other service.
+    /// The phrase applies until the current run has outlasted the failed runs. The value is `nil`
+    /// otherwise.
     package var keepsFailing: String? {
         guard let failures, state == .starting || state == .running else { return nil }
         let status = lastStatus.map { " with status \($0)" } ?? ""

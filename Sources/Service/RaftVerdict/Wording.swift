@@ -114,8 +114,8 @@ extension Verdict {
             ("the service does not work yet, because its standby on \(names) is warming", "wait")
         case .serviceNotRunning:
             ("the service \(detail) on \(names) at present", "if that lasts, \(log)")
-        // These texts come from the configuration module and already include the next step. `raftd
-        // --check` prints the same texts.
+        // These details come from validating the cluster file, and already include the next step.
+        // `raftd --check` prints the same texts.
         case .badFile, .unsignedWithoutKeys, .evenNumber: (detail, "")
         case .reloadRefused:
             (

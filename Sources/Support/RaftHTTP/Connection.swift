@@ -8,7 +8,7 @@ internal import Raft
 struct Connection: Sendable {
     /// What the connection is currently doing.
     ///
-    /// The dates record when the phase began.
+    /// Each `from` value is the time at which the phase began.
     enum Phase: Hashable, Sendable {
         /// The connection is waiting for a request, or for the rest of one.
         case reading

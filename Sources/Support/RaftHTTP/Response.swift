@@ -26,7 +26,7 @@ package struct Response: Hashable, Sendable {
         case events = "text/event-stream"
     }
 
-    /// The content security policy for every response other than a web page, which allows nothing.
+    /// A content security policy that allows nothing, for every response other than a web page.
     package static let strictPolicy = "default-src 'none'; frame-ancestors 'none'"
 
     package init(

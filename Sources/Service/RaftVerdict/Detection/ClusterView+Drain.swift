@@ -2,8 +2,8 @@ package import Raft
 package import RaftClient
 package import RaftWire
 
-// Decides whether it is safe to stop the machine of some drained peers. A drained peer has been
-// told by the operator to give up the leadership and not to seek it again.
+// Decides whether it is safe to stop the machine of some drained peers. The operator drains a peer
+// to make it give up the leadership and not seek it again.
 extension ClusterView {
     /// Explains why the cluster cannot do without the given peers, or returns `nil` if it can.
     ///

@@ -5,10 +5,10 @@ package import RaftWire
 // Checks that there is one cluster with one leader, and that its members are the peers listed in
 // the cluster file.
 extension ClusterView {
-    /// A finding that explains why there is no agreed leader, or that says that the leader does not
-    /// hold its lease.
+    /// A finding that explains why no peer holds the leader lease.
     ///
-    /// The list is empty if a leader holds the lease.
+    /// Either there is no agreed leader, or the leader lacks its lease. The list is empty if the
+    /// leader holds the lease.
     var electionFindings: [Finding] {
         if let leader = leaderReport {
             return leader.holdsLease ? [] : [Finding(.noLease, [leader.id])]

@@ -43,7 +43,8 @@ extension ClusterView {
         reports.compactMap(\.store).max { $0.revision < $1.revision }
     }
 
-    /// The findings about a key-value store that cannot save writes or is running out of space.
+    /// The findings about the key-value store, which may be unable to save writes or running out of
+    /// space.
     var storeFindings: [Finding] {
         let working = reports.count { $0.takesWrites && $0.diskFault != .damaged }
         let stalled = working < min(quorum, reports.count) ? [Finding(.storeStalled)] : []

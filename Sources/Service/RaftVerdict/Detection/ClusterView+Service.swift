@@ -66,8 +66,7 @@ extension ClusterView {
         return commands.first.map { $0.unit?.printable ?? cluster }
     }
 
-    /// The followers that could be elected and that show no sign of being unable to run the
-    /// service.
+    /// The electable followers that appear able to take over the service.
     var serviceSuccessors: [StateReport] {
         let failed = failedFollowers.flatMap(\.peers)
         return successors.filter { peer in
@@ -225,8 +224,8 @@ extension StateReport {
 }
 
 extension CommandReport {
-    /// How long after a failure of the service a follower is considered unable to take the service
-    /// over.
+    /// The period after a failure of the service during which a follower is assumed unable to take
+    /// the service over.
     package static let distrust = Duration.seconds(10)
 
     /// The state of a standby that is still waiting to take over, which is either `warming` or
