@@ -9,7 +9,7 @@ struct OutputTests {
     private func step(_ scenario: Scenario, _ event: Event) -> Output {
         var scenario = scenario
         var node = scenario.node
-        return node.handle(event, at: scenario.now, using: &scenario.chance)
+        return node.handle(event, at: scenario.now, using: &scenario.generator)
     }
 
     private func grant() -> Output {

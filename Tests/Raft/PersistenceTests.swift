@@ -171,13 +171,14 @@ struct PersistenceTests {
         "with crashes and flushes of up to 400 ms, no term has two leaders and commits survive",
         .long, arguments: UInt64(1)...20)
     func slowDisks(_ seed: UInt64) throws {
-        var chance = SplitMix64(seed: seed)
+        var generator = SplitMix64(seed: seed)
         var cluster = Cluster(seed.isMultiple(of: 2) ? 3 : 5, seed: seed)
         cluster.flush = .zero ... .milliseconds(400)
         for round in 0..<200 {
-            cluster.run(for: chance.draw(from: Duration.milliseconds(1) ... .milliseconds(300)))
-            let id = cluster.membership.members[Int(chance.next() % UInt64(cluster.machines.count))]
-            switch (chance.next() % 4, cluster[id].node) {
+            cluster.run(for: generator.draw(from: Duration.milliseconds(1) ... .milliseconds(300)))
+            let id = cluster.membership.members[
+                Int(generator.next() % UInt64(cluster.machines.count))]
+            switch (generator.next() % 4, cluster[id].node) {
             case (0, .some): cluster.kill(id)
             case (_, nil): cluster.start(id)
             default: cluster.handle(.proposed(command: [UInt8(round)]), at: cluster.leader ?? id)

@@ -165,7 +165,7 @@ struct SuccessorGenerator {
 
     /// Returns the state of a peer that has just started from the given disk.
     private func start(_ id: NodeID, _ disk: Disk, incarnation: Int) -> PeerState {
-        var chance = Explorer.ConstantChance()
+        var generator = Explorer.ConstantGenerator()
         let now = TimeAbstraction.now
         let node =
             disk.record == nil
@@ -174,7 +174,7 @@ struct SuccessorGenerator {
                 id, disk: Explorer.Replacement.disk(of: id, incarnation: incarnation),
                 file: membership, record: disk.record, timing: timing, limits: Limits.replication,
                 restoring: disk.state, log: disk.log, snapshot: disk.snapshot, at: now,
-                using: &chance)
+                using: &generator)
         return PeerState(node: timeAbstraction.undated(node), disk: disk, incarnation: incarnation)
     }
 

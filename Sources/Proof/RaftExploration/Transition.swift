@@ -13,16 +13,16 @@ extension Explorer {
             @Sendable (NodeID, Membership, Timing, DurableState, Log, Snapshot?, Instant) ->
                 RaftNode = {
                     id, membership, timing, saved, log, snapshot, now in
-                    var chance = ConstantChance()
+                    var generator = ConstantGenerator()
                     return RaftNode(
                         id, in: membership, timing: timing, limits: Limits.replication,
-                        restoring: saved, log: log, snapshot: snapshot, at: now, using: &chance)
+                        restoring: saved, log: log, snapshot: snapshot, at: now, using: &generator)
                 }
 
         /// Processes one event, as `RaftNode.handle` does.
         var handle: @Sendable (inout RaftNode, Event, Instant) -> Output = { node, event, now in
-            var chance = ConstantChance()
-            return node.handle(event, at: now, using: &chance)
+            var generator = ConstantGenerator()
+            return node.handle(event, at: now, using: &generator)
         }
 
         /// Processes a message that carries its sender's membership header, as `RaftNode.receive`
@@ -30,16 +30,16 @@ extension Explorer {
         var receive:
             @Sendable (inout RaftNode, Message, NodeID, Standing, UInt64, Instant) -> Output = {
                 node, message, peer, standing, sequence, now in
-                var chance = ConstantChance()
+                var generator = ConstantGenerator()
                 return node.receive(
-                    message, from: peer, standing, sequence: sequence, at: now, using: &chance)
+                    message, from: peer, standing, sequence: sequence, at: now, using: &generator)
             }
 
         /// Processes a request that concerns the membership, as `RaftNode.reconfigure` does.
         var reconfigure: @Sendable (inout RaftNode, Reconfiguration, Instant) -> Output = {
             node, request, now in
-            var chance = ConstantChance()
-            return node.reconfigure(request, at: now, using: &chance)
+            var generator = ConstantGenerator()
+            return node.reconfigure(request, at: now, using: &generator)
         }
 
         /// The unmodified algorithm that `raftd` runs.
@@ -53,7 +53,7 @@ extension Explorer {
     ///
     /// The node's random choices, such as the length of a timeout, do not matter here because the
     /// explorer erases all times.
-    struct ConstantChance: RandomNumberGenerator {
+    struct ConstantGenerator: RandomNumberGenerator {
         func next() -> UInt64 { 1 }
     }
 }

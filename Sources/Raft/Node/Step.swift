@@ -26,12 +26,12 @@ struct Step {
 
     private let incarnation: Incarnation
     private let oldestRequest: Instant
-    private var chance: SplitMix64
+    private var generator: SplitMix64
 
     init(at now: Instant, in incarnation: Incarnation, _ timing: Timing, _ generator: SplitMix64) {
         self.now = now
         self.incarnation = incarnation
-        self.chance = generator
+        self.generator = generator
         oldestRequest = now - timing.answerLimit
     }
 
@@ -82,5 +82,7 @@ struct Step {
     }
 
     /// Returns a uniformly distributed random duration from `range`, in whole microseconds.
-    mutating func draw(from range: ClosedRange<Duration>) -> Duration { chance.draw(from: range) }
+    mutating func draw(from range: ClosedRange<Duration>) -> Duration {
+        generator.draw(from: range)
+    }
 }

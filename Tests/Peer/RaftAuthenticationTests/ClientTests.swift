@@ -6,8 +6,8 @@ import Raft
 @Suite("Clients")
 struct ClientTests {
     private func client(_ seed: UInt64 = 77, keys: KeyRing = KeyRing(of: 0)) -> ClientSession {
-        var chance = SplitMix64(seed: seed)
-        return ClientSession(with: 2, cluster: "demo", ring: keys, using: &chance)
+        var generator = SplitMix64(seed: seed)
+        return ClientSession(with: 2, cluster: "demo", ring: keys, using: &generator)
     }
 
     private func asker(_ verdict: QueryVerdict) throws -> Asker {

@@ -58,9 +58,9 @@ struct HMACTests {
 
     @Test("keys of 64 bytes are taken as they are, longer ones are hashed first (RFC 2104 §2)")
     func keyLengths() {
-        var chance = SplitMix64(seed: 1)
-        let key = chance.bytes(65)
-        let message = chance.bytes(10)
+        var generator = SplitMix64(seed: 1)
+        let key = generator.bytes(65)
+        let message = generator.bytes(10)
         #expect(
             HMAC(key: key).code(of: message)
                 == HMAC(key: SHA256.digest(of: key).bytes).code(of: message))

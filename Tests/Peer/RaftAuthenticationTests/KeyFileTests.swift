@@ -98,17 +98,17 @@ struct KeyFileTests {
 
     @Test("any content yields keys or an error, and errors never quote the content")
     func anything() {
-        var chance = SplitMix64(seed: 1)
+        var generator = SplitMix64(seed: 1)
         let alphabet = Array("0123456789abcdefABCDEF#\n\r \tgZ".utf8) + [0, 0x80, 0xff]
         for _ in 0..<2_000 {
             var text: [UInt8] = []
-            for _ in 0..<Int.random(in: 0...6, using: &chance) {
-                let length = [0, 3, 63, 64, 65].randomElement(using: &chance) ?? 0
-                let isKey = Bool.random(using: &chance)
+            for _ in 0..<Int.random(in: 0...6, using: &generator) {
+                let length = [0, 3, 63, 64, 65].randomElement(using: &generator) ?? 0
+                let isKey = Bool.random(using: &generator)
                 text += (0..<length).map { _ in
                     isKey
-                        ? alphabet[Int.random(in: 0..<22, using: &chance)]
-                        : alphabet.randomElement(using: &chance) ?? 0
+                        ? alphabet[Int.random(in: 0..<22, using: &generator)]
+                        : alphabet.randomElement(using: &generator) ?? 0
                 }
                 text.append(UInt8(ascii: "\n"))
             }

@@ -8,14 +8,14 @@ struct ReplayWindowTests {
     @Test("each counter within the window is accepted once, in any order")
     func model() {
         for seed in UInt64(0)..<20 {
-            var chance = SplitMix64(seed: seed)
+            var generator = SplitMix64(seed: seed)
             var window = ReplayWindow()
             var taken: Set<UInt64> = []
             for _ in 0..<500 {
                 let highest = taken.max() ?? 0
                 let lowest = highest > 400 ? highest - 400 : 0
-                let far = UInt64.random(in: 0..<10, using: &chance) == 0 ? UInt64(600) : 10
-                let counter = UInt64.random(in: lowest...(highest + far), using: &chance)
+                let far = UInt64.random(in: 0..<10, using: &generator) == 0 ? UInt64(600) : 10
+                let counter = UInt64.random(in: lowest...(highest + far), using: &generator)
                 let isFresh =
                     counter > 0 && !taken.contains(counter)
                     && (counter > highest || highest - counter < 256)

@@ -88,13 +88,13 @@ struct SHA256Tests {
 
     @Test("the digest does not depend on chunking, and copies of a hasher are independent")
     func pieces() {
-        var chance = SplitMix64(seed: 1)
+        var generator = SplitMix64(seed: 1)
         for length in [0, 1, 55, 56, 63, 64, 65, 119, 120, 128, 300] {
-            let message = chance.bytes(length)
+            let message = generator.bytes(length)
             var hash = SHA256()
             var rest = message[...]
             while !rest.isEmpty {
-                let piece = Array(rest.prefix(Int.random(in: 0...70, using: &chance)))
+                let piece = Array(rest.prefix(Int.random(in: 0...70, using: &generator)))
                 hash.update(piece)
                 rest.removeFirst(piece.count)
             }

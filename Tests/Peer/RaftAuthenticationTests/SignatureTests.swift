@@ -115,13 +115,13 @@ struct SignatureTests {
         #else
             let rounds = 1_000_000
         #endif
-        var chance = SplitMix64(seed: 3)
+        var generator = SplitMix64(seed: 3)
         let sources = [signed(datagram(1)), signed(question(2)), signed(datagram(3)), datagram(4)]
         // White space may follow, and is not signed.
         let whiteSpace: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D]
         let genuine = Set(sources.map { $0.prefix { !whiteSpace.contains($0) } })
         for _ in 0..<rounds {
-            let bytes = mutated(sources, using: &chance)
+            let bytes = mutated(sources, using: &generator)
             guard let signature = Signature(endOf: bytes), signature.isMade(with: code) else {
                 continue
             }
@@ -129,19 +129,21 @@ struct SignatureTests {
         }
     }
 
-    private func mutated(_ sources: [[UInt8]], using chance: inout SplitMix64) -> [UInt8] {
-        var bytes = sources.randomElement(using: &chance) ?? []
-        for _ in 0..<Int.random(in: 1...3, using: &chance) {
-            let other = sources.randomElement(using: &chance) ?? []
-            let place = Int.random(in: 0...bytes.count, using: &chance)
-            switch Int.random(in: 0..<6, using: &chance) {
+    private func mutated(_ sources: [[UInt8]], using generator: inout SplitMix64) -> [UInt8] {
+        var bytes = sources.randomElement(using: &generator) ?? []
+        for _ in 0..<Int.random(in: 1...3, using: &generator) {
+            let other = sources.randomElement(using: &generator) ?? []
+            let place = Int.random(in: 0...bytes.count, using: &generator)
+            switch Int.random(in: 0..<6, using: &generator) {
             case 0: bytes = Array(bytes[..<place])
             case 1: bytes = Array(bytes[place...])
             case 2: bytes = Array(bytes[..<place]) + other
-            case 3: bytes += other.suffix(Int.random(in: 0...120, using: &chance))
-            case 4: bytes.insert(UInt8.random(in: 0...255, using: &chance), at: place)
+            case 3: bytes += other.suffix(Int.random(in: 0...120, using: &generator))
+            case 4: bytes.insert(UInt8.random(in: 0...255, using: &generator), at: place)
             case _:
-                if place < bytes.count { bytes[place] = UInt8.random(in: 0...255, using: &chance) }
+                if place < bytes.count {
+                    bytes[place] = UInt8.random(in: 0...255, using: &generator)
+                }
             }
         }
         return Array(bytes.prefix(2_000))

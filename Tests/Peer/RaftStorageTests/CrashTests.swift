@@ -31,7 +31,7 @@ struct CrashTests {
         var cuts = 0
         for call in Self.changes(among: Self.calls) {
             for fault in Self.faults(at: call) {
-                let disk = SimulatedDisk(DiskImage(), (call, fault), chance: generator.next())
+                let disk = SimulatedDisk(DiskImage(), (call, fault), generator: generator.next())
                 let outcome = disk.run(script)
                 #expect(outcome.error?.exitStatus == .diskFailed)
                 for image in powerCuts(of: disk.image, limit: 24, &generator) {
@@ -63,7 +63,7 @@ struct CrashTests {
         var found: Set<[UInt8]?> = []
         for call in Self.changes(among: whole.calls) {
             for fault in Self.faults(at: call) {
-                let disk = SimulatedDisk(earlier.image, (call, fault), chance: generator.next())
+                let disk = SimulatedDisk(earlier.image, (call, fault), generator: generator.next())
                 _ = try? incarnation(disk, saving: records)
                 for image in powerCuts(of: disk.image, limit: 8, &generator) {
                     #expect(try SimulatedDisk(image).readBack() == memory)
@@ -108,7 +108,7 @@ struct CrashTests {
         var generator = SplitMix64(seed: 2)
         for call in Self.changes(among: Self.calls) {
             for fault in Self.faults(at: call) {
-                let killed = SimulatedDisk(DiskImage(), (call, fault), chance: generator.next())
+                let killed = SimulatedDisk(DiskImage(), (call, fault), generator: generator.next())
                 let first = killed.run(script)
                 try crashAgain(first, killed.image, &generator)
             }
@@ -125,7 +125,7 @@ struct CrashTests {
         #expect(whole.run([memory.continuation], after: first).error == nil)
         for call in Self.changes(among: whole.calls) {
             let fault = Self.faults(at: call)[Int.random(in: 0..<3, using: &generator)]
-            let disk = SimulatedDisk(image, (call, fault), chance: generator.next())
+            let disk = SimulatedDisk(image, (call, fault), generator: generator.next())
             let second = disk.run([memory.continuation], after: first)
             #expect(second.error?.exitStatus == .diskFailed)
             for image in powerCuts(of: disk.image, limit: 1, &generator) {

@@ -141,7 +141,7 @@ final class InspectionTests {
         let whole = SimulatedDisk()
         var generator = SplitMix64(seed: 1)
         for call in try lose(whole)..<whole.calls.count {
-            let disk = SimulatedDisk(DiskImage(), (call, .stopHalfway), chance: generator.next())
+            let disk = SimulatedDisk(DiskImage(), (call, .stopHalfway), generator: generator.next())
             _ = try lose(disk)
             for cut in powerCuts(of: disk.image, limit: 4, &generator) {
                 guard let memory = try? SimulatedDisk(cut).readBack() else { continue }

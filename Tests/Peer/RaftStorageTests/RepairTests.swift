@@ -100,7 +100,7 @@ struct RepairTests {
         var generator = SplitMix64(seed: 1)
         for call in whole.calls.indices {
             for fault in [SimulatedDisk.Fault.stop, .stopHalfway, .fail(.noSpace)] {
-                let disk = SimulatedDisk(image, (call, fault), chance: generator.next())
+                let disk = SimulatedDisk(image, (call, fault), generator: generator.next())
                 try? repair(disk)
                 for cut in [disk.image] + powerCuts(of: disk.image, limit: 6, &generator) {
                     let next = SimulatedDisk(cut)

@@ -47,7 +47,7 @@ struct ReplacedLogTests {
         var records: Set<[UInt8]?> = []
         for call in whole.calls.indices {
             for fault in [SimulatedDisk.Fault.stop, .stopHalfway, .fail(.noSpace)] {
-                let disk = SimulatedDisk(image, (call, fault), chance: generator.next())
+                let disk = SimulatedDisk(image, (call, fault), generator: generator.next())
                 try? incarnation(disk)
                 // The first image is that of a kill, after which the power fails later.
                 for cut in [disk.image] + powerCuts(of: disk.image, limit: 4, &generator) {

@@ -189,7 +189,7 @@ final class Stage {
 
     private func keepProposing() {
         if isWriting { propose() }
-        after(.milliseconds(1 + cluster.chance.clients.below(200))) { self.keepProposing() }
+        after(.milliseconds(1 + cluster.generators.clients.below(200))) { self.keepProposing() }
     }
 
     /// Proposes a command to every leader.

@@ -91,8 +91,8 @@ struct ExplorerTests {
     @Test("random draws do not affect the result, because durations are abstracted away")
     func blindToChance() {
         let lucky = Explorer.Transition(handle: { node, event, now in
-            var chance = Luck()
-            return node.handle(event, at: now, using: &chance)
+            var generator = Luck()
+            return node.handle(event, at: now, using: &generator)
         })
         let bounds = Explorer.Bounds(peers: 2, terms: 1, crashes: 1)
         #expect(Explorer.explore(bounds, of: lucky) == Explorer.explore(bounds))

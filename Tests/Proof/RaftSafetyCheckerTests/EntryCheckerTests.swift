@@ -13,12 +13,12 @@ struct EntryCheckerTests {
 
     /// A peer with this log, commit index and term.
     private func node(_ log: [LogEntry], committed: UInt64 = 0, term: UInt64 = 9) -> RaftNode {
-        var chance = SplitMix64(seed: 1)
+        var generator = SplitMix64(seed: 1)
         let state = DurableState(term: Term(term), vote: nil, votingRights: .unlimited)
         var node = RaftNode(
             NodeID(0), in: Membership([NodeID(0), NodeID(1)]), timing: Timing(),
             limits: ReplicationLimits(requestBytes: 100, entryBytes: 10), restoring: state,
-            log: Log(log), at: .zero, using: &chance)
+            log: Log(log), at: .zero, using: &generator)
         node.commitIndex = LogIndex(committed)
         return node
     }

@@ -60,10 +60,10 @@ struct LinearizabilityTests {
 
     @Test("the search agrees with brute force on 5,000 small histories")
     func everyOrder() {
-        var chance = SplitMix64(seed: 27)
+        var generator = SplitMix64(seed: 27)
         var contradictions = 0
         for _ in 0..<5_000 {
-            let history = randomHistory(&chance)
+            let history = randomHistory(&generator)
             let isWrong = Linearizability.contradiction(in: history) != nil
             guard isWrong == !hasOrder(history[...], nil) else {
                 Issue.record("\(history)")
@@ -75,8 +75,8 @@ struct LinearizabilityTests {
     }
 
     /// Up to six operations on a few values, so that many histories are borderline.
-    private func randomHistory(_ chance: inout SplitMix64) -> [KeyOperation] {
-        func below(_ limit: UInt64) -> Int64 { Int64(chance.next() % limit) }
+    private func randomHistory(_ generator: inout SplitMix64) -> [KeyOperation] {
+        func below(_ limit: UInt64) -> Int64 { Int64(generator.next() % limit) }
         let values = [nil, "a", "b", "c"]
         return (0..<2 + below(5)).map { _ in
             let start = below(12)

@@ -30,8 +30,8 @@ struct AdversaryTests {
         "the adversary replays, misdirects and mutates, and only exact replays count as genuine")
     func attacks() {
         var adversary = Adversary()
-        var chance = SeededGenerator(seed: 5)
-        let nothing = adversary.attack(addresses, using: &chance)
+        var generator = SeededGenerator(seed: 5)
+        let nothing = adversary.attack(addresses, using: &generator)
         #expect(nothing == nil, "he has heard nothing")
         for flight in heard { adversary.heard.keep(flight) }
         let known = Dictionary(
@@ -40,7 +40,7 @@ struct AdversaryTests {
         var misdirected = 0
         var changed = 0
         for _ in 0..<900 {
-            guard let flight = adversary.attack(addresses, using: &chance) else { continue }
+            guard let flight = adversary.attack(addresses, using: &generator) else { continue }
             let isSame = known[flight.bytes].map { $0 == (flight.sender, flight.receiver) }
             #expect((flight.envelope != nil) == (isSame == true))
             switch isSame {
@@ -58,12 +58,12 @@ struct AdversaryTests {
     @Test("a datagram that went to a former address is genuine if it is forwarded to its addressee")
     func forwarded() {
         var adversary = Adversary()
-        var chance = SeededGenerator(seed: 5)
+        var generator = SeededGenerator(seed: 5)
         var astray = heard[0]
         astray.receiver = 2
         adversary.heard.keep(astray)
         adversary.heard.keep(heard[5])
-        let forwarded = (0..<900).compactMap { _ in adversary.attack(addresses, using: &chance) }
+        let forwarded = (0..<900).compactMap { _ in adversary.attack(addresses, using: &generator) }
             .filter { $0.bytes == astray.bytes && $0.sender == 0 && $0.receiver == 1 }
         #expect(!forwarded.isEmpty)
         #expect(forwarded.allSatisfy { $0.envelope == astray.envelope })

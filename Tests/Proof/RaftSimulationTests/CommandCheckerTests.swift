@@ -8,12 +8,12 @@ import Testing
 
 /// A peer of three that knows of no leader, in this term.
 private func node(term: UInt64) -> RaftNode {
-    var chance = SplitMix64(seed: 1)
+    var generator = SplitMix64(seed: 1)
     return RaftNode(
         NodeID(0), in: Membership((0..<3).map { NodeID($0) }), timing: Timing(),
         limits: Limits.replication,
         restoring: DurableState(term: Term(term), vote: nil, votingRights: .unlimited), log: Log(),
-        at: .zero, using: &chance)
+        at: .zero, using: &generator)
 }
 
 @Suite("The simulator's command checks")

@@ -7,13 +7,14 @@ struct InvariantTests {
     private func node(
         term: UInt64, vote: UInt64?, floor: UInt64 = 0, log: [LogEntry] = []
     ) -> RaftNode {
-        var chance = SplitMix64(seed: 1)
+        var generator = SplitMix64(seed: 1)
         let state = DurableState(
             term: Term(term), vote: vote.map { NodeID($0) },
             votingRights: VotingRights(floor: Term(floor), log: .zero))
         return RaftNode(
             NodeID(0), in: Membership([NodeID(0), NodeID(1), NodeID(2)]), timing: Timing(),
-            limits: Limits.replication, restoring: state, log: Log(log), at: .zero, using: &chance)
+            limits: Limits.replication, restoring: state, log: Log(log), at: .zero,
+            using: &generator)
     }
 
     private func broken(_ node: RaftNode) -> [String] {

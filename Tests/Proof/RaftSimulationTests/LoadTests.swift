@@ -10,18 +10,18 @@ struct LoadTests {
 
     /// A cluster without faults, whose links, disks and processors are as slow as this seed draws.
     private func settings(seed: UInt64) -> Settings {
-        var chance = SeededGenerator(seed: seed)
-        var settings = Settings(peers: chance.pick([2, 3, 3, 5, 7]), seed: seed)
+        var generator = SeededGenerator(seed: seed)
+        var settings = Settings(peers: generator.pick([2, 3, 3, 5, 7]), seed: seed)
         settings.uplink = Uplink(
-            kilobitsPerSecond: chance.pick([1_000, 2_000, 4_000]),
-            longestQueue: chance.pick([40_000, 2_000_000, 2_000_000]))
-        let latency: Int64 = chance.pick([100, 5_000, 30_000])
-        settings.latency = latency...latency + chance.pick([0, 2_000])
-        settings.flush = chance.pick([0, 2_000, 30_000])
-        settings.datagramCost = chance.pick([0, 50])
-        settings.hasKeys = chance.oneIn(3)
-        settings.longestCommand = chance.pick([400, 65_536])
-        settings.stepCost = chance.oneIn(2) ? Self.slowProcessor : nil
+            kilobitsPerSecond: generator.pick([1_000, 2_000, 4_000]),
+            longestQueue: generator.pick([40_000, 2_000_000, 2_000_000]))
+        let latency: Int64 = generator.pick([100, 5_000, 30_000])
+        settings.latency = latency...latency + generator.pick([0, 2_000])
+        settings.flush = generator.pick([0, 2_000, 30_000])
+        settings.datagramCost = generator.pick([0, 50])
+        settings.hasKeys = generator.oneIn(3)
+        settings.longestCommand = generator.pick([400, 65_536])
+        settings.stepCost = generator.oneIn(2) ? Self.slowProcessor : nil
         return settings
     }
 

@@ -26,8 +26,8 @@ struct OldStateTests {
     func oldFiles(peers: Int) {
         for seed in UInt64(0)..<3 {
             var run = settled(peers, seed: seed, isFixed: true)
-            var chance = SeededGenerator(seed: seed)
-            run.proveOldFiles(&chance)
+            var generator = SeededGenerator(seed: seed)
+            run.proveOldFiles(&generator)
             #expect(run.cluster.violations == [])
         }
     }
@@ -38,8 +38,8 @@ struct OldStateTests {
         for index in run.cluster.peers.indices {
             run.cluster.peers[index].disk.memory = ClusterMemory()
         }
-        var chance = SeededGenerator(seed: 1)
-        run.proveOldFiles(&chance)
+        var generator = SeededGenerator(seed: 1)
+        run.proveOldFiles(&generator)
         #expect(
             run.cluster.violations.first?.text
                 == "its election in term 2 begins with 2 pre-votes, its own included")
@@ -51,8 +51,8 @@ struct OldStateTests {
     func rollback(peers: Int, isProbing: Bool) {
         for seed in UInt64(0)..<3 {
             var run = settled(peers, seed: seed, isProbing: isProbing)
-            var chance = SeededGenerator(seed: seed)
-            run.proveRollback(&chance)
+            var generator = SeededGenerator(seed: seed)
+            run.proveRollback(&generator)
             #expect(run.cluster.violations == [])
             #expect(run.cluster.peers.contains { $0.server.peer.isRolledBack })
         }
@@ -64,8 +64,8 @@ struct OldStateTests {
     func rollbackWithKeys(isProbing: Bool) {
         for seed in UInt64(0)..<4 {
             var run = settled(3, seed: seed, isProbing: isProbing, hasKeys: true)
-            var chance = SeededGenerator(seed: seed)
-            run.proveRollback(&chance)
+            var generator = SeededGenerator(seed: seed)
+            run.proveRollback(&generator)
             #expect(run.cluster.violations == [])
             #expect(run.cluster.peers.contains { $0.server.peer.isRolledBack })
         }

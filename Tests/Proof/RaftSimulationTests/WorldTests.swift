@@ -9,7 +9,7 @@ private func network(_ kind: FaultKind? = nil, severed: Int = 0) -> SimulatedNet
     settings.latency = 100...200
     settings.severedShare = severed
     if let kind { settings.mix[kind] = FaultMix.greatestStrength }
-    return SimulatedNetwork(settings, chance: SeededGenerator(seed: 7))
+    return SimulatedNetwork(settings, generator: SeededGenerator(seed: 7))
 }
 
 extension SimulatedNetwork {
@@ -180,8 +180,8 @@ struct MachineTests {
     @Test("events run in time order, and ties run in the order they were scheduled")
     func queue() {
         var queue = EventQueue<Int>()
-        var chance = SeededGenerator(seed: 3)
-        let times = (0..<200).map { _ in chance.below(20) }
+        var generator = SeededGenerator(seed: 3)
+        let times = (0..<200).map { _ in generator.below(20) }
         for (number, time) in times.enumerated() {
             queue.plan(number, at: TrueTime(microseconds: Int64(time)))
         }

@@ -48,7 +48,7 @@ struct Cluster {
     private(set) var requests = 0
 
     private var flights: [Flight] = []
-    private var chance: SplitMix64
+    private var generator: SplitMix64
     private var turns = 0
 
     /// The maximum number of turns per instant; more means that a peer's deadline is stuck.
@@ -74,7 +74,7 @@ struct Cluster {
         self.delay = delay
         membership = Membership((0..<UInt64(count)).map { NodeID($0) })
         self.timing = timing
-        chance = SplitMix64(seed: seed)
+        generator = SplitMix64(seed: seed)
         machines = membership.members.map { Machine(id: $0, disk: disk, log: Log()) }
         for id in membership.members { start(id) }
     }
@@ -89,7 +89,7 @@ struct Cluster {
         self[id].isHostUp = true
         self[id].node = RaftNode(
             id, in: membership, timing: timing, limits: .small, restoring: self[id].disk,
-            log: self[id].log, at: now, using: &chance)
+            log: self[id].log, at: now, using: &generator)
     }
 
     mutating func run(for span: Duration) {
@@ -140,7 +140,7 @@ struct Cluster {
     /// Runs one step of a peer: saves, sends, and records what happened.
     mutating func handle(_ event: Event, at id: NodeID) {
         guard var node = self[id].node else { return }
-        let output = node.handle(event, at: now, using: &chance)
+        let output = node.handle(event, at: now, using: &generator)
         self[id].node = node
         for observation in output.observations { note(observation, at: id) }
         requests += output.requests.count
@@ -155,7 +155,7 @@ struct Cluster {
         _ change: DurableChange?, _ promises: Output.Promises, at id: NodeID
     ) {
         var end = self[id].writes.last?.end ?? now
-        if change != nil, let flush { end = end + chance.draw(from: flush) }
+        if change != nil, let flush { end = end + generator.draw(from: flush) }
         let write = Machine.Write(change: change, promises: promises, end: end)
         if end > now { self[id].writes.append(write) } else { finish(write, at: id) }
     }

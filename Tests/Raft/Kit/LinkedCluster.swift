@@ -32,14 +32,14 @@ struct LinkedCluster {
     private var events: [(at: Instant, peer: Int, event: Event)] = []
     private var linkFree: [Instant]
     private var flushes: [(start: Instant, end: Instant)]
-    private var chance: SplitMix64
+    private var generator: SplitMix64
 
     /// The limits of real datagrams.
     private static let limits = ReplicationLimits(requestBytes: 480, entryBytes: 50)
 
     init(_ count: Int = 3, _ network: Network, seed: UInt64 = 1) {
         self.network = network
-        chance = SplitMix64(seed: seed)
+        generator = SplitMix64(seed: seed)
         linkFree = Array(repeating: .zero, count: count)
         flushes = Array(repeating: (.zero, .zero), count: count)
         var timing = Timing()
@@ -48,7 +48,7 @@ struct LinkedCluster {
         for id in membership.members {
             let node = RaftNode(
                 id, in: membership, timing: timing, limits: Self.limits, restoring: .remembering(1),
-                log: Log(), at: now, using: &chance)
+                log: Log(), at: now, using: &generator)
             nodes.append(node)
         }
         for peer in 1..<count { handle(.electionCooldown(for: .seconds(1_000)), at: peer) }
@@ -109,7 +109,7 @@ struct LinkedCluster {
     }
 
     private mutating func handle(_ event: Event, at peer: Int) {
-        let output = nodes[peer].handle(event, at: now, using: &chance)
+        let output = nodes[peer].handle(event, at: now, using: &generator)
         var change: DurableChange?
         let replies = output.release { change = $0 }.replies
         for envelope in output.requests + replies { send(envelope, from: peer) }
@@ -135,11 +135,11 @@ struct LinkedCluster {
         let bits = Int64(280 + payload * 4 / 3) * 8
         linkFree[peer] = start + .microseconds(bits * 1_000 / network.kilobitsPerSecond)
         let receiver = Int(envelope.to.number)
-        guard !deaf.contains(receiver), chance.next() % 1_000 >= network.lostPerMille else {
+        guard !deaf.contains(receiver), generator.next() % 1_000 >= network.lostPerMille else {
             return
         }
-        for _ in 0..<(chance.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
-            let way = network.roundTrip / 2 + Int64(chance.next() % UInt64(network.jitter + 1))
+        for _ in 0..<(generator.next() % 1_000 < network.duplicatedPerMille ? 2 : 1) {
+            let way = network.roundTrip / 2 + Int64(generator.next() % UInt64(network.jitter + 1))
             plan(
                 .received(envelope.message, from: nodes[peer].id, sequence: envelope.sequence),
                 for: receiver, at: linkFree[peer] + .microseconds(way))

@@ -26,7 +26,7 @@ struct Scenario {
     var now: Instant
     private(set) var disk: DurableState
     private(set) var diskLog: Log
-    var chance: SplitMix64
+    var generator: SplitMix64
     private var waits = 0
 
     /// The remaining lease time in the last vote, which is stripped from the messages.
@@ -44,13 +44,13 @@ struct Scenario {
         priorities: [NodeID: Int] = [:], restoring state: DurableState = .remembering(5),
         log: Log = Log(), timing: Timing = .withoutProbes, seed: UInt64 = 1
     ) {
-        chance = SplitMix64(seed: seed)
+        generator = SplitMix64(seed: seed)
         now = Scenario.start
         disk = state
         diskLog = log
         node = RaftNode(
             id, in: Membership(peers, priorities: priorities), timing: timing, limits: .small,
-            restoring: state, log: log, at: now, using: &chance)
+            restoring: state, log: log, at: now, using: &generator)
     }
 
     /// Starts a peer that has this record on its disk, or none yet.
@@ -62,7 +62,7 @@ struct Scenario {
         node = RaftNode(
             id, disk: diskID ?? MembershipRecord.disk(of: id), file: Membership([0, 1, 2]),
             record: record, timing: .withoutProbes, limits: .small, restoring: state, log: log,
-            at: now, using: &chance)
+            at: now, using: &generator)
         now = now + node.timing.electionTimeout.lowerBound
     }
 
@@ -75,7 +75,7 @@ struct Scenario {
     /// Gives the peer an order about its members, and saves what follows from it.
     @discardableResult
     mutating func reconfigure(_ change: Reconfiguration) -> Outcome {
-        saving(outcome(of: node.reconfigure(change, at: now, using: &chance)))
+        saving(outcome(of: node.reconfigure(change, at: now, using: &generator)))
     }
 
     /// Delivers a message of a disk; by default, that of the peer's record, under that record.
@@ -85,7 +85,7 @@ struct Scenario {
     ) -> Outcome {
         let output = node.receive(
             message, from: peer, standing ?? node.record?.standing(of: peer),
-            sequence: node.sequence(at: asked ?? now), at: now, using: &chance)
+            sequence: node.sequence(at: asked ?? now), at: now, using: &generator)
         return saving(outcome(of: output))
     }
 
@@ -111,9 +111,9 @@ struct Scenario {
         guard let change = outcome.saved else { return outcome }
         if let state = change.state { disk = state }
         diskLog.apply(change)
-        let drawn = chance
+        let drawn = generator
         let next = stepWithoutDisk(.persisted(change))
-        chance = drawn
+        generator = drawn
         outcome.messages += next.messages
         outcome.observations += next.observations
         outcome.committed += next.committed
@@ -125,14 +125,14 @@ struct Scenario {
     /// The raw output that a step would produce.
     func output(_ event: Event) -> Output {
         var node = node
-        var chance = chance
-        return node.handle(event, at: now, using: &chance)
+        var generator = generator
+        return node.handle(event, at: now, using: &generator)
     }
 
     /// Takes one step, while the disk is still busy with what the peer wants to save.
     @discardableResult
     mutating func stepWithoutDisk(_ event: Event) -> Outcome {
-        outcome(of: node.handle(event, at: now, using: &chance))
+        outcome(of: node.handle(event, at: now, using: &generator))
     }
 
     private mutating func outcome(of output: consuming Output) -> Outcome {

@@ -144,7 +144,7 @@ struct StoreQuestionTests {
     @Test("mutated questions never trap, hold bounded memory, and leave the leader able to answer")
     func fuzz() {
         var leader = peer()
-        var chance = SplitMix64(seed: 1)
+        var generator = SplitMix64(seed: 1)
         let questions = [
             put(), put([UInt8](repeating: 3, count: 1_500)), .position,
             .value(Self.key, unless: LogIndex(1)), .keys(withPrefix: "a", hasValues: true),
@@ -152,16 +152,16 @@ struct StoreQuestionTests {
         var kinds: Set<String> = []
         for round in 0..<3_000 {
             var bytes = questions[round % questions.count].encoded
-            for _ in 0..<Int.random(in: 0..<3, using: &chance) {
-                let place = Int.random(in: 0..<min(bytes.count, 40), using: &chance)
-                bytes[place] = UInt8.random(in: .min ... .max, using: &chance)
+            for _ in 0..<Int.random(in: 0..<3, using: &generator) {
+                let place = Int.random(in: 0..<min(bytes.count, 40), using: &generator)
+                bytes[place] = UInt8.random(in: .min ... .max, using: &generator)
             }
             if round.isMultiple(of: 7) { bytes.removeLast(bytes.count / 2) }
-            let number = UInt64.random(in: 1...UInt64(round + 1), using: &chance)
-            let offset = Piece.offsets(of: bytes.count).randomElement(using: &chance) ?? 0
+            let number = UInt64.random(in: 1...UInt64(round + 1), using: &generator)
+            let offset = Piece.offsets(of: bytes.count).randomElement(using: &generator) ?? 0
             let part: StoreDatagram.Part =
                 round.isMultiple(of: 11)
-                ? .answer(from: .random(in: 0..<2_000, using: &chance))
+                ? .answer(from: .random(in: 0..<2_000, using: &generator))
                 : .question(Piece(of: bytes, at: offset))
             kinds.insert(String("\(ask(part, &leader, number) ?? .pending)".prefix { $0 != "(" }))
             if let job = leader.jobs.popLast() { leader.take(job) }

@@ -57,8 +57,8 @@ struct StoreConversationTests {
             #expect(requests.count <= 32)
             for request in requests {
                 guard case .store(let inquiry) = request.query else { continue }
-                let chance = UInt64.random(in: 0..<3, using: &generator)
-                guard chance > 0 else { continue }
+                let generator = UInt64.random(in: 0..<3, using: &generator)
+                guard generator > 0 else { continue }
                 var report = StoreReply.incomplete
                 switch inquiry.part {
                 case .question(let piece):
@@ -66,7 +66,7 @@ struct StoreConversationTests {
                     if question.whole != nil { report = .answer(Piece(of: answer, at: 0)) }
                 case .answer(let from): report = .answer(Piece(of: answer, at: from))
                 }
-                for _ in 0..<chance {
+                for _ in 0..<generator {
                     conversation.handle(reply(report, to: request), at: instant(now))
                 }
             }

@@ -193,18 +193,18 @@ struct ParserTests {
 
     @Test("10,000 mutated requests each have the same outcome, however they are split")
     func tampered() {
-        var chance = SplitMix64(seed: 14)
+        var generator = SplitMix64(seed: 14)
         let good = Array(
             "GET /leader?a=b HTTP/1.1\r\nHost: localhost:7080\r\nConnection: close\r\n\r\n".utf8)
         var seen: Set<RequestParser.Outcome> = []
         for _ in 0..<10_000 {
             var bytes = good
-            for _ in 0...chance.below(3) { tamper(&bytes, &chance) }
+            for _ in 0...generator.below(3) { tamper(&bytes, &generator) }
             var whole = RequestParser()
             whole.append(bytes)
             let outcome = whole.next()
             seen.insert(outcome)
-            #expect(outcome == outcomeInParts(bytes, &chance))
+            #expect(outcome == outcomeInParts(bytes, &generator))
         }
         #expect(seen.contains(.incomplete))
         #expect(seen.contains(.refused(.badRequest)))
@@ -215,24 +215,24 @@ struct ParserTests {
                     asked("/leader", host: "localhost", query: "a=b", keepsAlive: false))))
     }
 
-    private func tamper(_ bytes: inout [UInt8], _ chance: inout SplitMix64) {
-        let place = chance.below(bytes.count)
-        switch chance.below(5) {
-        case 0: bytes[place] = UInt8(chance.below(256))
+    private func tamper(_ bytes: inout [UInt8], _ generator: inout SplitMix64) {
+        let place = generator.below(bytes.count)
+        switch generator.below(5) {
+        case 0: bytes[place] = UInt8(generator.below(256))
         case 1 where bytes.count > 1: bytes.remove(at: place)
-        case 2: bytes.insert(Array("\r\n :/\0".utf8)[chance.below(6)], at: place)
-        case 3: bytes.insert(contentsOf: bytes[..<place], at: chance.below(bytes.count))
+        case 2: bytes.insert(Array("\r\n :/\0".utf8)[generator.below(6)], at: place)
+        case 3: bytes.insert(contentsOf: bytes[..<place], at: generator.below(bytes.count))
         default: bytes.removeSubrange(max(1, place)...)
         }
     }
 
     private func outcomeInParts(
-        _ bytes: [UInt8], _ chance: inout SplitMix64
+        _ bytes: [UInt8], _ generator: inout SplitMix64
     ) -> RequestParser.Outcome {
         var parser = RequestParser()
         var rest = bytes[...]
         while !rest.isEmpty {
-            let part = rest.prefix(1 + chance.below(20))
+            let part = rest.prefix(1 + generator.below(20))
             rest = rest.dropFirst(part.count)
             parser.append(Array(part))
             let outcome = parser.next()

@@ -62,7 +62,7 @@ extension MembersOperator {
         }
         // Half of an even-sized cluster may continue by itself, so two files must not list
         // different halves. The change is therefore reverted only if it removed no id.
-        guard isRough, old.ids.allSatisfy(file.ids.contains), chance.oneIn(4) else { return }
+        guard isRough, old.ids.allSatisfy(file.ids.contains), generator.oneIn(4) else { return }
         goBack(to: old)
     }
 
@@ -92,16 +92,16 @@ extension MembersOperator {
             for id in idRange where id != kept {
                 let currentHost = wanted.hosts[id]
                 let tenths = currentHost == nil ? joining : staying
-                guard chance.below(10) < tenths else { continue }
+                guard generator.below(10) < tenths else { continue }
                 if let currentHost {
                     next.hosts[id] = currentHost
                 } else {
-                    let formerHost = chance.oneIn(2) ? formerHosts[id] : nil
+                    let formerHost = generator.oneIn(2) ? formerHosts[id] : nil
                     next.hosts[id] = formerHost ?? newHost()
                 }
             }
         }
-        next.priorities = next.hosts.count > 2 && chance.oneIn(3) ? [pick(next.ids): 0] : [:]
+        next.priorities = next.hosts.count > 2 && generator.oneIn(3) ? [pick(next.ids): 0] : [:]
         return next
     }
 
@@ -117,7 +117,7 @@ extension MembersOperator {
     private mutating func replaceMachine() {
         let old = pick(members)
         if old != leader, beginsPlot() { return raceTwins(replacing: old) }
-        switch chance.below(isRough ? 4 : 2) {
+        switch generator.below(isRough ? 4 : 2) {
         case 0: cluster.powerOff(old)
         case 1: break
         default: split(off: [old])
@@ -133,7 +133,7 @@ extension MembersOperator {
     /// machines instead of changing the file.
     mutating func replacing(_ machines: [Int]) -> SimulatedFile {
         var file = wanted
-        let movesNames = file.usesNames && !chance.oneIn(4)
+        let movesNames = file.usesNames && !generator.oneIn(4)
         for id in machines.map(id(of:)) {
             let host = newHost()
             guard movesNames, let name = file.hosts[id].map(SimulatedAddresses.name) else {
@@ -157,10 +157,10 @@ extension MembersOperator {
 
     private mutating func growWithOtherSettings() {
         var file = wanted
-        for id in idRange.filter({ file.hosts[$0] == nil }).prefix(chance.below(4)) {
+        for id in idRange.filter({ file.hosts[$0] == nil }).prefix(generator.below(4)) {
             file.hosts[id] = newHost()
         }
-        if chance.oneIn(3) {
+        if generator.oneIn(3) {
             let other = Timing(electionTimeout: .milliseconds(400) ... .milliseconds(800))
             file.timing = file.timing == other ? cluster.settings.timing : other
         } else {
@@ -179,16 +179,16 @@ extension MembersOperator {
         let old = wanted
         let names = cluster.network.addresses.names
         let count = members.count / 2 + 1
-        let replaced = shuffled(members).prefix(count + chance.below(members.count - count + 1))
+        let replaced = shuffled(members).prefix(count + generator.below(members.count - count + 1))
         let isEveryone = replaced.count == members.count
         let file = replacing(Array(replaced))
-        if chance.oneIn(2) { for index in replaced { cluster.install(file, at: index) } }
+        if generator.oneIn(2) { for index in replaced { cluster.install(file, at: index) } }
         roll(file)
         if let kept = members.first(where: { cluster.peers[$0].hasStarted }) {
             soon(0...1_500) { $0.cluster.restart(kept) }
         }
         weather()
-        guard isEveryone || chance.oneIn(2) else { return }
+        guard isEveryone || generator.oneIn(2) else { return }
         dropAgenda()
         for index in members where cluster.peers[index].disk.record == nil {
             cluster.powerOff(index)

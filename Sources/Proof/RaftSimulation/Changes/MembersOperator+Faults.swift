@@ -24,8 +24,8 @@ extension MembersOperator {
     mutating func weather() {
         if isRough {
             cluster.isFaulty = true
-            cluster.network.isFaulty = chance.oneIn(2)
-            for _ in 0..<chance.below(3) { soon(0...2_500) { $0.hit($0.pick($0.involved)) } }
+            cluster.network.isFaulty = generator.oneIn(2)
+            for _ in 0..<generator.below(3) { soon(0...2_500) { $0.hit($0.pick($0.involved)) } }
         }
         let end = now + 3_500_000
         pass(upTo: 8_000) { this in
@@ -39,28 +39,28 @@ extension MembersOperator {
     mutating func aim(at opportunity: Opening) {
         switch opportunity {
         case .candidacy(let index):
-            guard ambushes > 0, involved.contains(index), chance.oneIn(8) else { return }
+            guard ambushes > 0, involved.contains(index), generator.oneIn(8) else { return }
             ambush(index)
         case .firstRecord(let index):
-            guard has(.crash), involved.contains(index), chance.oneIn(4) else { return }
+            guard has(.crash), involved.contains(index), generator.oneIn(4) else { return }
             cluster.statistics.faults[.crash] += 1
             cluster.restart(index, after: .host)
         case .record(let index):
             guard involved.contains(index) else { return }
             let isLeader = cluster.peers[index].node.isLeader
             let isFinalRecord = cluster.recordInUse(at: index)?.phase == .settled
-            if isFinalRecord, chance.oneIn(2) { mendLinks(of: index) }
+            if isFinalRecord, generator.oneIn(2) { mendLinks(of: index) }
             let leaderOdds = isFinalRecord ? 4 : 2
-            guard ambushes > 0, chance.oneIn(isLeader ? leaderOdds : 12) else { return }
+            guard ambushes > 0, generator.oneIn(isLeader ? leaderOdds : 12) else { return }
             ambush(index)
         }
     }
 
     private mutating func ambush(_ index: Int) {
         ambushes -= 1
-        roughUntil = max(roughUntil, now + chance.number(in: 300_000...2_500_000))
-        switch chance.below(4) {
-        case 0: soon(0...pick([0, 3, 120])) { $0.hit($0.chance.oneIn(2) ? index : $0.leader) }
+        roughUntil = max(roughUntil, now + generator.number(in: 300_000...2_500_000))
+        switch generator.below(4) {
+        case 0: soon(0...pick([0, 3, 120])) { $0.hit($0.generator.oneIn(2) ? index : $0.leader) }
         case 1 where has(.cut): cut(index, pick(involved))
         default: if has(.partition) { divide(at: index) }
         }
@@ -77,10 +77,10 @@ extension MembersOperator {
             let isNew = member?.part == .joining || member?.part == .replacing
             return isNew && member?.disk == cluster.peers[other].disk.id
         }
-        let side = chance.oneIn(3) ? involved.filter { _ in chance.oneIn(3) } : newcomers
-        if chance.oneIn(2) { cluster.network.mendAll() }
+        let side = generator.oneIn(3) ? involved.filter { _ in generator.oneIn(3) } : newcomers
+        if generator.oneIn(2) { cluster.network.mendAll() }
         split(off: side + [index])
-        switch chance.below(4) {
+        switch generator.below(4) {
         case 0 where has(.transfer) && !side.isEmpty:
             let successor = pick(side)
             soon(5...180) { $0.transfer(from: index, to: successor) }
@@ -99,7 +99,7 @@ extension MembersOperator {
                     !members.contains($0) && this.wanted.lists(this.cluster.peers[$0].id)
                 return isSuspended || isReplaced
             }
-            let isRandom = outsiders.isEmpty || this.chance.oneIn(4)
+            let isRandom = outsiders.isEmpty || this.generator.oneIn(4)
             this.split(off: isRandom ? [this.pick(this.involved)] : outsiders)
             this.roughUntil = max(this.roughUntil, this.now + 700_000)
         }

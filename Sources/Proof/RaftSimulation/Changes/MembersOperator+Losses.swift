@@ -11,9 +11,9 @@ extension MembersOperator {
     /// The returning machines must yield to the cluster that the survivors have recovered.
     mutating func loseMajority() {
         let all = shuffled(members)
-        let lost = Array(all.prefix((all.count + 1) / 2 + chance.below(all.count / 2)))
+        let lost = Array(all.prefix((all.count + 1) / 2 + generator.below(all.count / 2)))
         let old = wanted
-        let isCutOff = chance.oneIn(2)
+        let isCutOff = generator.oneIn(2)
         var survivorsFile = old.keeping(all.dropFirst(lost.count).map(id(of:)))
         survivorsFile.priorities = [:]
         involved.removeAll(where: lost.contains)
@@ -27,7 +27,7 @@ extension MembersOperator {
         weather()
         if !cluster.hasSettled(on: survivorsFile) { for index in lost { cluster.powerOff(index) } }
         settle()
-        if chance.oneIn(2) {
+        if generator.oneIn(2) {
             for index in lost { survivorsFile.hosts[id(of: index)] = newHost() }
             for index in lost { cluster.powerOff(index) }
             want(survivorsFile)
@@ -69,8 +69,8 @@ extension MembersOperator {
     /// The machines that keep their volumes may have missed the last log entries.
     mutating func missVolumes() {
         let all = shuffled(members)
-        let unmounted = Array(all.prefix(1 + chance.below(all.count - 1)))
-        if chance.oneIn(2) {
+        let unmounted = Array(all.prefix(1 + generator.below(all.count - 1)))
+        if generator.oneIn(2) {
             for index in all.dropFirst(unmounted.count) { cluster.powerOff(index) }
             pass(500...1_000)
             cluster.write(at: leader)
@@ -125,7 +125,7 @@ extension MembersOperator {
             $0.cluster.peers[victim].log[lines...].contains { $0.event == "logReplaced" }
         }
         for index in members where index != victim { cluster.powerOff(index) }
-        if chance.oneIn(2) { cluster.install(old.keeping([id(of: victim)]), at: victim) }
+        if generator.oneIn(2) { cluster.install(old.keeping([id(of: victim)]), at: victim) }
         pass(500...2_000)
     }
 }

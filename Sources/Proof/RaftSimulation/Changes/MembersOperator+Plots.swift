@@ -12,7 +12,7 @@ extension MembersOperator {
     ///
     /// If the result is `true`, independent faults are switched off for the rest of the change.
     mutating func beginsPlot() -> Bool {
-        guard isRough, has(.partition), members.count > 2, chance.oneIn(3) else { return false }
+        guard isRough, has(.partition), members.count > 2, generator.oneIn(3) else { return false }
         isRough = false
         return true
     }
@@ -38,7 +38,7 @@ extension MembersOperator {
         guard awaitRecord(.joint, among: [leader]) else { return }
         cluster.network.mendAll()
         split(off: [leader, successor])
-        for other in rest where !chance.oneIn(8) {
+        for other in rest where !generator.oneIn(8) {
             cluster.take(.event(.electionCooldown(for: .seconds(2))), at: other)
         }
         pass(80...170)
@@ -79,7 +79,7 @@ extension MembersOperator {
         cluster.replaceDisk(of: victim)
         cluster.start(victim)
         pass(500...900)
-        for other in others.dropFirst() where other == victim || chance.oneIn(2) {
+        for other in others.dropFirst() where other == victim || generator.oneIn(2) {
             mend(loser, other)
             pass(100...600)
         }

@@ -61,9 +61,9 @@ struct MembersOperator: Sendable {
     var members: [Int] { cluster.machines(of: wanted) }
     var isSound: Bool { cluster.violations.isEmpty }
 
-    var chance: SeededGenerator {
-        get { cluster.chance.faults }
-        set { cluster.chance.faults = newValue }
+    var generator: SeededGenerator {
+        get { cluster.generators.faults }
+        set { cluster.generators.faults = newValue }
     }
 
     /// The index of the involved machine that leads the highest term, or of the first member if no
@@ -82,11 +82,11 @@ struct MembersOperator: Sendable {
     }
 
     mutating func pick<Element>(_ elements: some Collection<Element>) -> Element {
-        cluster.chance.faults.pick(Array(elements))
+        cluster.generators.faults.pick(Array(elements))
     }
 
     mutating func shuffled(_ machines: [Int]) -> [Int] {
-        machines.shuffled(using: &cluster.chance.faults)
+        machines.shuffled(using: &cluster.generators.faults)
     }
 
     // MARK: Time
@@ -97,14 +97,14 @@ struct MembersOperator: Sendable {
     mutating func soon(_ range: ClosedRange<Int64>, _ action: @escaping Task) {
         agenda.plan(
             action,
-            at: now + chance.number(in: range.lowerBound * 1_000...range.upperBound * 1_000))
+            at: now + generator.number(in: range.lowerBound * 1_000...range.upperBound * 1_000))
     }
 
     mutating func dropAgenda() { agenda = EventQueue() }
 
     /// Runs the cluster for a random number of milliseconds in this range.
     mutating func pass(_ range: ClosedRange<Int64>) {
-        let end = now + chance.number(in: range) * 1_000
+        let end = now + generator.number(in: range) * 1_000
         while isSound, now < end { step(until: end) }
     }
 
@@ -155,7 +155,7 @@ struct MembersOperator: Sendable {
     mutating func found() {
         involved = members
         settle()
-        guard chance.oneIn(3) else { return }
+        guard generator.oneIn(3) else { return }
         cluster.file.mayBootstrap = false
         settle()
     }
@@ -163,7 +163,7 @@ struct MembersOperator: Sendable {
     mutating func makeRandomChange() {
         let kinds = ChangeKind.allCases.filter { $0.demands.members <= wanted.hosts.count }
         let kind = pick(kinds.flatMap { repeatElement($0, count: $0.demands.weight) })
-        make(kind, isRough: !chance.oneIn(4)) { $0.carryOut(kind) }
+        make(kind, isRough: !generator.oneIn(4)) { $0.carryOut(kind) }
     }
 
     /// Runs one membership change, waits for the cluster to settle again, and counts the change in
@@ -174,10 +174,10 @@ struct MembersOperator: Sendable {
         cluster.record(.told(.members, text))
         involved = members
         self.isRough = isRough
-        ambushes = 1 + chance.below(3)
+        ambushes = 1 + generator.below(3)
         // While clients keep writing, a machine that was cut off has an outdated log and cannot win
         // an election. Some changes therefore run without clients.
-        cluster.areClientsIdle = chance.oneIn(3)
+        cluster.areClientsIdle = generator.oneIn(3)
         change(&self)
         cluster.areClientsIdle = false
         settle()
@@ -211,8 +211,8 @@ struct MembersOperator: Sendable {
     /// it.
     private mutating func bring(_ file: SimulatedFile, to index: Int) {
         let needsRestart = file.needsRestart(after: cluster.peers[index].firstFile)
-        var restarts = isRough && chance.oneIn(6)
-        if !restarts, needsRestart { restarts = chance.oneIn(3) }
+        var restarts = isRough && generator.oneIn(6)
+        if !restarts, needsRestart { restarts = generator.oneIn(3) }
         if restarts { cluster.crash(index, .process) }
         cluster.install(file, at: index)
         cluster.start(index)
@@ -227,9 +227,9 @@ struct MembersOperator: Sendable {
         }
         while retired.count > 3 { cluster.powerOff(retired.removeFirst()) }
         for index in retired {
-            if chance.oneIn(8), cluster.peers[index].disk.record != nil {
+            if generator.oneIn(8), cluster.peers[index].disk.record != nil {
                 cluster.start(index)
-            } else if !chance.oneIn(4) {
+            } else if !generator.oneIn(4) {
                 cluster.powerOff(index)
             }
         }

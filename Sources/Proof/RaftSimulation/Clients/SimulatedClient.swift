@@ -85,14 +85,14 @@ struct SimulatedClient: Sendable {
 
     /// Returns a random operation, in which any written value begins with `number` so that it is
     /// unique.
-    func next(_ number: Int, in service: Int, using chance: inout SeededGenerator) -> Operation {
-        let key = chance.pick(Self.keys(of: service))
+    func next(_ number: Int, in service: Int, using generator: inout SeededGenerator) -> Operation {
+        let key = generator.pick(Self.keys(of: service))
         let known = known[key]
-        return switch chance.below(16) {
+        return switch generator.below(16) {
         case 0..<6: Operation(key: key)
-        case 6..<9: Operation(key: key, effect: put(number, &chance))
-        case 9..<13: Operation(key: key, effect: put(number, &chance), expected: known)
-        case 13: Operation(key: key, effect: put(number, &chance), expected: .missing)
+        case 6..<9: Operation(key: key, effect: put(number, &generator))
+        case 9..<13: Operation(key: key, effect: put(number, &generator), expected: known)
+        case 13: Operation(key: key, effect: put(number, &generator), expected: .missing)
         case 14: Operation(key: key, effect: .value(nil))
         default:
             Operation(key: key, effect: .value(nil), expected: known?.value == nil ? nil : known)
@@ -103,8 +103,8 @@ struct SimulatedClient: Sendable {
     ///
     /// Most values are short, but some are padded so that they need several datagrams and several
     /// log entries.
-    private func put(_ number: Int, _ chance: inout SeededGenerator) -> KeyOperation.Effect {
-        let paddingLength = chance.oneIn(32) ? chance.below(4_000) : 0
+    private func put(_ number: Int, _ generator: inout SeededGenerator) -> KeyOperation.Effect {
+        let paddingLength = generator.oneIn(32) ? generator.below(4_000) : 0
         return .value("\(number)" + String(repeating: ".", count: paddingLength))
     }
 }

@@ -14,8 +14,8 @@ extension SimulatedCluster {
 
     /// Schedules a client's next operation, which is occasionally delayed by up to several seconds.
     private mutating func planOperation(of client: Int) {
-        let isFrozen = chance.clients.oneIn(64)
-        let delay = chance.clients.longTailed(
+        let isFrozen = generators.clients.oneIn(64)
+        let delay = generators.clients.longTailed(
             from: isFrozen ? 500_000 : settings.clientPause, doublings: 4)
         plan(after: delay) { $0.beginOperation(of: client) }
     }
@@ -28,7 +28,7 @@ extension SimulatedCluster {
         guard isFaulty || keepsClients else { return }
         guard !areClientsIdle else { return planOperation(of: client) }
         let operation = clients[client].next(
-            statistics[.operations], in: checker.latestService, using: &chance.clients)
+            statistics[.operations], in: checker.latestService, using: &generators.clients)
         if clients[client].isService, clients[client].home == nil {
             clients[client].home = randomLeadership()
             guard clients[client].home != nil else { return planOperation(of: client) }
@@ -58,7 +58,7 @@ extension SimulatedCluster {
         let leaders = peers.indices.compactMap { index in
             peers[index].storeService?.term.map { Leadership(peer: index, term: $0) }
         }
-        return leaders.isEmpty ? nil : chance.clients.pick(leaders)
+        return leaders.isEmpty ? nil : generators.clients.pick(leaders)
     }
 
     /// Abandons the clients' pending operations, and checks that the history of each key is

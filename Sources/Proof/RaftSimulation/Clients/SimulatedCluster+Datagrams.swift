@@ -29,14 +29,15 @@ extension SimulatedCluster {
         let machines = machines(of: file)
         if machines != clients[client].machines { clients[client].leader = nil }
         clients[client].machines = machines
-        let guessedLeader = chance.clients.oneIn(4) ? chance.clients.below(machines.count) : nil
+        let guessedLeader =
+            generators.clients.oneIn(4) ? generators.clients.below(machines.count) : nil
         clients[client].requests = SignedRequests(
             to: machines.map { peers[$0].id }, of: Wire.cluster, ring(of: 0, for: file),
-            using: &chance.clients)
+            using: &generators.clients)
         clients[client].exchange = StoreExchange(
             operation.goal(in: term), of: machines.count,
             leader: guessedLeader ?? clients[client].leader,
-            patience: patience, at: Instant(now), using: &chance.clients)
+            patience: patience, at: Instant(now), using: &generators.clients)
         clients[client].wakeTime = .never
         advanceExchange(of: client)
     }
@@ -96,12 +97,12 @@ extension SimulatedCluster {
     ///
     /// The result is empty if the datagram is lost, and has two elements if it is duplicated.
     private mutating func arrivals() -> [TrueTime] {
-        let time = now + chance.clients.number(in: settings.latency)
+        let time = now + generators.clients.number(in: settings.latency)
         guard isFaulty else { return [time] }
-        switch chance.clients.below(32) {
+        switch generators.clients.below(32) {
         case 0, 1: return []
-        case 2: return [time, time + chance.clients.longTailed(from: 100, doublings: 14)]
-        case 3: return [time + chance.clients.longTailed(from: 100, doublings: 14)]
+        case 2: return [time, time + generators.clients.longTailed(from: 100, doublings: 14)]
+        case 3: return [time + generators.clients.longTailed(from: 100, doublings: 14)]
         default: return [time]
         }
     }

@@ -33,7 +33,7 @@ extension SimulatedCluster {
         let padded = plain + repeatElement(UInt8(ascii: " "), count: paddingLength)
         var session = ClientSession(
             with: peers[index].id.number, cluster: Wire.cluster, ring: ring,
-            using: &chance.processes)
+            using: &generators.processes)
         lastReply = []
         take(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
         guard session.receive(lastReply) == .challenged, peers[index].isRunning else { return }
@@ -44,7 +44,7 @@ extension SimulatedCluster {
     /// that it has never run before and may vote.
     mutating func vouch(for index: Int) {
         let strength = settings.mix[.vouch]
-        guard strength > 0, chance.faults.below(FaultMix.greatestStrength) < strength,
+        guard strength > 0, generators.faults.below(FaultMix.greatestStrength) < strength,
             peers[index].isRunning
         else { return }
         statistics.faults[.vouch] += 1
@@ -87,8 +87,8 @@ extension SimulatedCluster {
     /// the maximum length.
     private mutating func randomPadding() -> [UInt8] {
         let longest = settings.longestCommand - 4
-        guard longest > 0, chance.faults.oneIn(4) else { return [] }
-        let count = chance.faults.oneIn(2) ? longest : chance.faults.below(longest + 1)
+        guard longest > 0, generators.faults.oneIn(4) else { return [] }
+        let count = generators.faults.oneIn(2) ? longest : generators.faults.below(longest + 1)
         return Array(repeating: 0x61, count: count)
     }
 }

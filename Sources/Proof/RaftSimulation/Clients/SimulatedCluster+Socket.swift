@@ -19,8 +19,8 @@ extension SimulatedCluster {
         let connection = serial
         clients[client].connection = connection
         // Occasionally, a client hangs up without waiting for the response.
-        if chance.clients.oneIn(32) {
-            let delay = chance.clients.longTailed(from: 50, doublings: 14)
+        if generators.clients.oneIn(32) {
+            let delay = generators.clients.longTailed(from: 50, doublings: 14)
             plan(after: delay) { $0.hangUp(client, connection) }
         }
         deliver(operation.request, on: connection, of: client, to: leadership)

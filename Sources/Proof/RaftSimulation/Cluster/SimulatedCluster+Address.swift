@@ -14,12 +14,14 @@ extension SimulatedCluster {
     /// Adds or renews the floating address on a machine, and returns the result for the guard
     /// process.
     mutating func holdAddress(at index: Int) -> GuardInput {
-        if suffers(.commandEnd), chance.processes.oneIn(32) { return .addressRefused("no network") }
+        if suffers(.commandEnd), generators.processes.oneIn(32) {
+            return .addressRefused("no network")
+        }
         if now < peers[index].offlineUntil { return .addressRefused("no network") }
         let isNew = peers[index].address == nil
         // The kernel may be a second late.
         let lifetime = Int64(GuardPlan.addressLifetime) * 1_000_000
-        let lateness = chance.processes.number(in: 0...1_000_000)
+        let lateness = generators.processes.number(in: 0...1_000_000)
         keepAddress(at: index, for: lifetime + lateness)
         if isNew { record(.told(.command, "adds the floating address"), at: index) }
         report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)

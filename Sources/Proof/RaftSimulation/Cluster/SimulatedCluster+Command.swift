@@ -15,7 +15,7 @@ extension SimulatedCluster {
 
     /// Starts the service's command, which is a standby without a lease if `term` is zero.
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
-        if isFaulty, chance.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
+        if isFaulty, generators.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
         if peers[index].defect == .lacksProgram { return .spawnFailed(.command, errno: 2) }
         children += 1
         statistics[.commands] += 1
@@ -31,9 +31,9 @@ extension SimulatedCluster {
         if case .exits(let runTime) = peers[index].defect {
             planCommandEnd(of: index, after: runTime)
         }
-        if suffers(.commandEnd), chance.processes.oneIn(4) {
+        if suffers(.commandEnd), generators.processes.oneIn(4) {
             planCommandEnd(
-                of: index, after: chance.processes.longTailed(from: 1_000, doublings: 11))
+                of: index, after: generators.processes.longTailed(from: 1_000, doublings: 11))
         }
         return .spawned(.command, process: UInt32(children))
     }
@@ -46,17 +46,17 @@ extension SimulatedCluster {
             peerIncarnation: peers[index].guardian?.peerIncarnation ?? 0, terminationDelay: 1_000,
             death: 200)
         if suffers(.check), guardPlan.check != nil {
-            command.failingChecks = chance.processes.below(2) * chance.processes.below(9)
+            command.failingChecks = generators.processes.below(2) * generators.processes.below(9)
         }
         guard suffers(.commandEnd) else { return command }
-        command.terminationDelay = chance.processes.longTailed(from: 50, doublings: 13)
-        if chance.processes.oneIn(4) { command.terminationDelay = nil }
+        command.terminationDelay = generators.processes.longTailed(from: 50, doublings: 13)
+        if generators.processes.oneIn(4) { command.terminationDelay = nil }
         // Two out of three main processes have a child that they do not wait for.
         let delay = children % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
         if children % 3 > 0 { command.rest = SimulatedCommand.Rest(terminationDelay: delay) }
-        command.death = chance.processes.number(in: 10...1_000)
-        if chance.processes.oneIn(8) {
-            command.death = chance.processes.longTailed(from: 5_000, doublings: 13)
+        command.death = generators.processes.number(in: 10...1_000)
+        if generators.processes.oneIn(8) {
+            command.death = generators.processes.longTailed(from: 5_000, doublings: 13)
         }
         return command
     }

@@ -60,7 +60,7 @@ extension SimulatedCluster {
         guard peers[index].unwrittenMemory != nil || happensToDisk(.slowDisk, inTenThousand: 100)
         else { return peers[index].disk.memory = memory }
         peers[index].unwrittenMemory = memory
-        plan(inIncarnationOf: index, after: chance.disks.longTailed(from: 500, doublings: 12)) {
+        plan(inIncarnationOf: index, after: generators.disks.longTailed(from: 500, doublings: 12)) {
             if let memory = $0.peers[index].unwrittenMemory.take() {
                 $0.peers[index].disk.memory = memory
             }
@@ -77,7 +77,7 @@ extension SimulatedCluster {
             settings.flush + (change.changesStateRecord ? settings.voteFlush : 0) + stall(of: index)
         if happensToDisk(.failingDisk, inTenThousand: 8) { return nil }
         if happensToDisk(.fullDisk, inTenThousand: 2) {
-            peers[index].fullUntil = now + chance.disks.longTailed(from: 1_000, doublings: 14)
+            peers[index].fullUntil = now + generators.disks.longTailed(from: 1_000, doublings: 14)
         }
         // A refused snapshot holds up the log entries for seconds, so no further snapshot is
         // refused for a while afterwards.
@@ -85,13 +85,13 @@ extension SimulatedCluster {
             happensToDisk(.fullDisk, inTenThousand: 50)
         {
             peers[index].fullUntil = now
-            peers[index].refusedSnapshots = 1 + chance.disks.below(2)
+            peers[index].refusedSnapshots = 1 + generators.disks.below(2)
         }
-        if isFaulty, peers[index].isRepeatingWrite, chance.disks.oneIn(2) {
-            return flush + chance.disks.longTailed(from: 100_000, doublings: 3)
+        if isFaulty, peers[index].isRepeatingWrite, generators.disks.oneIn(2) {
+            return flush + generators.disks.longTailed(from: 100_000, doublings: 3)
         }
         guard happensToDisk(.slowDisk, inTenThousand: 100) else { return flush }
-        return flush + chance.disks.longTailed(from: 500, doublings: 12)
+        return flush + generators.disks.longTailed(from: 500, doublings: 12)
     }
 
     /// Returns for how many more microseconds a scripted test blocks the writes to a peer's disk.
@@ -101,7 +101,7 @@ extension SimulatedCluster {
     ///
     /// The probability is `rate` in 10,000, multiplied by the strength of the fault in this run.
     private mutating func happensToDisk(_ kind: FaultKind, inTenThousand rate: Int) -> Bool {
-        guard isFaulty, chance.disks.happens(inTenThousand: settings.mix[kind] * rate)
+        guard isFaulty, generators.disks.happens(inTenThousand: settings.mix[kind] * rate)
         else { return false }
         statistics.faults[kind] += 1
         return true
@@ -109,7 +109,7 @@ extension SimulatedCluster {
 
     /// Picks how much of an interrupted write reaches the disk.
     mutating func randomExtent() -> SimulatedDisk.Extent {
-        chance.disks.pick(SimulatedDisk.Extent.allCases)
+        generators.disks.pick(SimulatedDisk.Extent.allCases)
     }
 
     /// Applies a change to a peer's disk, and checks that the change destroys no committed entry.

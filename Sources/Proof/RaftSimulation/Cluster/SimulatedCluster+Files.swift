@@ -44,7 +44,7 @@ extension SimulatedCluster {
     mutating func readFiles(_ index: Int) {
         take(configurationAsRead(), at: index)
         guard peers[index].hasKeys, peers[index].isRunning else { return }
-        if chance.processes.oneIn(8) { return take(.keysRefused("no keys"), at: index) }
+        if generators.processes.oneIn(8) { return take(.keysRefused("no keys"), at: index) }
         keyFiles.read(by: index)
         take(.keysRead(keyFiles.ring(of: index)), at: index)
     }
@@ -59,10 +59,10 @@ extension SimulatedCluster {
     }
 
     private mutating func configurationAsRead() -> ServerInput {
-        switch chance.processes.below(4) {
+        switch generators.processes.below(4) {
         case 0: .configurationRefused("not JSON")
         case 1: .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))
-        case 2: .configurationRead(.init(logLevel: chance.processes.pick(LogLevel.allCases)))
+        case 2: .configurationRead(.init(logLevel: generators.processes.pick(LogLevel.allCases)))
         case _: .configurationRead(ConfigurationChange())
         }
     }

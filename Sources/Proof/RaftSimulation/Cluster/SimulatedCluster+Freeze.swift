@@ -37,8 +37,8 @@ extension SimulatedCluster {
         peers[index].clock.resume(at: now)
         record(.told(.trial, "wakes, and its clock goes on"), at: index)
         if let lifetime = machine.addressLifetime { keepAddress(at: index, for: lifetime) }
-        plan(after: chance.faults.number(in: 0...jitter)) { $0.resume(index) }
+        plan(after: generators.faults.number(in: 0...jitter)) { $0.resume(index) }
         guard let incarnation = peers[index].guardian?.incarnation else { return }
-        plan(after: chance.faults.number(in: 0...jitter)) { $0.resumeGuard(index, incarnation) }
+        plan(after: generators.faults.number(in: 0...jitter)) { $0.resumeGuard(index, incarnation) }
     }
 }

@@ -12,7 +12,7 @@ extension SimulatedCluster {
     /// Returns a random delay between one process writing to a channel and another process reading
     /// from it, in microseconds.
     private mutating func channelDelay() -> Int64 {
-        chance.processes.longTailed(from: 10, doublings: 5)
+        generators.processes.longTailed(from: 10, doublings: 5)
     }
 
     /// Starts a guard process on a machine, unless the run has no guards.

@@ -41,7 +41,7 @@ extension SimulatedCluster {
             let instant = clock(index)
             for action in peers[index].supervisor.handle(input, at: instant) {
                 switch action {
-                case .start where isFaulty && chance.processes.oneIn(16):
+                case .start where isFaulty && generators.processes.oneIn(16):
                     inputs.append(.cannotStart("no process left"))
                 case .start(let term): startGuard(of: index, cleaningUpAfter: term)
                 case .tell(let order): write(.order(order), toGuardOf: index)

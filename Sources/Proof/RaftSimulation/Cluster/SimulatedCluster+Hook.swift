@@ -14,11 +14,11 @@ extension SimulatedCluster {
     /// Kills the running hook, which occasionally exits much later, as if it were blocked on a
     /// disk.
     private mutating func killHook(of index: Int) {
-        guard suffers(.hook), chance.processes.oneIn(8) else {
-            return planHookEnd(of: index, after: chance.processes.number(in: 10...1_000))
+        guard suffers(.hook), generators.processes.oneIn(8) else {
+            return planHookEnd(of: index, after: generators.processes.number(in: 10...1_000))
         }
         checker.hooks[index].excuse()
-        planHookEnd(of: index, after: chance.processes.longTailed(from: 5_000, doublings: 13))
+        planHookEnd(of: index, after: generators.processes.longTailed(from: 5_000, doublings: 13))
     }
 
     /// Starts a hook, which a fault can make fail to start, run slowly, or hang.
@@ -27,15 +27,16 @@ extension SimulatedCluster {
         children += 1
         peers[index].hook = children
         let strength = isFaulty ? settings.mix[.hook] : 0
-        guard chance.processes.below(2 * FaultMix.greatestStrength) < strength else {
+        guard generators.processes.below(2 * FaultMix.greatestStrength) < strength else {
             return planHookEnd(
-                of: index, after: chance.processes.longTailed(from: 500, doublings: 8))
+                of: index, after: generators.processes.longTailed(from: 500, doublings: 8))
         }
         statistics.faults[.hook] += 1
-        switch chance.processes.below(3) {
+        switch generators.processes.below(3) {
         case 0: finishHook(of: index, with: .hookFailed("no such file"))
         case 1:
-            planHookEnd(of: index, after: chance.processes.longTailed(from: 10_000, doublings: 10))
+            planHookEnd(
+                of: index, after: generators.processes.longTailed(from: 10_000, doublings: 10))
         case _: break
         }
     }

@@ -21,8 +21,8 @@ extension SimulatedCluster {
         peers[index].process = .down(isHostUp: true)
         peers[index].hasStarted = false
         guard settings.startsLate else { return }
-        guard chance.faults.oneIn(4) else { return planRestart(of: index) }
-        planRestart(of: index, after: chance.faults.longTailed(from: 1_000_000, doublings: 5))
+        guard generators.faults.oneIn(4) else { return planRestart(of: index) }
+        planRestart(of: index, after: generators.faults.longTailed(from: 1_000_000, doublings: 5))
     }
 
     /// Adds a machine that is powered off and has an empty disk, and returns its index.
@@ -110,7 +110,7 @@ extension SimulatedCluster {
             server, command: settings.command(of: index)?.adapted(to: file.timing),
             hasHook: settings.mix[.hook] > 0,
             restoring: disk.state, log: disk.readable.log, snapshot: disk.readable.snapshot,
-            machine: newStateMachine, at: clock.instant(at: now), using: &chance.starts)
+            machine: newStateMachine, at: clock.instant(at: now), using: &generators.starts)
     }
 
     /// Returns the signing keys that a program on a machine uses with this cluster file, or `nil`

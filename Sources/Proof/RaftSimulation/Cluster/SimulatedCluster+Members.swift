@@ -31,8 +31,8 @@ extension SimulatedCluster {
     /// Saves a membership record in the background, unless the disk is full or the daemon dies
     /// first.
     mutating func write(record bytes: [UInt8], settingLogAside: Bool, at index: Int) {
-        let isSlow = suffers(.slowDisk) && chance.disks.oneIn(8)
-        let delay = isSlow ? chance.disks.longTailed(from: 500, doublings: 12) : 0
+        let isSlow = suffers(.slowDisk) && generators.disks.oneIn(8)
+        let delay = isSlow ? generators.disks.longTailed(from: 500, doublings: 12) : 0
         plan(inIncarnationOf: index, after: settings.flush + delay + stall(of: index)) { cluster in
             guard cluster.now >= cluster.peers[index].fullUntil,
                 !cluster.peers[index].refusesRecords, let record = MembershipRecord(bytes: bytes)

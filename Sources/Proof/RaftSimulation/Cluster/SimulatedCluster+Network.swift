@@ -26,7 +26,8 @@ extension SimulatedCluster {
             // An old follower stays silent until its write completes, and an old leader retries
             // with its next heartbeat. The old peers are simulated with the current node, which
             // would answer each "not saved yet" reply at once and so cause an endless loop.
-            if envelope.message.awaitsDisk, index < settings.oldPeers || chance.faults.oneIn(2) {
+            if envelope.message.awaitsDisk, index < settings.oldPeers || generators.faults.oneIn(2)
+            {
                 return
             }
             envelope = Envelope(
@@ -148,12 +149,12 @@ extension SimulatedCluster {
     ///
     /// The replies were meant for an earlier incarnation of the peer.
     mutating func deliverStaleReplies(to receiver: Int) {
-        guard suffers(.staleReply), chance.faults.oneIn(2) else { return }
+        guard suffers(.staleReply), generators.faults.oneIn(2) else { return }
         let archive = network.replies[receiver]
-        for packet in chance.faults.oneIn(2) ? archive.first : archive.latestInOrder
-        where !chance.faults.oneIn(3) {
+        for packet in generators.faults.oneIn(2) ? archive.first : archive.latestInOrder
+        where !generators.faults.oneIn(3) {
             statistics.faults[.staleReply] += 1
-            plan(packet, at: now + chance.faults.longTailed(from: 100, doublings: 12))
+            plan(packet, at: now + generators.faults.longTailed(from: 100, doublings: 12))
         }
     }
 
@@ -190,7 +191,7 @@ extension SimulatedCluster {
 
     /// Starts resolving the host name of another peer, which takes a random time.
     mutating func startLookup(of id: NodeID, _ name: String, at index: Int) {
-        let delay = chance.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
+        let delay = generators.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
         if isFaulty, let other = network.addresses.names[name] {
             noteMiss(between: index, and: other)
         }
@@ -208,7 +209,7 @@ extension SimulatedCluster {
             return take(.resolved(id, [endpoint]), at: index)
         }
         guard let other = network.addresses.names[name], !isHostGone(other),
-            !(isFaulty && chance.processes.oneIn(8))
+            !(isFaulty && generators.processes.oneIn(8))
         else { return take(.lookupFailed(id, "no such host"), at: index) }
         take(.resolved(id, [network.addresses[other]]), at: index)
     }

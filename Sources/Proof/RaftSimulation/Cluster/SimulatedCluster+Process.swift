@@ -50,7 +50,7 @@ extension SimulatedCluster {
     /// a busy machine.
     mutating func alert(_ index: Int) {
         guard isFaulty, settings.wakeDelay > 0 else { return takeTurn(at: index) }
-        let delay = chance.processes.number(in: 0...settings.wakeDelay)
+        let delay = generators.processes.number(in: 0...settings.wakeDelay)
         plan(inIncarnationOf: index, after: delay) { $0.takeTurn(at: index) }
     }
 
@@ -123,7 +123,7 @@ extension SimulatedCluster {
     /// Schedules the start of a dead daemon after `delay` microseconds, or after a random delay if
     /// `delay` is `nil`.
     mutating func planRestart(of index: Int, after delay: Int64? = nil) {
-        let delay = delay ?? chance.faults.longTailed(from: 2_000, doublings: 10)
+        let delay = delay ?? generators.faults.longTailed(from: 2_000, doublings: 10)
         plan(inIncarnationOf: index, after: delay) { $0.start(index) }
     }
 
@@ -140,8 +140,8 @@ extension SimulatedCluster {
     /// The new reading is close to the reading at the previous boot (as with an uptime clock),
     /// slightly before the current reading, or arbitrary.
     private mutating func readingAtBoot(of clock: SimulatedClock) -> Int64 {
-        let difference = chance.faults.longTailed(from: 1_000, doublings: 14)
-        switch chance.faults.below(3) {
+        let difference = generators.faults.longTailed(from: 1_000, doublings: 14)
+        switch generators.faults.below(3) {
         case 0: return max(1, clock.firstReading - min(difference, 20_000))
         case 1: return max(1, Int64(clock.instant(at: now).microseconds) - difference)
         default: return randomReading()

@@ -12,10 +12,12 @@ extension SimulatedCluster {
             case .failsCheck: .failure
             case .hangsCheck: .hanging
             case nil, .lacksProgram, .exits:
-                randomFault(if: failuresInEight > 0 && chance.processes.below(8) < failuresInEight)
+                randomFault(
+                    if: failuresInEight > 0 && generators.processes.below(8) < failuresInEight)
             }
         if fault != nil { statistics.faults[.check] += 1 }
-        let span = chance.processes.longTailed(from: 200, doublings: fault == .slowness ? 14 : 4)
+        let span = generators.processes.longTailed(
+            from: 200, doublings: fault == .slowness ? 14 : 4)
         return start(.check, fault, at: index, taking: span)
     }
 
@@ -29,8 +31,8 @@ extension SimulatedCluster {
         }
         // A cleanup that has failed once is likely to fail again.
         let odds = peers[index].guardian?.subject.isRepeating == true ? 2 : 8
-        let fault = randomFault(if: suffers(.commandEnd) && chance.processes.oneIn(odds))
-        let span = chance.processes.longTailed(
+        let fault = randomFault(if: suffers(.commandEnd) && generators.processes.oneIn(odds))
+        let span = generators.processes.longTailed(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
         return start(.cleanup, fault, at: index, taking: span)
     }
@@ -40,7 +42,7 @@ extension SimulatedCluster {
     /// - Returns: A description of the failure, or `nil` if the cleanup succeeded or was not
     ///   needed.
     mutating func cleanUpAtStart(of index: Int) -> String? {
-        guard guardPlan.hasCleanup, suffers(.commandEnd), chance.processes.oneIn(4) else {
+        guard guardPlan.hasCleanup, suffers(.commandEnd), generators.processes.oneIn(4) else {
             checker.commands.dirty.remove(index)
             return nil
         }
@@ -67,7 +69,7 @@ extension SimulatedCluster {
     }
 
     private mutating func randomFault(if shouldFail: Bool) -> ShellFault? {
-        shouldFail ? chance.processes.pick(ShellFault.allCases) : nil
+        shouldFail ? generators.processes.pick(ShellFault.allCases) : nil
     }
 
     private mutating func planShellEnd(of index: Int, after delay: Int64) {
@@ -92,9 +94,9 @@ extension SimulatedCluster {
         guard let shell = peers[index].guardian?.shell, shell.end != .signal(9) else { return }
         peers[index].guardian?.shell?.end = .signal(9)
         let delay =
-            suffers(.check) && chance.processes.oneIn(8)
-            ? chance.processes.longTailed(from: 5_000, doublings: 12)
-            : chance.processes.number(in: 10...1_000)
+            suffers(.check) && generators.processes.oneIn(8)
+            ? generators.processes.longTailed(from: 5_000, doublings: 12)
+            : generators.processes.number(in: 10...1_000)
         planShellEnd(of: index, after: delay)
     }
 

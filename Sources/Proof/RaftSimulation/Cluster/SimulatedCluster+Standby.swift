@@ -39,7 +39,7 @@ extension SimulatedCluster {
 
     private mutating func planMove(ofStandbyOf index: Int) {
         guard let run = peers[index].command?.run else { return }
-        let delay = chance.processes.longTailed(from: 1_000, doublings: isFaulty ? 10 : 7)
+        let delay = generators.processes.longTailed(from: 1_000, doublings: isFaulty ? 10 : 7)
         plan(after: delay) { $0.moveStandby(index, run) }
     }
 
@@ -53,7 +53,7 @@ extension SimulatedCluster {
         else { return }
         planMove(ofStandbyOf: index)
         let healedAction = peers[index].holdsStandbyBack ? 0 : 7
-        let action = isFaulty ? chance.processes.below(8) : healedAction
+        let action = isFaulty ? generators.processes.below(8) : healedAction
         peers[index].command?.standby?.isFrozen = action == 1
         guard peers[index].isRunning, peers[index].standbySocket?.run == standby.number else {
             return

@@ -59,12 +59,12 @@ extension SimulatedCluster {
         if !checker.leases.isRunning(for: index, at: now), look(at: index, { $0.node.isLeader }) {
             report(checker.noteLease(of: index, peers, at: now), by: index)
         }
-        var stepGenerator = chance.steps
+        var stepGenerator = generators.steps
         let effect = peers[index].loop.next(at: clock(index), using: &stepGenerator)
         // The confirmation of a disk write does not count as a step, so the generator is not
         // advanced for it.
         if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isConfirmation) {
-            chance.steps = stepGenerator
+            generators.steps = stepGenerator
             statistics[.steps] += 1
             if inputs.count > 1 { statistics[.batches] += 1 }
         }
@@ -235,7 +235,9 @@ extension SimulatedCluster {
     ///
     /// A suspended daemon handles the result when it resumes.
     private mutating func beside(_ index: Int, _ job: @escaping Action) {
-        plan(inIncarnationOf: index, after: chance.disks.longTailed(from: 10, doublings: 14), job)
+        plan(
+            inIncarnationOf: index, after: generators.disks.longTailed(from: 10, doublings: 14), job
+        )
     }
 
     /// Crashes a host that has just granted a vote, and restarts it with an empty disk.
@@ -243,7 +245,7 @@ extension SimulatedCluster {
         statistics.faults[.forgottenVote] += 1
         crash(index, .host)
         replaceDisk(of: index)
-        planRestart(of: index, after: chance.faults.longTailed(from: 500, doublings: 10))
+        planRestart(of: index, after: generators.faults.longTailed(from: 500, doublings: 10))
     }
 }
 

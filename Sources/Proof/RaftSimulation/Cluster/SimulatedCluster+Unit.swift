@@ -65,7 +65,7 @@ extension SimulatedCluster {
     }
 
     private mutating func systemdDelay() -> Int64 {
-        chance.processes.longTailed(from: 100, doublings: isFaulty ? 9 : 3)
+        generators.processes.longTailed(from: 100, doublings: isFaulty ? 9 : 3)
     }
 
     private mutating func tell(_ event: UnitEvent, at index: Int, toGuard: Bool) {
@@ -74,14 +74,14 @@ extension SimulatedCluster {
 
     /// Handles a request as systemd would, and returns systemd's response.
     mutating func answer(_ request: UnitRequest, at index: Int) -> UnitEvent {
-        if suffers(.commandEnd), chance.processes.oneIn(32) { return .disconnected }
+        if suffers(.commandEnd), generators.processes.oneIn(32) { return .disconnected }
         if request == .start { peers[index].unit.restarts = 0 }
         switch (request, peers[index].unit.state) {
         case (.start, .inactive): startUnit(at: index)
         case (.stop, .active), (.stop, .changing), (.stop, .awaitingRestart):
             // A unit that ignores SIGTERM ends only when it is killed, at the latest when systemd's
             // own stop timeout expires.
-            let ignoresSignal = suffers(.commandEnd) && chance.processes.oneIn(4)
+            let ignoresSignal = suffers(.commandEnd) && generators.processes.oneIn(4)
             enter(.changing, at: index) { cluster in
                 if !ignoresSignal, !cluster.peers[index].unit.ignoresStop {
                     cluster.endProcesses(at: index)
@@ -137,9 +137,12 @@ extension SimulatedCluster {
             guard cluster.peers[index].unit.hasProcesses else {
                 return cluster.crashUnit(at: index)
             }
-            guard cluster.suffers(.commandEnd), cluster.chance.processes.oneIn(2) else { return }
+            guard cluster.suffers(.commandEnd), cluster.generators.processes.oneIn(2) else {
+                return
+            }
             let job = cluster.peers[index].unit.job
-            cluster.plan(after: cluster.chance.processes.longTailed(from: 1_000, doublings: 11)) {
+            cluster.plan(after: cluster.generators.processes.longTailed(from: 1_000, doublings: 11))
+            {
                 if $0.isFaulty, $0.peers[index].unit.job == job { $0.crashUnit(at: index) }
             }
         }

@@ -72,7 +72,7 @@ package struct SimulatedCluster: Sendable {
     /// The most recent reply that a peer has sent to a client other than the store's clients.
     var lastReply: [UInt8] = []
 
-    var chance: Chances
+    var generators: RandomGenerators
 
     /// The most recently assigned serial number, from a sequence shared by guard processes,
     /// connections, datagrams and disks.
@@ -114,7 +114,7 @@ package struct SimulatedCluster: Sendable {
     /// A separate random generator for each part of the simulated world.
     ///
     /// An additional draw in one part then does not change the numbers that the other parts get.
-    struct Chances: Sendable {
+    struct RandomGenerators: Sendable {
         /// The generator that a server uses when it starts.
         var starts: SeededGenerator
 
@@ -130,10 +130,10 @@ package struct SimulatedCluster: Sendable {
         self.settings = settings
         file = settings.file(of: nil)
         var seeds = SeededGenerator(seed: settings.seed)
-        network = SimulatedNetwork(settings, chance: SeededGenerator(seed: seeds.next()))
+        network = SimulatedNetwork(settings, generator: SeededGenerator(seed: seeds.next()))
         let nodeSeed = seeds.next()
-        let isRandomized = !settings.leavesNothingToChance
-        chance = Chances(
+        let isRandomized = !settings.hasFixedTimeouts
+        generators = RandomGenerators(
             starts: isRandomized ? SeededGenerator(seed: nodeSeed) : .none,
             steps: isRandomized ? SeededGenerator(seed: ~nodeSeed) : .noneInSteps,
             faults: SeededGenerator(seed: seeds.next()), disks: SeededGenerator(seed: seeds.next()),
@@ -148,14 +148,18 @@ package struct SimulatedCluster: Sendable {
     }
 
     /// Returns an arbitrary value for a machine's clock to show when the machine boots.
-    mutating func randomReading() -> Int64 { chance.faults.longTailed(from: 1_000, doublings: 40) }
+    mutating func randomReading() -> Int64 {
+        generators.faults.longTailed(from: 1_000, doublings: 40)
+    }
 
     /// Returns a random clock drift in parts per million, which is at the permitted limit half of
     /// the time.
     mutating func randomDrift() -> Int64 {
         let drift = SimulatedClock.greatestDrift
-        guard chance.faults.oneIn(2) else { return chance.faults.number(in: -drift...drift) }
-        return chance.faults.oneIn(2) ? drift : -drift
+        guard generators.faults.oneIn(2) else {
+            return generators.faults.number(in: -drift...drift)
+        }
+        return generators.faults.oneIn(2) ? drift : -drift
     }
 
     /// Returns the current time on a peer's own clock.

@@ -19,35 +19,37 @@ struct Adversary: Sendable {
     ///
     /// The packet counts as genuine only if a peer really sent exactly those bytes to this
     /// receiver.
-    func attack(_ addresses: SimulatedAddresses, using chance: inout SeededGenerator) -> Flight? {
+    func attack(_ addresses: SimulatedAddresses, using generator: inout SeededGenerator) -> Flight?
+    {
         let size = Authenticator.signatureBytes + 1
-        guard let packet = pick(&chance), let other = pick(&chance), packet.bytes.count > size,
+        guard let packet = pick(&generator), let other = pick(&generator),
+            packet.bytes.count > size,
             other.bytes.count > size
         else { return nil }
         var bytes = packet.bytes
         var sender = packet.sender
         var receiver = packet.receiver
-        switch chance.pick(Attack.allCases) {
+        switch generator.pick(Attack.allCases) {
         case .replay: return packet
         case .redirection: receiver = other.receiver
         case .reflection: swap(&sender, &receiver)
         case .impersonation: sender = other.sender
-        case .bitFlip: bytes[chance.below(bytes.count)] ^= 1 << UInt8(chance.below(8))
+        case .bitFlip: bytes[generator.below(bytes.count)] ^= 1 << UInt8(generator.below(8))
         case .recombination: bytes = Array(bytes.dropLast(size) + other.bytes.suffix(size))
-        case .truncation: bytes = Array(bytes.prefix(chance.below(bytes.count)))
+        case .truncation: bytes = Array(bytes.prefix(generator.below(bytes.count)))
         case .removalOfSignature: bytes = bytes.dropLast(size) + [UInt8(ascii: "}")]
         case .composition:
-            bytes = composed(packet, &chance)
-            if !chance.oneIn(2) { bytes = Array(bytes.dropLast() + other.bytes.suffix(size)) }
+            bytes = composed(packet, &generator)
+            if !generator.oneIn(2) { bytes = Array(bytes.dropLast() + other.bytes.suffix(size)) }
         }
         return forged(bytes, from: sender, to: receiver, addresses)
     }
 
     /// Encodes an invented message from a captured packet's sender, in the captured term or in the
     /// highest possible term.
-    private func composed(_ packet: Flight, _ chance: inout SeededGenerator) -> [UInt8] {
+    private func composed(_ packet: Flight, _ generator: inout SeededGenerator) -> [UInt8] {
         let sender = NodeID(at: packet.sender)
-        let term = chance.oneIn(2) ? Term.last : packet.envelope?.message.term ?? .zero
+        let term = generator.oneIn(2) ? Term.last : packet.envelope?.message.term ?? .zero
         let messages: [Message] = [
             .appendEntries(
                 AppendEntries(term: term, leader: sender, previous: .zero, commit: .zero)),
@@ -59,13 +61,13 @@ struct Adversary: Sendable {
         ]
         let envelope = Envelope(
             to: NodeID(at: packet.receiver), sequence: packet.envelope?.sequence ?? 0,
-            message: chance.pick(messages))
+            message: generator.pick(messages))
         return Wire.bytes(of: envelope, from: sender)
     }
 
-    private func pick(_ chance: inout SeededGenerator) -> Flight? {
-        let packets = chance.oneIn(2) || heard.latest.isEmpty ? heard.first : heard.latest
-        return packets.isEmpty ? nil : chance.pick(packets)
+    private func pick(_ generator: inout SeededGenerator) -> Flight? {
+        let packets = generator.oneIn(2) || heard.latest.isEmpty ? heard.first : heard.latest
+        return packets.isEmpty ? nil : generator.pick(packets)
     }
 
     /// Returns a packet with these bytes, which is marked as the original if a peer really sent the

@@ -16,7 +16,7 @@ struct SimulatedNetwork: Sendable {
     private var size: Int
     private let mix: FaultMix
     private var links: [Link]
-    private var chance: SeededGenerator
+    private var generator: SeededGenerator
 
     /// The uplink of each host, or an empty array if the bandwidth is unlimited.
     private var uplinks: [Uplink]
@@ -40,10 +40,10 @@ struct SimulatedNetwork: Sendable {
     /// The rules with which a scripted test controls the fate of individual datagrams.
     var rules: [PacketRule] = []
 
-    init(_ settings: Settings, chance: SeededGenerator) {
+    init(_ settings: Settings, generator: SeededGenerator) {
         size = settings.peers
         mix = settings.mix
-        self.chance = chance
+        self.generator = generator
         uplinks = settings.uplink.map { Array(repeating: $0, count: settings.peers) } ?? []
         addresses = SimulatedAddresses(peers: settings.peers)
         replies = Array(repeating: Archive(capacity: 8), count: size)
@@ -68,7 +68,7 @@ struct SimulatedNetwork: Sendable {
     private mutating func bringNearer(_ latency: ClosedRange<Int64>) {
         for one in 0..<size {
             for other in 0..<one {
-                let halvings = Int64(chance.below(7))
+                let halvings = Int64(generator.below(7))
                 let range =
                     max(1, latency.lowerBound >> halvings)...(latency.upperBound >> halvings) + 1
                 self[one, other] = Link(latency: range)
@@ -83,10 +83,10 @@ struct SimulatedNetwork: Sendable {
     /// Severs about this percentage of the links, but spares the links within one randomly chosen
     /// majority.
     private mutating func sever(_ percentage: Int) {
-        core = Array(core.shuffled(using: &chance).prefix(size / 2 + 1)).sorted()
+        core = Array(core.shuffled(using: &generator).prefix(size / 2 + 1)).sorted()
         for sender in 0..<size {
             for receiver in 0..<size where !(core.contains(sender) && core.contains(receiver)) {
-                self[sender, receiver].isSevered = chance.below(100) < percentage
+                self[sender, receiver].isSevered = generator.below(100) < percentage
             }
         }
     }
@@ -130,7 +130,7 @@ struct SimulatedNetwork: Sendable {
     ) -> [TrueTime] {
         let link = self[sender, receiver]
         guard link.isOpen(at: now) else { return [] }
-        var arrival = max(now, link.cloggedUntil) + chance.number(in: link.latency)
+        var arrival = max(now, link.cloggedUntil) + generator.number(in: link.latency)
         guard isFaulty else {
             arrival = max(arrival, link.lastArrival)
             self[sender, receiver].lastArrival = arrival
@@ -138,14 +138,16 @@ struct SimulatedNetwork: Sendable {
         }
         if happens(.loss, &counts) { return [] }
         if happens(.delay, &counts) {
-            arrival = arrival + chance.longTailed(from: 1_000, doublings: 10)
+            arrival = arrival + generator.longTailed(from: 1_000, doublings: 10)
         }
         if isReply, happens(.staleReply, &counts) {
-            return [arrival, arrival + chance.number(in: 0...(5_000 << Int64(chance.below(12))))]
+            return [
+                arrival, arrival + generator.number(in: 0...(5_000 << Int64(generator.below(12)))),
+            ]
         }
-        if happens(.reordering, &counts) { arrival = arrival + chance.number(in: 0...20_000) }
+        if happens(.reordering, &counts) { arrival = arrival + generator.number(in: 0...20_000) }
         guard happens(.duplication, &counts) else { return [arrival] }
-        return [arrival, arrival + chance.longTailed(from: 10, doublings: 17)]
+        return [arrival, arrival + generator.longTailed(from: 10, doublings: 17)]
     }
 
     /// Decides at random whether a fault of this kind affects a datagram, and counts the fault if
@@ -153,7 +155,7 @@ struct SimulatedNetwork: Sendable {
     ///
     /// At the fault's greatest strength, the probability is one in three.
     private mutating func happens(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
-        guard chance.happens(inTenThousand: mix[kind] * 52) else { return false }
+        guard generator.happens(inTenThousand: mix[kind] * 52) else { return false }
         counts[kind] += 1
         return true
     }

@@ -128,10 +128,10 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
     /// Runs that have every fault at once all look alike, and one fault can hide a bug that another
     /// fault would expose. Each seed therefore gets its own mix (Groce et al., "Swarm Testing",
     /// 2012).
-    mutating func draw(using chance: inout SeededGenerator) {
+    mutating func draw(using generator: inout SeededGenerator) {
         for kind in FaultKind.allCases {
-            let strength = 1 << chance.below(7)
-            strengths[kind] = chance.oneIn(2) ? 0 : strength
+            let strength = 1 << generator.below(7)
+            strengths[kind] = generator.oneIn(2) ? 0 : strength
         }
     }
 

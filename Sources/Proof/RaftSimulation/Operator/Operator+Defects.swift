@@ -24,10 +24,10 @@ extension Operator {
         for index in peers.indices { cluster.peers[index].defect = nil }
         healEverybody()
         guard isSound, levelLogs() else { return }
-        let working = chance.pick(peers.indices.filter { settings.priority(of: $0) > 0 })
+        let working = generator.pick(peers.indices.filter { settings.priority(of: $0) > 0 })
         let others = peers.indices.filter { $0 != working }
-        if peers.count > 2, chance.oneIn(3) {
-            cluster.powerOff(chance.pick(others.filter { $0 != cluster.leader }))
+        if peers.count > 2, generator.oneIn(3) {
+            cluster.powerOff(generator.pick(others.filter { $0 != cluster.leader }))
         }
         for index in others { breakService(at: index) }
         proveService(staysAt: working)
@@ -36,7 +36,8 @@ extension Operator {
     private mutating func breakService(at index: Int) {
         let exits = [10_000, 12_000_000, 25_000_000].map { Defect.exits(afterMicroseconds: $0) }
         let hasCheck = cluster.guardPlan.check != nil
-        let defect = chance.pick(hasCheck ? [.failsCheck, .hangsCheck] : exits + [.lacksProgram])
+        let defect = generator.pick(
+            hasCheck ? [.failsCheck, .hangsCheck] : exits + [.lacksProgram])
         cluster.peers[index].defect = defect
         cluster.record(.told(.trial, "has the defect \(defect)"), at: index)
         if !hasCheck { cluster.planCommandEnd(of: index, after: 1_000) }

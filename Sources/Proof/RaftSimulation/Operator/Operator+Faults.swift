@@ -11,7 +11,7 @@ extension Operator {
     /// average.
     mutating func planNext(_ kind: FaultKind) {
         let mean = 1_000_000 * FaultMix.greatestStrength / settings.mix[kind] / settings.pace
-        cluster.plan(after: Int64(1 + chance.below(2 * mean)), Self.errand { $0.strike(kind) })
+        cluster.plan(after: Int64(1 + generator.below(2 * mean)), Self.errand { $0.strike(kind) })
     }
 
     /// Injects a fault of this kind at a random peer and schedules the next such fault, unless the
@@ -32,19 +32,21 @@ extension Operator {
         case .partition where peers.count > 1: strikePartition()
         case .drift: strikeClock(victim)
         case .pause where isRunning: cluster.pause(victim, for: randomSpan())
-        case .crash where isUp: cluster.restart(victim, after: chance.oneIn(3) ? .host : .process)
+        case .crash where isUp:
+            cluster.restart(victim, after: generator.oneIn(3) ? .host : .process)
         case .tornStep where isUp, .forgottenVote where isUp:
             // This fault is counted later, when the daemon reaches the crash point.
             cluster.peers[victim].crashPoint =
                 kind == .tornStep ? randomCrashPoint() : .forgettingVote
             return false
-        case .wipe where cluster.statistics[.elections] > 0 && peers.count > 1 && chance.oneIn(2):
+        case .wipe
+        where cluster.statistics[.elections] > 0 && peers.count > 1 && generator.oneIn(2):
             return strikeLog(victim)
         case .wipe where cluster.mayReplaceDisk(of: victim): strikeDisk(victim)
         case .forgedRefusal: return forgeRefusal(victim)
         case .transfer: return askForTransfer()
         case .cooldown where isRunning:
-            let span = Duration.microseconds(chance.longTailed(from: 10_000, doublings: 6))
+            let span = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
             cluster.take(.event(.electionCooldown(for: span)), at: victim)
         case .guardCrash where peers[victim].guardian != nil: strikeGuard(victim)
         case .guardPause: return cluster.stopGuard(of: victim, for: randomSpan())
@@ -54,9 +56,9 @@ extension Operator {
         case .stranger where isRunning: strangerWrites(to: victim)
         case .adversary where settings.hasKeys: strikeWithAdversary()
         case .reload where isRunning: askToReadFiles(victim)
-        case .drain where isRunning && cluster.guardPlan.service != .command && chance.oneIn(2):
+        case .drain where isRunning && cluster.guardPlan.service != .command && generator.oneIn(2):
             workOnService(at: cluster.leader ?? victim)
-        case .drain where isRunning: cluster.ask(chance.oneIn(2) ? .drain : .undrain, at: victim)
+        case .drain where isRunning: cluster.ask(generator.oneIn(2) ? .drain : .undrain, at: victim)
         case .staleConfiguration: return bringStaleConfiguration(to: victim)
         case .timingChange: return changeTiming()
         case .partition, .pause, .crash, .tornStep, .forgottenVote, .wipe, .cooldown, .guardCrash,
@@ -71,16 +73,17 @@ extension Operator {
 
     /// Returns the index of a random peer, but deliberately chooses the leader one time in three.
     mutating func randomVictim() -> Int {
-        let victim = chance.below(peers.count)
-        return chance.oneIn(3) ? cluster.leader ?? victim : victim
+        let victim = generator.below(peers.count)
+        return generator.oneIn(3) ? cluster.leader ?? victim : victim
     }
 
     /// Returns a random duration for a fault in microseconds, which is between 10 ms and about 10 s
     /// and is usually short.
-    mutating func randomSpan() -> Int64 { chance.longTailed(from: 10_000, doublings: 9) }
+    mutating func randomSpan() -> Int64 { generator.longTailed(from: 10_000, doublings: 9) }
 
     private mutating func randomCrashPoint() -> CrashPoint {
-        chance.oneIn(2) ? .writing(cluster.randomExtent()) : .sending(chance.below(peers.count))
+        generator.oneIn(2)
+            ? .writing(cluster.randomExtent()) : .sending(generator.below(peers.count))
     }
 
     private mutating func strikeClock(_ victim: Int) {
@@ -111,7 +114,7 @@ extension Operator {
         let other = randomVictim()
         let text = "is told falsely that nobody listens at peer \(NodeID(at: other))"
         var isForged = false
-        for victim in chance.oneIn(4) ? Array(peers.indices) : [victim]
+        for victim in generator.oneIn(4) ? Array(peers.indices) : [victim]
         where peers[victim].isRunning && victim != other {
             cluster.record(.told(.forgedRefusal, text), at: victim)
             cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
@@ -124,7 +127,7 @@ extension Operator {
 
     mutating func planProposal() {
         let mean = 1_000_000 / settings.proposalsPerSecond
-        cluster.plan(after: Int64(1 + chance.below(2 * mean)), Self.errand { $0.propose() })
+        cluster.plan(after: Int64(1 + generator.below(2 * mean)), Self.errand { $0.propose() })
     }
 
     /// Sends new commands or a read to a peer that considers itself the leader, and schedules the
@@ -132,12 +135,12 @@ extension Operator {
     private mutating func propose() {
         guard cluster.isFaulty else { return }
         planProposal()
-        let first = chance.below(peers.count)
+        let first = generator.below(peers.count)
         let order = peers.indices.map { (first + $0) % peers.count }
         guard let index = order.first(where: { peers[$0].isLeading }) else { return }
-        if chance.oneIn(4) { return read(at: index) }
+        if generator.oneIn(4) { return read(at: index) }
         let burst = settings.longestBurst
-        cluster.propose(burst > 1 ? 1 + chance.below(burst) : 1, at: index)
+        cluster.propose(burst > 1 ? 1 + generator.below(burst) : 1, at: index)
     }
 
     private mutating func read(at index: Int) {

@@ -153,7 +153,7 @@ extension Operator {
         }
         cluster.network.joinSevered()
         let healed = voters.count >= quorum ? chooseMajority(of: voters) : Array(peers.indices)
-        let condition = chance.pick([Outside.dead, .deaf, .mute])
+        let condition = generator.pick([Outside.dead, .deaf, .mute])
         let rest =
             healed.count < peers.count
             ? " for \(list(healed)); the others \(condition.rawValue)" : ""
@@ -162,8 +162,8 @@ extension Operator {
     }
 
     private mutating func chooseMajority(of voters: [Int]) -> [Int] {
-        let count = quorum + chance.below(voters.count - quorum + 1)
-        return voters.shuffled(using: &chance).prefix(count).sorted()
+        let count = quorum + generator.below(voters.count - quorum + 1)
+        return voters.shuffled(using: &generator).prefix(count).sorted()
     }
 
     /// Ends all faults on a machine and makes sure that its daemon runs.

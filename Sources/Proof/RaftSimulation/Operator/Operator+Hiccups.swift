@@ -38,18 +38,18 @@ extension Operator {
     ///
     /// With three or more peers, a follower is down during the hiccups in half of the runs.
     mutating func proveHiccups() {
-        if let holder, peers.count > 2, chance.oneIn(2) {
-            cluster.crash((holder + 1) % peers.count, chance.oneIn(2) ? .host : .process)
+        if let holder, peers.count > 2, generator.oneIn(2) {
+            cluster.crash((holder + 1) % peers.count, generator.oneIn(2) ? .host : .process)
         }
-        for hiccup in Hiccup.allCases.shuffled(using: &chance) { survive(hiccup) }
+        for hiccup in Hiccup.allCases.shuffled(using: &generator) { survive(hiccup) }
         guard isSound, peers.count > 2 else { return }
         for index in peers.indices { cluster.start(index) }
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         guard levelLogs() else { return }
-        if chance.oneIn(2) {
-            proveMove(after: chance.pick([.kill, .transfer, .silence]))
+        if generator.oneIn(2) {
+            proveMove(after: generator.pick([.kill, .transfer, .silence]))
         } else {
-            proveWaking(Waking(using: &chance))
+            proveWaking(Waking(using: &generator))
         }
     }
 
@@ -60,17 +60,18 @@ extension Operator {
         let term = cluster.highestTerm
         let startsBefore = starts
         let limit = settings.timing.survivedPause.microseconds
-        let outage = chance.oneIn(2) ? limit : chance.number(in: 0...limit >> chance.below(5))
+        let outage =
+            generator.oneIn(2) ? limit : generator.number(in: 0...limit >> generator.below(5))
         let span = hiccup == .narrowPath ? 2 * settings.longestTimeout : outage
         // A health check is so short that a suspension at a random time would rarely interrupt one,
         // so sometimes wait for a check to start.
-        if cluster.guardPlan.check != nil, chance.oneIn(2) {
+        if cluster.guardPlan.check != nil, generator.oneIn(2) {
             cluster.run(within: 2_000_000) { $0.peers[holder].guardian?.shell != nil }
         }
         let text = "\(hiccup.rawValue) for \(span / 1_000) ms"
         cluster.record(.told(.trial, "goes through \(text)"))
         if span > 0 { cause(hiccup, at: holder, for: span) }
-        cluster.run(for: .microseconds(span + chance.number(in: 2_000_000...3_000_000)))
+        cluster.run(for: .microseconds(span + generator.number(in: 2_000_000...3_000_000)))
         guard isSound else { return }
         if self.holder != holder || starts != startsBefore {
             cluster.report("\(text) ends the service")
@@ -86,7 +87,7 @@ extension Operator {
         let end = now + span
         switch hiccup {
         case .network:
-            let fault = chance.pick([\Link.cutUntil, \.cloggedUntil])
+            let fault = generator.pick([\Link.cutUntil, \.cloggedUntil])
             for index in peers.indices { setLinks(of: index, fault, to: end) }
         case .machine: pauseMachine(leader, for: span)
         case .daemon: cluster.pause(leader, for: span)
@@ -94,7 +95,7 @@ extension Operator {
         case .followers:
             for index in peers.indices where index != leader { pauseMachine(index, for: span) }
         case .interface:
-            if chance.oneIn(2) { setLinks(of: leader, \.cutUntil, to: end) }
+            if generator.oneIn(2) { setLinks(of: leader, \.cutUntil, to: end) }
             if cluster.guardPlan.holdsAddress { cluster.loseNetwork(at: leader, until: end) }
         case .narrowPath:
             setLinks(of: leader, \.narrowUntil, to: end)
@@ -120,11 +121,11 @@ extension Operator {
     ///
     /// In half of the cases, the machine's datagrams are lost during that time.
     private mutating func pauseMachine(_ index: Int, for span: Int64) {
-        let durations = (0..<3).map { _ in max(0, span - chance.number(in: 0...5_000)) }
+        let durations = (0..<3).map { _ in max(0, span - generator.number(in: 0...5_000)) }
         cluster.pause(index, for: durations[0])
         _ = cluster.stopGuard(of: index, for: durations[1])
         cluster.pauseShell(of: index, for: durations[2])
-        if chance.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + span) }
+        if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + span) }
     }
 
     /// Ends the leadership with a crash, a transfer or a power loss, and checks that the service
@@ -135,11 +136,11 @@ extension Operator {
     /// second to exit.
     mutating func proveMove(after trial: Trial) {
         guard isSound, let old = holder else { return }
-        let exitDelay = chance.number(in: 0...500_000)
+        let exitDelay = generator.number(in: 0...500_000)
         cluster.peers[old].command?.death = exitDelay
         cluster.peers[old].command?.terminationDelay = exitDelay
         cluster.record(.told(.trial, "goes through the trial \(trial)"))
-        if chance.oneIn(2) { cluster.ask(.lease, at: old) }
+        if generator.oneIn(2) { cluster.ask(.lease, at: old) }
         begin(trial, old)
         let lease = trial == .silence ? settings.timing.electionTimeout.lowerBound.microseconds : 0
         let limit = lease + 1_000_000

@@ -13,10 +13,10 @@ extension Operator {
     /// In one of four runs, tests that the peers detect either an outdated cluster file or a disk
     /// that was rolled back.
     mutating func proveMemory() {
-        var chance = SeededGenerator(seed: settings.seed ^ 0x4D45_4D4F_0000_0000)
-        switch chance.below(8) {
-        case 0: proveOldFiles(&chance)
-        case 1: proveRollback(&chance)
+        var generator = SeededGenerator(seed: settings.seed ^ 0x4D45_4D4F_0000_0000)
+        switch generator.below(8) {
+        case 0: proveOldFiles(&generator)
+        case 1: proveRollback(&generator)
         default: break
         }
     }
@@ -28,12 +28,12 @@ extension Operator {
     /// that peers 1 and 2 restart with the old file. They are a majority of the old three, while
     /// peers 3, 4 and 5 are a majority of the current five. If peers 1 and 2 trusted their file,
     /// both groups could elect a leader.
-    mutating func proveOldFiles(_ chance: inout SeededGenerator) {
+    mutating func proveOldFiles(_ generator: inout SeededGenerator) {
         healEverybody()
         guard isSound, settings.isTimingFit, peers.count > 4, !settings.recordsMembers else {
             return
         }
-        let old = Array(peers.indices.shuffled(using: &chance).dropLast(2))
+        let old = Array(peers.indices.shuffled(using: &generator).dropLast(2))
         let returning = old.prefix(old.count / 2 + 1)
         for index in returning {
             replaceFile(of: index, by: settings.file(of: index).keeping(old.map { $0 + 1 }))
@@ -53,12 +53,12 @@ extension Operator {
     /// follower detects the rollback.
     ///
     /// The follower must also be able to vote again once all other peers have replied to it.
-    mutating func proveRollback(_ chance: inout SeededGenerator) {
+    mutating func proveRollback(_ generator: inout SeededGenerator) {
         healEverybody()
         guard isSound, settings.isTimingFit, let before = cluster.agreedLeader else { return }
         let followers = peers.indices.filter { $0 != before.peer }
         guard followers.count > 1 else { return }
-        let victim = chance.pick(followers)
+        let victim = generator.pick(followers)
         let snapshot = peers[victim].disk
         let successor = followers.first { $0 != victim }.map { NodeID(at: $0) }
         cluster.ask(.transfer(to: successor), at: before.peer)

@@ -6,10 +6,10 @@ extension Operator {
     ///
     /// Every kind of fault except `oneWayCut` affects both directions.
     mutating func strikeLink(_ kind: FaultKind, _ victim: Int) -> Bool {
-        let other = chance.below(peers.count)
+        let other = generator.below(peers.count)
         guard other != victim else { return false }
         let end = now + randomSpan()
-        let flapInterval = chance.longTailed(from: 5_000, doublings: 6)
+        let flapInterval = generator.longTailed(from: 5_000, doublings: 6)
         var directions = [(victim, other)]
         if kind != .oneWayCut { directions.append((other, victim)) }
         for (sender, receiver) in directions {
@@ -32,9 +32,9 @@ extension Operator {
     private enum Shape: CaseIterable { case halves, isolation, chain, bridge, deafness }
 
     mutating func strikePartition() {
-        let end = now + chance.longTailed(from: 50_000, doublings: 8)
-        let shape = chance.pick(Shape.allCases)
-        var order = Array(peers.indices).shuffled(using: &chance)
+        let end = now + generator.longTailed(from: 50_000, doublings: 8)
+        let shape = generator.pick(Shape.allCases)
+        var order = Array(peers.indices).shuffled(using: &generator)
         // The first position is the one that is cut off, and it often goes to the leader.
         if let victim = order.firstIndex(of: randomVictim()) { order.swapAt(0, victim) }
         for (one, sender) in order.enumerated() {

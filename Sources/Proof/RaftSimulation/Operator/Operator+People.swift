@@ -11,14 +11,14 @@ extension Operator {
     mutating func strikeWithAdversary() {
         let adversary = cluster.network.adversary
         let addresses = cluster.network.addresses
-        for _ in 0..<(1 << chance.below(6)) {
-            guard let packet = adversary.attack(addresses, using: &chance) else { continue }
-            cluster.plan(packet, at: now + chance.longTailed(from: 10, doublings: 10))
+        for _ in 0..<(1 << generator.below(6)) {
+            guard let packet = adversary.attack(addresses, using: &generator) else { continue }
+            cluster.plan(packet, at: now + generator.longTailed(from: 10, doublings: 10))
         }
     }
 
     mutating func askForTransfer() -> Bool {
-        let target = chance.below(peers.count + 1)
+        let target = generator.below(peers.count + 1)
         guard let leader = cluster.leader else { return false }
         cluster.ask(.transfer(to: target == peers.count ? nil : NodeID(at: target)), at: leader)
         return true
@@ -30,7 +30,7 @@ extension Operator {
     /// The peer may have lost its lease by then. This therefore also tests the gate, which keeps
     /// the unit from starting without a lease.
     mutating func workOnService(at index: Int) {
-        cluster.ask(.pause(!chance.oneIn(3)), at: index)
+        cluster.ask(.pause(!generator.oneIn(3)), at: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
             cluster.plan(after: randomSpan()) {
                 if $0.isFaulty { _ = $0.answer(request, at: index) }
@@ -39,15 +39,17 @@ extension Operator {
     }
 
     mutating func query(_ victim: Int) {
-        let query = chance.pick([Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0)])
-        let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(chance.below(256))), port: 40_000)
+        let query = generator.pick([
+            Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0),
+        ])
+        let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(generator.below(256))), port: 40_000)
         cluster.ask(query, at: victim, from: client)
     }
 
     /// Sends `SIGHUP` to a peer so that it reloads its files, and in half of the cases changes its
     /// key file first.
     mutating func askToReadFiles(_ victim: Int) {
-        if cluster.chance.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
+        if cluster.generators.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
         cluster.take(.signal(.hangUp), at: victim)
     }
 
@@ -58,12 +60,12 @@ extension Operator {
         let grace = settings.command?.plan.grace ?? .zero
         let stallCount = peers[victim].hindrances
         cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, stallCount)
-        if chance.oneIn(2) {
+        if generator.oneIn(2) {
             cluster.plan(
-                inIncarnationOf: victim, after: chance.longTailed(from: 1_000, doublings: 10),
+                inIncarnationOf: victim, after: generator.longTailed(from: 1_000, doublings: 10),
                 Self.errand { $0.signalAgain(victim, stallCount) })
         }
-        cluster.take(.signal(chance.oneIn(2) ? .terminate : .interrupt), at: victim)
+        cluster.take(.signal(generator.oneIn(2) ? .terminate : .interrupt), at: victim)
     }
 
     /// Sends a second stop signal to a daemon, which must then kill the service or stop waiting for
@@ -83,7 +85,7 @@ extension Operator {
     /// instant.
     mutating func strikeGuard(_ victim: Int) {
         cluster.record(.told(.guardFault, "'s guard is killed"), at: victim)
-        guard peers[victim].isUp, peers[victim].process != .leaving, chance.oneIn(2) else {
+        guard peers[victim].isUp, peers[victim].process != .leaving, generator.oneIn(2) else {
             return cluster.killGuard(of: victim)
         }
         cluster.peers[victim].guardian = nil
@@ -108,19 +110,20 @@ extension Operator {
     }
 
     private mutating func strangersDatagram(for victim: Int) -> ArrivedDatagram {
-        let other = chance.below(peers.count)
+        let other = generator.below(peers.count)
         let id = NodeID(at: other)
-        let term = Term(peers[victim].node.durable.term.number + UInt64(chance.below(3)))
+        let term = Term(peers[victim].node.durable.term.number + UInt64(generator.below(3)))
         let messages: [Message] = [
             .requestVote(RequestVote(term: term, candidate: id, lastLog: .zero)),
             .timeoutNow(TimeoutNow(term: term, leader: id, lease: .zero)),
             .appendEntries(AppendEntries(term: term, leader: id, previous: .zero, commit: .zero)),
         ]
-        let envelope = Envelope(to: NodeID(at: victim), sequence: 1, message: chance.pick(messages))
+        let envelope = Envelope(
+            to: NodeID(at: victim), sequence: 1, message: generator.pick(messages))
         let bytes = Wire.bytes(of: envelope, from: id)
         let foreignAddress = SocketAddress(
-            .ipv4(0xC0A8_0100 | UInt32(chance.below(256))), port: 7_001)
-        switch chance.below(4) {
+            .ipv4(0xC0A8_0100 | UInt32(generator.below(256))), port: 7_001)
+        switch generator.below(4) {
         case 0: return ArrivedDatagram(bytes, from: foreignAddress)
         // In the remaining cases, one peer impersonates another, the datagram comes from a
         // different cluster, or it is truncated. If hosts can move, an impersonator may have the
@@ -132,7 +135,7 @@ extension Operator {
             let foreign = Wire.bytes(of: envelope, from: id, in: Wire.cluster + "2")
             return ArrivedDatagram(foreign, from: cluster.network.addresses[other])
         case _:
-            let half = Array(bytes.prefix(chance.below(bytes.count)))
+            let half = Array(bytes.prefix(generator.below(bytes.count)))
             return ArrivedDatagram(half, from: cluster.network.addresses[other])
         }
     }
@@ -168,18 +171,18 @@ extension Operator {
         let targetFile = cluster.file
         let leader = cluster.leader
         var pending = peers.indices.filter { peers[$0].file != targetFile }.shuffled(
-            using: &chance)
+            using: &generator)
         let isUsual = targetFile.timing == settings.timing
-        if pending.isEmpty, chance.oneIn(isUsual ? 4 * settings.pace : 2) {
+        if pending.isEmpty, generator.oneIn(isUsual ? 4 * settings.pace : 2) {
             cluster.file.timing = isUsual ? randomOtherTiming() : settings.timing
         }
         guard !pending.isEmpty else { return false }
-        if !chance.oneIn(4) {
+        if !generator.oneIn(4) {
             pending = pending.filter { $0 != leader } + pending.filter { $0 == leader }
         }
-        for index in pending.prefix(1 + chance.below(pending.count)) {
+        for index in pending.prefix(1 + generator.below(pending.count)) {
             replaceFile(of: index, by: targetFile)
-            if chance.oneIn(4) { cluster.peers[index].disk.promiseSpan = nil }
+            if generator.oneIn(4) { cluster.peers[index].disk.promiseSpan = nil }
         }
         return true
     }
@@ -198,12 +201,12 @@ extension Operator {
     /// nothing could stop it from leading.
     private mutating func randomFile(of victim: Int) -> SimulatedFile {
         var file = settings.file(of: victim)
-        guard peers.count > 2, chance.oneIn(2) else {
+        guard peers.count > 2, generator.oneIn(2) else {
             file.timing = randomOtherTiming()
             return file
         }
-        let others = peers.indices.filter { $0 != victim }.shuffled(using: &chance)
-        let count = 1 + chance.below(others.count - 1)
+        let others = peers.indices.filter { $0 != victim }.shuffled(using: &generator)
+        let count = 1 + generator.below(others.count - 1)
         return file.keeping((others.prefix(count) + [victim]).map { $0 + 1 })
     }
 
@@ -218,6 +221,6 @@ extension Operator {
                 electionTimeout: .milliseconds(shortest) ... .milliseconds(longest),
                 isProbing: settings.timing.isProbing)
         }.filter { $0 != settings.timing }
-        return chance.pick(timings)
+        return generator.pick(timings)
     }
 }

@@ -20,7 +20,7 @@ extension Operator {
             settings.command(of: $0)?.isStandby == true && settings.priority(of: $0) > 0
         }
         guard isSound, settings.isTimingFit, !eligible.isEmpty, levelLogs() else { return }
-        let ready = chance.pick(eligible)
+        let ready = generator.pick(eligible)
         let others = eligible.filter { $0 != ready }
         for index in others { cluster.peers[index].holdsStandbyBack = true }
         awaitReadiness(of: [ready])

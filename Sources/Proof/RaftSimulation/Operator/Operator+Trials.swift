@@ -34,7 +34,7 @@ extension Operator {
     /// Injects the event that a trial tests, such as a crash of the leader or a leadership
     /// transfer.
     mutating func begin(_ trial: Trial, _ leader: Int) {
-        let others = peers.indices.filter { $0 != leader }.shuffled(using: &chance)
+        let others = peers.indices.filter { $0 != leader }.shuffled(using: &generator)
         switch trial {
         case .firstStart: break
         case .kill: cluster.crash(leader, .process)
@@ -48,7 +48,7 @@ extension Operator {
         case .transfer: cluster.ask(.transfer(to: nil), at: leader)
         case .transferAfterDeath:
             cluster.crash(others[0], .process)
-            cluster.run(for: .microseconds(chance.number(in: 1_000...250_000)))
+            cluster.run(for: .microseconds(generator.number(in: 1_000...250_000)))
             cluster.ask(.transfer(to: nil), at: leader)
         case .higherTerm: depose(leader, by: others[0])
         case .restartBesideDeaf: restart(others.dropFirst(), beside: others[0], not: leader)
@@ -70,7 +70,7 @@ extension Operator {
                 cluster.keyFiles.change(of: index)
                 while isSound, !cluster.keyFiles.isRead(by: index) {
                     if peers[index].isRunning { cluster.take(.signal(.hangUp), at: index) }
-                    cluster.run(for: .microseconds(chance.number(in: 10_000...500_000)))
+                    cluster.run(for: .microseconds(generator.number(in: 10_000...500_000)))
                     if !settings.hasKeys { break }
                 }
             }

@@ -77,8 +77,8 @@ extension Operator {
 
     private mutating func strikeForGood() {
         let victim = randomVictim()
-        let fault = chance.pick(StandingFault.allCases)
-        let other = (victim + 1 + chance.below(max(1, peers.count - 1))) % peers.count
+        let fault = generator.pick(StandingFault.allCases)
+        let other = (victim + 1 + generator.below(max(1, peers.count - 1))) % peers.count
         cluster.record(.told(.trial, fault.rawValue), at: victim)
         switch fault {
         case .cut, .oneWayCut:
@@ -88,7 +88,8 @@ extension Operator {
         case .drained: if peers[victim].isRunning { cluster.ask(.drain, at: victim) }
         case .far:
             let latency =
-                settings.timing.electionTimeout.lowerBound.microseconds * chance.number(in: 45...60)
+                settings.timing.electionTimeout.lowerBound.microseconds
+                * generator.number(in: 45...60)
                 / 100
             for other in peers.indices {
                 cluster.network[other, victim].latency = latency...latency

@@ -37,13 +37,13 @@ struct Waking: Sendable {
 }
 
 extension Waking {
-    init(using chance: inout SeededGenerator) {
-        plannedStop = chance.oneIn(3) ? chance.pick(PlannedStop.allCases) : nil
-        ignoresStop = !chance.oneIn(4)
-        afterElection = chance.number(in: 20_000...chance.pick([500_000, 7_000_000]))
-        cutAfterPause = chance.pick([nil, 0, chance.number(in: 0...500_000)])
-        successorDelay = chance.pick([0, 1_000_000])
-        answersClient = chance.oneIn(2)
+    init(using generator: inout SeededGenerator) {
+        plannedStop = generator.oneIn(3) ? generator.pick(PlannedStop.allCases) : nil
+        ignoresStop = !generator.oneIn(4)
+        afterElection = generator.number(in: 20_000...generator.pick([500_000, 7_000_000]))
+        cutAfterPause = generator.pick([nil, 0, generator.number(in: 0...500_000)])
+        successorDelay = generator.pick([0, 1_000_000])
+        answersClient = generator.oneIn(2)
     }
 }
 
@@ -68,7 +68,7 @@ extension Operator {
         // A woken leader may answer a read from its old state until it hears of the later term.
         cluster.areClientsIdle = true
         defer { cluster.areClientsIdle = false }
-        cluster.run(for: .microseconds(chance.number(in: 100_000...1_100_000)))
+        cluster.run(for: .microseconds(generator.number(in: 100_000...1_100_000)))
         guard isSound, let old = holder else { return }
         beginStop(of: old, scenario)
         let machine = cluster.freeze(old)
@@ -102,7 +102,7 @@ extension Operator {
         // If the service is only a floating address, it is removed within microseconds, so the
         // machine has to freeze before the guard reads the order.
         guard scenario.ignoresStop, cluster.guardPlan.service != .nothing else { return }
-        cluster.run(for: .microseconds(chance.number(in: 0...20_000)))
+        cluster.run(for: .microseconds(generator.number(in: 0...20_000)))
     }
 
     /// Checks after every event that a woken leader gives up its leadership, its floating address

@@ -26,9 +26,9 @@ struct Operator: Sendable {
     var now: TrueTime { cluster.now }
     var quorum: Int { peers.count / 2 + 1 }
 
-    var chance: SeededGenerator {
-        get { cluster.chance.faults }
-        set { cluster.chance.faults = newValue }
+    var generator: SeededGenerator {
+        get { cluster.generators.faults }
+        set { cluster.generators.faults = newValue }
     }
 
     /// Whether no violation has been found yet, so that the run continues.

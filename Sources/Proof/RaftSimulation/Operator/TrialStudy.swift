@@ -68,6 +68,6 @@ extension SimulatedCluster {
     }
 
     mutating func runForAWhile() {
-        run(for: .microseconds(chance.faults.number(in: 3_000_000...4_000_000)))
+        run(for: .microseconds(generators.faults.number(in: 3_000_000...4_000_000)))
     }
 }

@@ -11,22 +11,22 @@ extension Settings {
         var settings = Settings(peers: peers, seed: seed)
         // The mix has its own generator, so that adding a kind of fault changes no other draw.
         var mixGenerator = SeededGenerator(seed: seed ^ 0x4D49_5800_0000_0000)
-        var chance = SeededGenerator(seed: seed ^ 0x5357_4152_4D00_0000)
+        var generator = SeededGenerator(seed: seed ^ 0x5357_4152_4D00_0000)
         settings.mix.draw(using: &mixGenerator)
-        settings.latency = randomLatency(&chance)
-        settings.hasNeighbours = chance.oneIn(2)
-        settings.severedShare = chance.oneIn(4) ? 25 * (1 + chance.below(3)) : 0
-        settings.flush = chance.oneIn(4) ? 100 << Int64(chance.below(9)) : 0
-        settings.proposalsPerSecond = chance.oneIn(3) ? chance.below(64) : chance.below(8)
-        settings.longestCommand = 4 << chance.below(11)
-        settings.startsLate = chance.oneIn(4)
-        settings.timing = randomTiming(roundTrip: settings.longestRoundTrip, &chance)
-        settings.hasGuards = !chance.oneIn(4)
-        if settings.hasGuards, !chance.oneIn(3) { settings.drawCommand(&chance) }
-        settings.usesNames = chance.oneIn(4)
-        settings.hasKeys = chance.oneIn(3)
+        settings.latency = randomLatency(&generator)
+        settings.hasNeighbours = generator.oneIn(2)
+        settings.severedShare = generator.oneIn(4) ? 25 * (1 + generator.below(3)) : 0
+        settings.flush = generator.oneIn(4) ? 100 << Int64(generator.below(9)) : 0
+        settings.proposalsPerSecond = generator.oneIn(3) ? generator.below(64) : generator.below(8)
+        settings.longestCommand = 4 << generator.below(11)
+        settings.startsLate = generator.oneIn(4)
+        settings.timing = randomTiming(roundTrip: settings.longestRoundTrip, &generator)
+        settings.hasGuards = !generator.oneIn(4)
+        if settings.hasGuards, !generator.oneIn(3) { settings.drawCommand(&generator) }
+        settings.usesNames = generator.oneIn(4)
+        settings.hasKeys = generator.oneIn(3)
         let trials = Trial.allCases.filter { $0 != .firstStart && $0.applies(toPeers: peers) }
-        settings.trial = chance.pick(trials)
+        settings.trial = generator.pick(trials)
         if settings.mix[.priority] > 0 { settings.drawPriorities() }
         var diskGenerator = SeededGenerator(seed: seed ^ 0x4449_534B_0000_0000)
         if diskGenerator.oneIn(16) {
@@ -58,17 +58,17 @@ extension Settings {
     /// kind of service that the seed determines.
     static func installed(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
-        var chance = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
+        var generator = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
         settings.useTimeout(Timing.recommendedTimeout)
-        settings.latency = chance.pick([50...250, 100...1_000, 2_000...5_000])
-        settings.flush = chance.pick([0, 300, 3_000])
-        settings.hasKeys = chance.oneIn(2)
-        settings.usesNames = chance.oneIn(3)
-        settings.storeClients = chance.below(2)
+        settings.latency = generator.pick([50...250, 100...1_000, 2_000...5_000])
+        settings.flush = generator.pick([0, 300, 3_000])
+        settings.hasKeys = generator.oneIn(2)
+        settings.usesNames = generator.oneIn(3)
+        settings.storeClients = generator.below(2)
         settings.clientPause = 100_000
-        settings.requireCommand(hasCheck: chance.oneIn(2))
-        if chance.oneIn(4) { settings.useStandbys() }
-        if !chance.oneIn(3) { settings.useResources() }
+        settings.requireCommand(hasCheck: generator.oneIn(2))
+        if generator.oneIn(4) { settings.useStandbys() }
+        if !generator.oneIn(3) { settings.useResources() }
         return settings
     }
 
@@ -78,19 +78,19 @@ extension Settings {
     /// The leader resigns when its service exits, or the health check runs on every machine.
     static func resigning(peers: Int, seed: UInt64) -> Settings {
         var settings = installed(peers: peers, seed: seed)
-        var chance = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
-        settings.mix.draw(using: &chance)
+        var generator = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
+        settings.mix.draw(using: &generator)
         settings.drawPriorities()
-        settings.isPreempting = chance.oneIn(2)
+        settings.isPreempting = generator.oneIn(2)
         settings.storeClients = 0
-        settings.proposalsPerSecond = chance.below(3)
-        if chance.oneIn(2) { settings.timing = Timing(isProbing: !chance.oneIn(4)) }
-        let service = chance.pick([GuardPlan.Service.command, .command, .units, .nothing])
-        let check = CheckPlan(grace: .seconds(chance.below(20)))
+        settings.proposalsPerSecond = generator.below(3)
+        if generator.oneIn(2) { settings.timing = Timing(isProbing: !generator.oneIn(4)) }
+        let service = generator.pick([GuardPlan.Service.command, .command, .units, .nothing])
+        let check = CheckPlan(grace: .seconds(generator.below(20)))
         let plan = GuardPlan(
-            check: service == .command && chance.oneIn(2) ? nil : check, service: service,
+            check: service == .command && generator.oneIn(2) ? nil : check, service: service,
             holdsAddress: service == .nothing)
-        let isStandby = service == .command && plan.check != nil && chance.oneIn(2)
+        let isStandby = service == .command && plan.check != nil && generator.oneIn(2)
         settings.command = .init(
             name: "command", exitPolicy: .resign, plan: plan, isStandby: isStandby)
         if service == .nothing { settings.command?.checkScope = .all }
@@ -108,23 +108,23 @@ extension Settings {
     /// machines are close to each other, so that a change takes little simulated time.
     static func changing(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
-        var chance = SeededGenerator(seed: seed ^ 0x4348_414E_4745_0000)
+        var generator = SeededGenerator(seed: seed ^ 0x4348_414E_4745_0000)
         settings.changesMachines = true
-        for kind in MembersOperator.faults where !chance.oneIn(3) {
-            settings.mix[kind] = 1 << chance.below(5)
+        for kind in MembersOperator.faults where !generator.oneIn(3) {
+            settings.mix[kind] = 1 << generator.below(5)
         }
-        settings.latency = chance.pick([50...250, 100...1_000, 2_000...5_000])
-        settings.flush = chance.pick([0, 300, 3_000])
-        settings.leastLogBytes = chance.pick([500, 5_000, 1 << 20])
+        settings.latency = generator.pick([50...250, 100...1_000, 2_000...5_000])
+        settings.flush = generator.pick([0, 300, 3_000])
+        settings.leastLogBytes = generator.pick([500, 5_000, 1 << 20])
         settings.hasGuards = true
         settings.command = CommandSettings(name: "command", exitPolicy: .restart)
         settings.storeClients = 2
         settings.clientPause = 100_000
-        settings.hasKeys = chance.oneIn(4)
-        settings.usesNames = chance.oneIn(3)
+        settings.hasKeys = generator.oneIn(4)
+        settings.usesNames = generator.oneIn(3)
         // Without clients the logs stay empty and no vote is refused for an outdated log, so safety
         // depends more on the membership record.
-        if chance.oneIn(6) { settings.storeClients = 0 }
+        if generator.oneIn(6) { settings.storeClients = 0 }
         return settings
     }
 
@@ -176,9 +176,9 @@ extension Settings {
     /// Makes sure that the run has guard processes and a command, which also has a health check if
     /// `hasCheck` is true.
     private mutating func requireCommand(hasCheck: Bool) {
-        var chance = SeededGenerator(seed: seed ^ 0x434F_4D4D_0000_0000)
+        var generator = SeededGenerator(seed: seed ^ 0x434F_4D4D_0000_0000)
         hasGuards = true
-        while !hasCommand(withCheck: hasCheck) { drawCommand(&chance) }
+        while !hasCommand(withCheck: hasCheck) { drawCommand(&generator) }
     }
 
     private func hasCommand(withCheck needsCheck: Bool) -> Bool {
@@ -191,52 +191,53 @@ extension Settings {
     ///
     /// Witnesses are always a minority, so every majority includes a peer that may lead.
     private mutating func drawPriorities() {
-        var chance = SeededGenerator(seed: seed ^ 0x5052_494F_0000_0000)
-        isPreempting = chance.oneIn(3)
-        priorities = (0..<peers).map { _ in 1 + chance.below(3) }
-        let witnesses = chance.oneIn(2) ? (peers - 1) / 2 : 0
-        for index in priorities.indices.shuffled(using: &chance).prefix(witnesses) {
+        var generator = SeededGenerator(seed: seed ^ 0x5052_494F_0000_0000)
+        isPreempting = generator.oneIn(3)
+        priorities = (0..<peers).map { _ in 1 + generator.below(3) }
+        let witnesses = generator.oneIn(2) ? (peers - 1) / 2 : 0
+        for index in priorities.indices.shuffled(using: &generator).prefix(witnesses) {
             priorities[index] = 0
         }
     }
 
-    private mutating func drawCommand(_ chance: inout SeededGenerator) {
+    private mutating func drawCommand(_ generator: inout SeededGenerator) {
         command = CommandSettings(
-            name: "command", exitPolicy: chance.pick(CommandSettings.ExitPolicy.allCases),
+            name: "command", exitPolicy: generator.pick(CommandSettings.ExitPolicy.allCases),
             plan: GuardPlan(
-                hasCleanup: chance.oneIn(4), check: Self.randomCheck(&chance),
-                grace: .milliseconds(50 << Int64(chance.below(6))),
+                hasCleanup: generator.oneIn(4), check: Self.randomCheck(&generator),
+                grace: .milliseconds(50 << Int64(generator.below(6))),
                 stopsMainFirst: seed.isMultiple(of: 2)))
     }
 
-    private static func randomCheck(_ chance: inout SeededGenerator) -> CheckPlan? {
-        guard chance.oneIn(2) else { return nil }
+    private static func randomCheck(_ generator: inout SeededGenerator) -> CheckPlan? {
+        guard generator.oneIn(2) else { return nil }
         return CheckPlan(
-            interval: .milliseconds(50 << Int64(chance.below(6))),
-            timeout: .milliseconds(50 << Int64(chance.below(6))),
-            failures: UInt32(1 + chance.below(3)),
-            grace: .milliseconds(Int64(chance.below(3)) * 500))
+            interval: .milliseconds(50 << Int64(generator.below(6))),
+            timeout: .milliseconds(50 << Int64(generator.below(6))),
+            failures: UInt32(1 + generator.below(3)),
+            grace: .milliseconds(Int64(generator.below(3)) * 500))
     }
 
     /// Returns a random range of one-way latencies, from 0.02 ms as within a rack to 300 ms as
     /// across the world.
-    private static func randomLatency(_ chance: inout SeededGenerator) -> ClosedRange<Int64> {
-        let fastest = Int64(20) << Int64(chance.below(15))
-        let spread = chance.pick([fastest / 20, fastest / 2, fastest * 2])
+    private static func randomLatency(_ generator: inout SeededGenerator) -> ClosedRange<Int64> {
+        let fastest = Int64(20) << Int64(generator.below(15))
+        let spread = generator.pick([fastest / 20, fastest / 2, fastest * 2])
         return min(fastest, 250_000)...min(fastest + spread, 300_000)
     }
 
     /// Returns the default timing, or another random timing that is valid in `cluster.json`.
     ///
     /// In most runs the timing suits the round-trip time, as the manual asks of operators.
-    private static func randomTiming(roundTrip: Int64, _ chance: inout SeededGenerator) -> Timing {
-        let isProbing = !chance.oneIn(4)
+    private static func randomTiming(roundTrip: Int64, _ generator: inout SeededGenerator) -> Timing
+    {
+        let isProbing = !generator.oneIn(4)
         let fitting = 200 + roundTrip * 3 / 1_000
         // The default timing is drawn less often if it is too short for the round trip.
-        let isDefault = chance.oneIn(2) && (fitting < 300 || chance.oneIn(4))
+        let isDefault = generator.oneIn(2) && (fitting < 300 || generator.oneIn(4))
         guard !isDefault else { return Timing(isProbing: isProbing) }
-        let heartbeat = chance.pick([Int64(100), 125, 250, 500])
-        let least = max(2 * heartbeat, fitting) * Int64(1 + chance.below(2))
+        let heartbeat = generator.pick([Int64(100), 125, 250, 500])
+        let least = max(2 * heartbeat, fitting) * Int64(1 + generator.below(2))
         return Timing(
             heartbeatInterval: .milliseconds(heartbeat),
             electionTimeout: .milliseconds(least) ... .milliseconds(min(5_000, least * 2)),

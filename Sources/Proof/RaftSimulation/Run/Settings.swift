@@ -162,7 +162,7 @@ package struct Settings: Hashable, Sendable {
     var startsLate = false
 
     /// Whether the nodes' timeouts are fixed instead of random, so that a script is predictable.
-    var leavesNothingToChance = false
+    var hasFixedTimeouts = false
 
     /// Whether the run keeps its whole trace, and also a recording of every datagram and step.
     package var recordsDatagrams = false

@@ -52,7 +52,7 @@ struct ScriptedCluster: Sendable {
         // A script sends messages in the oldest format, which only a fixed cluster accepts.
         settings.recordsMembers = false
         configure(&settings)
-        settings.leavesNothingToChance = seed == nil
+        settings.hasFixedTimeouts = seed == nil
         settings.hasSkewedClocks = false
         settings.recordsDatagrams = true
         cluster = SimulatedCluster(settings)

@@ -18,7 +18,7 @@ struct AdversaryWorld {
     }
 
     private(set) var violations: [String] = []
-    private var chance: SplitMix64
+    private var generator: SplitMix64
     private var peers: [Peer]
     private var incarnations: [UInt64]
     private var ring = KeyRing(of: 0)
@@ -35,7 +35,7 @@ struct AdversaryWorld {
     private var latestIncarnation: [[UInt64]: UInt64] = [:]
 
     init(seed: UInt64, peers count: UInt64) {
-        chance = SplitMix64(seed: seed)
+        generator = SplitMix64(seed: seed)
         incarnations = (0..<count).map { seed << 20 | $0 << 16 }
         peers = []
         for id in 1...count {
@@ -45,8 +45,8 @@ struct AdversaryWorld {
 
     /// Performs a random action of a peer or of the adversary.
     mutating func step() {
-        time += Int.random(in: 0...30, using: &chance)
-        switch Int.random(in: 0..<20, using: &chance) {
+        time += Int.random(in: 0...30, using: &generator)
+        switch Int.random(in: 0..<20, using: &generator) {
         case 0..<6: send()
         case 6..<10: deliverLatest()
         case 10..<17: attack()
@@ -58,25 +58,25 @@ struct AdversaryWorld {
 
     /// Replays a random recorded datagram, possibly mutated or misdirected.
     mutating func attack() {
-        guard let recorded = recorded.randomElement(using: &chance) else { return }
+        guard let recorded = recorded.randomElement(using: &generator) else { return }
         var bytes = recorded.bytes
         var sender = recorded.sender
         var receiver = recorded.receiver
-        switch Int.random(in: 0..<8, using: &chance) {
+        switch Int.random(in: 0..<8, using: &generator) {
         case 0: (sender, receiver) = (receiver, sender)
         case 1: receiver = anyPeer()
         case 2:
             sender = anyPeer()
             receiver = anyPeer()
         case 3:
-            bytes[Int.random(in: bytes.indices, using: &chance)] ^=
+            bytes[Int.random(in: bytes.indices, using: &generator)] ^=
                 1
                 << UInt8.random(
-                    in: 0...7, using: &chance)
+                    in: 0...7, using: &generator)
         case 4: bytes = recombined(bytes)
         case _: break
         }
-        if Bool.random(using: &chance) { bytes += [0x20, 0x0a] }
+        if Bool.random(using: &generator) { bytes += [0x20, 0x0a] }
         deliver(bytes, from: sender, to: receiver)
     }
 
@@ -136,12 +136,12 @@ extension AdversaryWorld {
         incarnations[Int(id) - 1] += 1
         peers[Int(id) - 1] = Peer(
             id, of: UInt64(peers.count), incarnation: incarnations[Int(id) - 1], keys: ring)
-        time = Bool.random(using: &chance) ? 0 : time
+        time = Bool.random(using: &generator) ? 0 : time
     }
 
     /// The next step of a rotation of keys, at all peers.
     private mutating func rotate() {
-        let first = ring.keys.count == 1 ? UInt8.random(in: 0...3, using: &chance) : 0
+        let first = ring.keys.count == 1 ? UInt8.random(in: 0...3, using: &generator) : 0
         ring = ring.keys.count == 1 ? KeyRing(ring.keys + [Key(first)]) : KeyRing([ring.keys[1]])
         for index in peers.indices { peers[index].replaceKeys(ring) }
     }
@@ -159,7 +159,7 @@ extension AdversaryWorld {
     }
 
     private mutating func anyPeer() -> UInt64 {
-        UInt64.random(in: 1...UInt64(peers.count), using: &chance)
+        UInt64.random(in: 1...UInt64(peers.count), using: &generator)
     }
 }
 
@@ -167,7 +167,7 @@ extension AdversaryWorld {
 extension AdversaryWorld {
     /// Delivers one of the last few datagrams unchanged.
     private mutating func deliverLatest() {
-        guard let next = recorded.suffix(3).randomElement(using: &chance) else { return }
+        guard let next = recorded.suffix(3).randomElement(using: &generator) else { return }
         deliver(next.bytes, from: next.sender, to: next.receiver)
     }
 
@@ -182,8 +182,8 @@ extension AdversaryWorld {
 
     /// Splices the end of another datagram onto these bytes.
     private mutating func recombined(_ bytes: [UInt8]) -> [UInt8] {
-        let other = recorded.randomElement(using: &chance)?.bytes ?? bytes
-        let count = [34, 101, 47, 64].randomElement(using: &chance) ?? 34
+        let other = recorded.randomElement(using: &generator)?.bytes ?? bytes
+        let count = [34, 101, 47, 64].randomElement(using: &generator) ?? 34
         return Array(bytes.dropLast(count) + other.suffix(count))
     }
 

@@ -7,7 +7,7 @@ import Raft
 struct Peer {
     let id: UInt64
     private(set) var authenticator: Authenticator
-    private var chance: SplitMix64
+    private var generator: SplitMix64
 
     /// A peer in a cluster with the ids `1...count`.
     init(
@@ -15,10 +15,10 @@ struct Peer {
         unsigned: UnsignedPolicy = .refused, cluster: String = "demo"
     ) {
         self.id = id
-        chance = SplitMix64(seed: incarnation << 8 | id)
+        generator = SplitMix64(seed: incarnation << 8 | id)
         authenticator = Authenticator(
             id: id, cluster: cluster, others: (1...count).filter { $0 != id }, ring: keys,
-            unsigned: unsigned, using: &chance)
+            unsigned: unsigned, using: &generator)
     }
 
     mutating func sign(_ sequence: Int, to peer: Peer, at time: Int = 0) -> [UInt8] {
@@ -31,7 +31,7 @@ struct Peer {
     }
 
     mutating func receive(_ bytes: [UInt8], from id: UInt64, at time: Int = 0) -> Reception {
-        authenticator.receive(bytes, from: id, at: .milliseconds(time), using: &chance)
+        authenticator.receive(bytes, from: id, at: .milliseconds(time), using: &generator)
     }
 
     mutating func receive(_ bytes: [UInt8], from peer: Peer, at time: Int = 0) -> Reception {
@@ -39,7 +39,7 @@ struct Peer {
     }
 
     mutating func replaceKeys(_ ring: KeyRing) {
-        authenticator.replaceKeys(ring, using: &chance)
+        authenticator.replaceKeys(ring, using: &generator)
     }
 
     mutating func receive(query: [UInt8], at time: Int = 0) -> QueryVerdict {
@@ -47,7 +47,7 @@ struct Peer {
     }
 
     mutating func challenge(_ asker: Asker, at time: Int = 0) -> [UInt8]? {
-        authenticator.challenge(asker, at: .milliseconds(time), using: &chance)
+        authenticator.challenge(asker, at: .milliseconds(time), using: &generator)
     }
 }
 

@@ -34,10 +34,12 @@ final class SimulatedDisk {
     private var choices: Choices
 
     /// Creates a disk from `image`, with an optional fault at a zero-based call index.
-    init(_ image: DiskImage = DiskImage(), _ fault: (call: Int, Fault)? = nil, chance: UInt64 = 0) {
+    init(
+        _ image: DiskImage = DiskImage(), _ fault: (call: Int, Fault)? = nil, generator: UInt64 = 0
+    ) {
         self.image = image
         self.fault = fault
-        choices = Choices(chance)
+        choices = Choices(generator)
     }
 
     func call<Answer>(
