@@ -17,14 +17,14 @@ struct DeafnessTests {
     }
 
     /// Advances the clock and returns the times of the leader's probes, in milliseconds.
-    private func probes(_ leader: inout Scenario, for span: Duration) -> [Int64] {
+    private func probes(_ leader: inout Scenario, for duration: Duration) -> [Int64] {
         let begin = leader.now
         var times: [Int64] = []
-        while leader.node.deadline <= begin + span {
+        while leader.node.deadline <= begin + duration {
             let messages = leader.waitForDeadline().messages.map(\.message)
             if messages.contains(.probe(5)) { times.append((leader.now - begin).milliseconds) }
         }
-        leader.now = begin + span
+        leader.now = begin + duration
         return times
     }
 

@@ -64,9 +64,9 @@ struct DistanceTests {
     @Test("a leader tells each follower the slowest recent round trip, and slowly forgets it")
     func told() {
         var leader = Scenario.leading()
-        for (span, told) in [(32, 32), (0, 31), (40, 40)] as [(Int, Int)] {
+        for (duration, told) in [(32, 32), (0, 31), (40, 40)] as [(Int, Int)] {
             let asked = leader.now
-            leader.now = asked + .milliseconds(span)
+            leader.now = asked + .milliseconds(duration)
             leader.receive(.appended(true, 5), from: 1, asked: asked)
             let messages = leader.waitForDeadline().messages
             let expected = [1, 2].map { peer in

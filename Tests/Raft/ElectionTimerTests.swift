@@ -112,8 +112,8 @@ struct ElectionTimerTests {
     /// Expects that the timer has just restarted.
     private func expectReset(_ scenario: Scenario) {
         #expect(scenario.node.state == .follower)
-        let span = scenario.node.deadline - scenario.now
-        #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= span)
+        let duration = scenario.node.deadline - scenario.now
+        #expect(Duration.milliseconds(300) ... .milliseconds(600) ~= duration)
     }
 
     /// Expects the current election to time out within this range, not on the previous timer.
@@ -126,7 +126,7 @@ struct ElectionTimerTests {
         for _ in 0..<100 where !isOver {
             isOver = !scenario.waitForDeadline().observations.isEmpty
         }
-        let span = Int((scenario.now - began).milliseconds)
-        #expect(milliseconds ~= span)
+        let duration = Int((scenario.now - began).milliseconds)
+        #expect(milliseconds ~= duration)
     }
 }

@@ -12,9 +12,9 @@ struct LinkTests {
     {
         let snapshot = cluster.leaveBehindSnapshot(bytes: bytes)
         cluster.network = network
-        let span = cluster.run(for: .seconds(60)) { $0.nodes[1].snapshot != nil }
+        let duration = cluster.run(for: .seconds(60)) { $0.nodes[1].snapshot != nil }
         #expect(cluster.nodes[1].snapshot == snapshot)
-        return span
+        return duration
     }
 
     @Test("a snapshot travels 50 ms at 1 MiB in 2 s, and no piece is sent twice")
@@ -67,9 +67,9 @@ struct LinkTests {
         ])
     func slowLink(peers: Int, network: LinkedCluster.Network) {
         var cluster = LinkedCluster(peers, network)
-        let span = (0..<2).map { _ in cluster.commit(153) }.reduce(Duration.zero, +)
+        let duration = (0..<2).map { _ in cluster.commit(153) }.reduce(Duration.zero, +)
         let datagram = Duration.microseconds(853 * 8_000 / network.kilobitsPerSecond)
-        #expect(span < datagram * 2 * 153 * (peers - 1) * 2)
+        #expect(duration < datagram * 2 * 153 * (peers - 1) * 2)
         cluster.run(for: .seconds(3))
         // A short queue drops pieces, and those behind them are sent again too.
         let copies = network.longestQueue < 30_000 ? 3 : 2
@@ -126,8 +126,8 @@ struct LinkTests {
     @Test("a follower that lacks a few entries for longer than a transfer may take is catching up")
     func arrears() {
         var peer = Scenario(restoring: .remembering(1))
-        func hear(entries: UInt64, commit: UInt64, after span: Duration) -> CatchUp? {
-            peer.now = peer.now + span
+        func hear(entries: UInt64, commit: UInt64, after duration: Duration) -> CatchUp? {
+            peer.now = peer.now + duration
             let request = AppendEntries(
                 term: 1, leader: 1, previous: .zero,
                 entries: (1...entries).map { LogEntry(term: 1, index: LogIndex($0), command: [1]) },

@@ -3,19 +3,19 @@ import Testing
 
 @Suite("Priorities: who goes first, who takes over, and who never leads")
 struct PriorityTests {
-    /// A leader whose heartbeats these peers have answered for `span`.
+    /// A leader whose heartbeats these peers have answered for `duration`.
     private func leading(
-        _ priorities: [NodeID: Int], for span: Duration = .zero,
+        _ priorities: [NodeID: Int], for duration: Duration = .zero,
         answeredBy live: [NodeID] = [1, 2],
         log: Log = Log()
     ) -> Scenario {
         var node = Scenario.leading(priorities: priorities, log: log)
-        lead(&node, for: span, live)
+        lead(&node, for: duration, live)
         return node
     }
 
-    private func lead(_ node: inout Scenario, for span: Duration, _ live: [NodeID]) {
-        let end = node.now + span
+    private func lead(_ node: inout Scenario, for duration: Duration, _ live: [NodeID]) {
+        let end = node.now + duration
         repeat {
             for peer in live { node.receive(.appended(true, 5), from: peer) }
             node.waitForDeadline()

@@ -17,9 +17,9 @@ struct TimeoutTests {
         for _ in 0..<10_000 {
             follower.now = follower.now + .milliseconds(100)
             follower.receive(.append(5, by: 1), from: 1)
-            let span = Int(follower.patience.microseconds) - 300_000
-            #expect(0...300_000 ~= span)
-            counts[min(span / 15_000, 19)] += 1
+            let duration = Int(follower.patience.microseconds) - 300_000
+            #expect(0...300_000 ~= duration)
+            counts[min(duration / 15_000, 19)] += 1
         }
         let expected = 10_000.0 / 20
         let deviation = counts.reduce(0.0) { sum, count in

@@ -14,14 +14,14 @@ struct TimingChangeTests {
         #expect(saved.update(for: peer.node) == nil)
         peer.wait(.milliseconds(1))
         let present = peer.node.timing.electionTimeout.lowerBound
-        #expect(saved.update(for: peer.node)?.promiseSpan == present)
+        #expect(saved.update(for: peer.node)?.promiseDuration == present)
     }
 
     @Test("a peer saves a longer span at once, and only once")
     func longerTimeout() {
         let node = Scenario().node
         var saved = SavedPromise(.milliseconds(1))
-        #expect(saved.update(for: node)?.promiseSpan == node.timing.electionTimeout.lowerBound)
+        #expect(saved.update(for: node)?.promiseDuration == node.timing.electionTimeout.lowerBound)
         #expect(saved.update(for: node) == nil)
     }
 

@@ -7,7 +7,7 @@ internal import RaftWire
 // omit peers, or list addresses that they do not use yet.
 extension ClusterClient {
     /// The maximum time that a search for moved peers may take away from the query that needs it.
-    private static let searchSpan = Duration.milliseconds(250)
+    private static let searchTimeout = Duration.milliseconds(250)
 
     /// Returns the address from which a peer last replied, if that differs from its address in the
     /// cluster file.
@@ -52,7 +52,7 @@ extension ClusterClient {
     /// Returns whether any peer replies at a different address than the cluster file lists.
     package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
         var search = query(.state)
-        try run(&search, until: min(deadline, .now + Self.searchSpan), isEnough: isOver)
+        try run(&search, until: min(deadline, .now + Self.searchTimeout), isEnough: isOver)
         return configuration.peers.indices.contains { otherAddress(ofPeerAt: $0) != nil }
     }
 
@@ -66,7 +66,7 @@ extension ClusterClient {
         } while !query.isFinished && !query.missesPeer && .now < deadline
         if query.missesPeer {
             var queries = [query, self.query(.state)]
-            let limit = min(deadline, .now + Self.searchSpan)
+            let limit = min(deadline, .now + Self.searchTimeout)
             while !queries[1].isFinished, !isOver(queries[1]), .now < limit {
                 try advance(&queries, until: limit)
             }
@@ -112,7 +112,7 @@ extension ClusterClient {
         try followSignposts()
         let now = Instant.now
         guard now < deadline else { return }
-        let limit = now + min((deadline - now) / 2, Self.searchSpan * 4)
+        let limit = now + min((deadline - now) / 2, Self.searchTimeout * 4)
         let known = configuration
         // One reply from a peer that knows the leader is enough. It lists the members, and the
         // leader's address if that differs from the cluster file.

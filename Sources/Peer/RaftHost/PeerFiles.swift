@@ -61,7 +61,7 @@ package struct PeerFiles: ~Copyable {
         settings.mayBootstrap = configuration.mayBootstrap
         settings.memory = storage.memory
         settings.isPaused = storage.isPaused
-        settings.promiseSpan = storage.promiseSpan
+        settings.promiseDuration = storage.promiseDuration
         settings.logDamage = storage.damage?.problem
         return settings
     }

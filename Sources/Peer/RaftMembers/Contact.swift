@@ -99,7 +99,7 @@ extension MembersPolicy {
         _ message: Message, from peer: NodeID, _ header: Standing?, _ node: RaftNode,
         _ now: Instant
     ) {
-        if message.isFromLeader { contacts[peer]?.leadsUntil = now + Self.sightingSpan }
+        if message.isFromLeader { contacts[peer]?.leadsUntil = now + Self.observationLifetime }
         guard let header, node.hasRecord, !node.awaitsRecordSave,
             node.sharesHistory(with: peer, header)
         else { return }

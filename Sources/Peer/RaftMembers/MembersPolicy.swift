@@ -62,7 +62,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// How long a single observation of another cluster stays valid, which is long enough to cover
     /// many rounds of probes.
-    package static let sightingSpan = Duration.seconds(3)
+    package static let observationLifetime = Duration.seconds(3)
 
     /// The state of a peer that is not the leader and has no contact with one.
     struct Search: Hashable {

@@ -37,7 +37,7 @@ extension MembersPolicy {
         let known = sightings.sighting(of: id, at: source, now)
         var state = known?.note ?? Rumour()
         state.standing = header
-        if isAnswer { state.answeredUntil = now + Self.sightingSpan }
+        if isAnswer { state.answeredUntil = now + Self.observationLifetime }
         defer { sightings.keep(state, on: id, at: source, now) }
         guard let kind = kind(of: id, state, node, at: now), kind != state.reported else {
             return nil
@@ -145,7 +145,9 @@ extension MembersPolicy {
                 return listed.address == own[node.id]?.address && now < leadsUntil
                     && own[peer] == nil
             } ?? true
-        defer { foreigners[peer] = Foreigner(until: now + Self.sightingSpan, isRival: mustYield) }
+        defer {
+            foreigners[peer] = Foreigner(until: now + Self.observationLifetime, isRival: mustYield)
+        }
         return isForeign(peer, at: now) ? nil : .otherHistory(peer, yields: mustYield)
     }
 

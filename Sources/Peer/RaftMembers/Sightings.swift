@@ -51,7 +51,7 @@ package struct Sightings<Value: Hashable & Sendable>: Hashable, Sendable {
         all.removeAll { now >= $0.until }
         all.removeAll { $0.id == id && $0.source == source }
         if all.count == Self.capacity { all.removeFirst() }
-        let until = now + MembersPolicy.sightingSpan
+        let until = now + MembersPolicy.observationLifetime
         all.append(Sighting(id: id, source: source, since: since, until: until, note: value))
     }
 }

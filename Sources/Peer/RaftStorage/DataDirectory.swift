@@ -66,7 +66,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// current leader.
     ///
     /// The value is `nil` if no duration has been saved.
-    package var promiseSpan: Duration? { stateFile.newest.promiseSpan }
+    package var promiseDuration: Duration? { stateFile.newest.promiseDuration }
 
     /// The random id of this data directory, which distinguishes it from a replacement disk of the
     /// same peer.
@@ -239,7 +239,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ) throws(SystemError) -> SystemError? {
         let state = durableChange.state ?? state
         let isDrained = durableChange.isDrained ?? isDrained
-        let promiseDuration = durableChange.promiseSpan
+        let promiseDuration = durableChange.promiseDuration
         let isPaused = durableChange.isPaused
         let isRepair = damage != nil && durableChange.log != nil
         let changesStateFile =
@@ -247,7 +247,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
             || isPaused != nil
         if changesStateFile || isRepair {
             try stateFile.write(
-                state, isDrained: isDrained, promiseSpan: promiseDuration, isPaused: isPaused,
+                state, isDrained: isDrained, promiseDuration: promiseDuration, isPaused: isPaused,
                 log: extent)
         }
         if isRepair { try setDamagedLogAside() }

@@ -20,12 +20,13 @@ struct StateFile<Handle: File> {
     /// If `promiseDuration` or `isPaused` is `nil`, the previous value is kept. `newDisk` becomes
     /// the disk id only if the file does not have an id yet.
     mutating func write(
-        _ state: DurableState, isDrained: Bool, promiseSpan: Duration? = nil,
+        _ state: DurableState, isDrained: Bool, promiseDuration: Duration? = nil,
         isPaused: Bool? = nil, newDisk: UInt64? = nil, log: LogExtent
     ) throws(SystemError) {
         let next = StateRevision(
             sequence: newest.sequence + 1, state: state, isDrained: isDrained,
-            isPaused: isPaused ?? newest.isPaused, promiseSpan: promiseSpan ?? newest.promiseSpan,
+            isPaused: isPaused ?? newest.isPaused,
+            promiseDuration: promiseDuration ?? newest.promiseDuration,
             logEnd: log.end, logSize: log.size, disk: newest.disk ?? newDisk)
         let slot = image.slot(with: next)
         let offset = StateImage.offset(of: next)
@@ -65,7 +66,7 @@ struct StateRevision: Hashable {
     ///
     /// The value is `nil` if the duration is unknown. An older release overwrites this field with
     /// zeros whenever it starts, so it never leaves an outdated duration behind.
-    var promiseSpan: Duration?
+    var promiseDuration: Duration?
 
     /// The length in bytes of the log that had been flushed when this revision was written.
     ///
@@ -100,7 +101,7 @@ struct StateRevision: Hashable {
         if isDrained { flags |= 4 }
         if isPaused { flags |= 8 }
         bytes.append(number: flags)
-        bytes.append(number: UInt16(clamping: promiseSpan?.milliseconds ?? 0))
+        bytes.append(number: UInt16(clamping: promiseDuration?.milliseconds ?? 0))
         bytes.appendChecksum()
         // Each of these two fields has its own checksum. Older releases fill them with zeros.
         for number in [UInt64(logSize), disk ?? 0] {
@@ -141,7 +142,7 @@ extension StateRevision {
         isDrained = flags & 4 != 0
         isPaused = flags & 8 != 0
         let promiseMilliseconds: UInt16 = copy.number(at: 154)
-        promiseSpan = promiseMilliseconds == 0 ? nil : .milliseconds(promiseMilliseconds)
+        promiseDuration = promiseMilliseconds == 0 ? nil : .milliseconds(promiseMilliseconds)
         logEnd = Int(clamping: copy.number(at: 144) as UInt64)
     }
 }

@@ -59,10 +59,10 @@ enum Distance {
     /// Parses a time in milliseconds and returns it in microseconds, or returns `nil` unless it is
     /// positive and at most 10 s.
     private static func microseconds(_ word: String) -> Int64? {
-        guard let span = Duration(typed: word, inUnit: .milliseconds), span > .zero,
-            span <= .seconds(10)
+        guard let duration = Duration(typed: word, inUnit: .milliseconds), duration > .zero,
+            duration <= .seconds(10)
         else { return nil }
-        return Int64(span / .microseconds(1))
+        return Int64(duration / .microseconds(1))
     }
 
     /// Formats one row of the table of results, with times in milliseconds.

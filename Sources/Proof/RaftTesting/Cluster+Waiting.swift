@@ -107,8 +107,8 @@ extension Cluster {
 
     /// Polls the peers for the given duration, and passes their latest reports to `inspect` after
     /// each poll.
-    package func watch(for span: Duration, _ inspect: (Reports) throws -> Void) throws {
-        _ = try poll(for: span) { reports -> Never? in
+    package func watch(for duration: Duration, _ inspect: (Reports) throws -> Void) throws {
+        _ = try poll(for: duration) { reports -> Never? in
             try inspect(reports)
             return nil
         }

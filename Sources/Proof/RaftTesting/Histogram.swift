@@ -27,7 +27,7 @@ package struct Histogram: Hashable, Sendable {
         let width = Self.widths.first { longest / $0 - shortest / $0 < limit } ?? .max
         let first = shortest / width
         var counts = [Int](repeating: 0, count: Int(longest / width - first) + 1)
-        for span in sample.spans { counts[Int(span.microseconds / width - first)] += 1 }
+        for duration in sample.durations { counts[Int(duration.microseconds / width - first)] += 1 }
         self.width = .microseconds(width)
         start = .microseconds(first * width)
         self.counts = counts
@@ -62,19 +62,19 @@ package struct Histogram: Hashable, Sendable {
 /// percentiles.
 package struct Sample: Hashable, Sendable {
     /// The measured durations, in ascending order.
-    package let spans: [Duration]
+    package let durations: [Duration]
 
     /// Creates a sample from durations in any order.
     ///
     /// - Precondition: There is at least one duration.
     package init(_ durations: [Duration]) {
         precondition(!durations.isEmpty, "nothing was measured")
-        self.spans = durations.sorted()
+        self.durations = durations.sorted()
     }
 
-    package var least: Duration { spans[0] }
+    package var least: Duration { durations[0] }
 
-    package var greatest: Duration { spans[spans.count - 1] }
+    package var greatest: Duration { durations[durations.count - 1] }
 
     package var median: Duration { percentile(50) }
 
@@ -86,7 +86,7 @@ package struct Sample: Hashable, Sendable {
     /// - Precondition: `percent` is between 1 and 100.
     package func percentile(_ percent: Int) -> Duration {
         precondition((1...100).contains(percent), "\(percent) percent")
-        let rank = (spans.count * percent + 99) / 100
-        return spans[rank - 1]
+        let rank = (durations.count * percent + 99) / 100
+        return durations[rank - 1]
     }
 }

@@ -84,16 +84,16 @@ struct Calm {
             }
             return
         }
-        let span = Duration.seconds(60 * options.minutes)
-        while Instant.now < start + span { try look(for: .seconds(1)) }
+        let duration = Duration.seconds(60 * options.minutes)
+        while Instant.now < start + duration { try look(for: .seconds(1)) }
     }
 
     /// Polls the peers for the given duration, and records each change of leader.
     ///
     /// A leader that comes and goes between two polls is missed, but it still shows up in the
     /// number of terms used.
-    private mutating func look(for span: Duration) throws {
-        let end = Instant.now + span
+    private mutating func look(for duration: Duration) throws {
+        let end = Instant.now + duration
         while Instant.now < end {
             var latestReports: Cluster.Reports = [:]
             _ = try cluster.poll(for: .milliseconds(100), every: .milliseconds(100)) { reports in
@@ -125,9 +125,9 @@ struct Calm {
     }
 
     private func report(of variant: Variant) -> Report {
-        let span = Instant.now - start
+        let duration = Instant.now - start
         let terms = highestTerm.number - first.term.number
-        var conditions = ["\(options.peers) peers", "\(span.components.seconds) s"]
+        var conditions = ["\(options.peers) peers", "\(duration.components.seconds) s"]
         if options.loss > 0 { conditions.append("\(options.loss) % loss") }
         if options.delay > 0 { conditions.append("0 to \(options.delay) ms delay") }
         if options.restarts > 0 { conditions.append("\(options.restarts) restarts of followers") }
@@ -146,7 +146,7 @@ struct Calm {
             json.write(UInt64(options.delay), "delayMilliseconds")
             json.write(UInt64(options.restarts), "restarts")
             json.write(UInt64(options.busy), "busy")
-            json.write(span.wholeMicroseconds, "span")
+            json.write(duration.wholeMicroseconds, "span")
             json.write(terms, "terms")
             json.write(UInt64(serviceRestarts), "serviceRestarts")
             json.writeList(of: changes, "changes") { change, json in

@@ -22,23 +22,23 @@ extension Cluster {
     /// A restarted peer does not vote until it is sure that it breaks no promise from before its
     /// restart. After this wait, the cluster behaves as if no peer had restarted.
     func waitUntilCalm() throws -> Leadership {
-        let span = max(.seconds(1), timing.electionTimeout.upperBound)
+        let duration = max(.seconds(1), timing.electionTimeout.upperBound)
         var agreement: (leadership: Leadership, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
             reports -> Leadership? in
             let agreed = reports.values.leadership(namedBy: ids.count)
             if agreed != agreement?.leadership { agreement = agreed.map { ($0, .now) } }
-            guard let agreement, Instant.now - agreement.start >= span else { return nil }
+            guard let agreement, Instant.now - agreement.start >= duration else { return nil }
             return agreement.leadership
         }
-        guard let found else { throw Timeout("the peers do not agree on a leader for \(span)") }
+        guard let found else { throw Timeout("the peers do not agree on a leader for \(duration)") }
         return found
     }
 
     /// Waits for the given duration without querying any peer, while the proxy keeps forwarding
     /// datagrams.
-    func rest(for span: Duration) throws {
-        _ = try poll(for: span, asking: []) { _ in nil as Never? }
+    func rest(for duration: Duration) throws {
+        _ = try poll(for: duration, asking: []) { _ in nil as Never? }
     }
 
     /// Brings back a peer that was sent the given signal, by resuming it after `SIGSTOP` and by

@@ -59,7 +59,7 @@ struct Failover {
     struct Round {
         /// The time from the fault until a new leader was elected, or until its service started if
         /// the benchmark waits for that.
-        let span: Duration
+        let duration: Duration
         let terms: UInt64
         /// The reason for the election, as the new leader reports it.
         let cause: String
@@ -111,7 +111,8 @@ struct Failover {
             throw Timeout("the command has not started again after \(old)")
         }
         return Round(
-            span: start.at - faultTime, terms: start.term.number - old.term.number, cause: "started"
+            duration: start.at - faultTime, terms: start.term.number - old.term.number,
+            cause: "started"
         )
     }
 
@@ -127,7 +128,7 @@ struct Failover {
     }
 
     func report(of variant: Variant) -> Report {
-        let sample = Sample(rounds.map(\.span))
+        let sample = Sample(rounds.map(\.duration))
         let terms = rounds.map(\.terms).reduce(0, +)
         // Every term beyond the first of each round had no leader, or lost its leader at once.
         let splitVotes = terms - UInt64(rounds.count)
@@ -176,7 +177,7 @@ extension Cluster {
                 return nil as Failover.Round?
             }
             return Failover.Round(
-                span: Instant.now - start, terms: new.term.number - old.term.number,
+                duration: Instant.now - start, terms: new.term.number - old.term.number,
                 cause: reports[new.leader]?.cause ?? "unknown")
         }
         guard let round else { throw Timeout("nobody has replaced \(old) within 30 seconds") }

@@ -59,9 +59,9 @@ final class HTTPClient {
     /// If `abandonsLastRequests` is `true`, the method returns without waiting for the requests
     /// that are in flight when the time is up.
     static func ask(
-        _ clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]], isLeft: Bool = false
+        _ clients: [HTTPClient], for duration: Duration, _ requests: [[UInt8]], isLeft: Bool = false
     ) throws -> [Duration] {
-        let end = Instant.now + span
+        let end = Instant.now + duration
         let descriptors = clients.map { $0.connection.rawValue }
         var latencies: [Duration] = []
         var waiting = clients.count
@@ -86,11 +86,11 @@ final class HTTPClient {
 
     /// Makes each client repeat its request for the given duration, and returns the number of
     /// responses per second and in total.
-    static func rate(of clients: [HTTPClient], for span: Duration, _ requests: [[UInt8]]) throws
+    static func rate(of clients: [HTTPClient], for duration: Duration, _ requests: [[UInt8]]) throws
         -> (perSecond: Int, count: Int)
     {
         let start = Instant.now
-        let count = try ask(clients, for: span, requests).count
+        let count = try ask(clients, for: duration, requests).count
         return (count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds), count)
     }
 

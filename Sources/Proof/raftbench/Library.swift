@@ -78,12 +78,12 @@ final class LibraryCluster {
     ///
     /// The given number of tasks run concurrently, and each waits for one proposal to complete
     /// before it makes the next.
-    func propose(_ bytes: Int, for span: Duration, tasks: Int = 1) throws -> [Duration] {
+    func propose(_ bytes: Int, for duration: Duration, tasks: Int = 1) throws -> [Duration] {
         let leader = try cluster.waitForLeader(among: cluster.ids).leader
         let peer = peers[cluster.ids.firstIndex(of: leader) ?? 0]
         return try waiting {
             try await peer.read { _ in }
-            let end = Instant.now + span
+            let end = Instant.now + duration
             let command = [UInt8](repeating: 1, count: bytes)
             return try await withThrowingTaskGroup(of: [Duration].self) { group in
                 for _ in 0..<tasks {

@@ -147,7 +147,7 @@ struct Log {
             _ = try HTTPClient.ask(
                 try connect(Self.writers), for: .milliseconds(100), changes, isLeft: true)
             let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
-            durations.leader.append(next.span)
+            durations.leader.append(next.duration)
             var client = StoreClient(
                 try ClusterClient(cluster.configuration), patience: .seconds(10))
             _ = try client.change(in: nil, if: [], [.put(key, value: [])])

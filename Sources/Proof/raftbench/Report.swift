@@ -42,7 +42,7 @@ extension Sample {
     /// Writes the number of measurements and their statistics as JSON fields, with durations in
     /// microseconds.
     func write(to json: inout JSONWriter) {
-        json.write(UInt64(spans.count), "rounds")
+        json.write(UInt64(durations.count), "rounds")
         json.write(least.wholeMicroseconds, "min")
         json.write(median.wholeMicroseconds, "median")
         json.write(percentile(90).wholeMicroseconds, "p90")

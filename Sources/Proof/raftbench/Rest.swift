@@ -30,7 +30,7 @@ private struct Rest {
     private let variant: Variant
     private let ids: [NodeID]
     private let leader: NodeID
-    private let span: Duration
+    private let duration: Duration
     private let before: [Use]
     private let after: [Use]
     private let captured: [CapturedDatagram]
@@ -51,7 +51,7 @@ private struct Rest {
             try progress.show("\(second) of \(options.seconds) s")
             try cluster.rest(for: .seconds(1))
         }
-        span = Instant.now - start
+        duration = Instant.now - start
         after = try cluster.peers.map(Self.use)
         captured = (cluster.proxy?.takeCaptured() ?? []).filter { $0.message != nil }
     }
@@ -95,7 +95,7 @@ private struct Rest {
             json.write(id == leader, "leader")
             json.write(variant.hasKeys, "keys")
             if let program = variant.program { json.write(program, "program") }
-            json.write(span.wholeMicroseconds, "span")
+            json.write(duration.wholeMicroseconds, "span")
             json.write(after.peer.residentBytes, "residentBytes")
             json.write(processorTime, "processorMicroseconds")
             json.write(wakeUps, "wakeUps")
@@ -109,7 +109,7 @@ private struct Rest {
         }
     }
 
-    private var seconds: Double { Double(span.microseconds) / 1_000_000 }
+    private var seconds: Double { Double(duration.microseconds) / 1_000_000 }
 
     private func rate(_ count: UInt64) -> String { rounded(Double(count) / seconds) }
 

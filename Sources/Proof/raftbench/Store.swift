@@ -40,7 +40,7 @@ private func measureStores(_ options: Options, _ progress: Progress) throws -> [
     var failover = Failover(
         cluster: cluster, fault: .signal(.kill, withGuard: false), isOfCommand: true)
     try progress.rounds(options.rounds, "failover") { try failover.perform() }
-    stores[0].recovery = Sample(failover.rounds.map(\.span))
+    stores[0].recovery = Sample(failover.rounds.map(\.duration))
     return stores.map(\.report)
 }
 

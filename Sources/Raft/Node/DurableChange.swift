@@ -29,7 +29,7 @@ public struct DurableChange: Hashable, Sendable {
     ///
     /// The duration is the peer's minimum election timeout. It is saved so that the peer still
     /// honors its acknowledgements after it restarts with a shorter timeout.
-    package private(set) var promiseSpan: Duration?
+    package private(set) var promiseDuration: Duration?
 
     /// The serial number that the node gave to this change.
     ///
@@ -51,19 +51,19 @@ public struct DurableChange: Hashable, Sendable {
     }
 
     /// Creates a change that only saves a new ``promiseDuration``.
-    package init(promiseSpan duration: Duration) { promiseSpan = duration }
+    package init(promiseDuration duration: Duration) { promiseDuration = duration }
 
     package init(isPaused: Bool) { self.isPaused = isPaused }
 
     /// Whether this change affects anything other than the snapshot and the log.
     package var changesStateRecord: Bool {
-        state != nil || isDrained != nil || promiseSpan != nil || isPaused != nil
+        state != nil || isDrained != nil || promiseDuration != nil || isPaused != nil
     }
 
     /// Returns whether two changes have the same effect on the disk, ignoring their serial numbers.
     public static func == (one: DurableChange, other: DurableChange) -> Bool {
         one.state == other.state && one.snapshot == other.snapshot && one.log == other.log
-            && one.isDrained == other.isDrained && one.promiseSpan == other.promiseSpan
+            && one.isDrained == other.isDrained && one.promiseDuration == other.promiseDuration
             && one.isPaused == other.isPaused
     }
 
@@ -73,7 +73,7 @@ public struct DurableChange: Hashable, Sendable {
         hasher.combine(snapshot)
         hasher.combine(log)
         hasher.combine(isDrained)
-        hasher.combine(promiseSpan)
+        hasher.combine(promiseDuration)
     }
 
     /// The first log index that this change rewrites, which is 1 if a snapshot replaces the whole
@@ -176,7 +176,7 @@ extension DurableChange {
         snapshot = next.snapshot ?? snapshot
         isDrained = next.isDrained ?? isDrained
         number = next.number ?? number
-        promiseSpan = next.promiseSpan ?? promiseSpan
+        promiseDuration = next.promiseDuration ?? promiseDuration
         isPaused = next.isPaused ?? isPaused
         return self
     }

@@ -24,7 +24,7 @@ public struct LogField: Hashable, Sendable {
 
     /// Returns a field that holds a duration in microseconds, and appends that unit to the field's
     /// name.
-    package static func span(_ name: String, _ span: Duration) -> LogField {
+    package static func duration(_ name: String, _ span: Duration) -> LogField {
         .number("\(name)Microseconds", UInt64(max(0, span.microseconds)))
     }
 

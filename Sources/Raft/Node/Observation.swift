@@ -167,8 +167,8 @@ extension Observation {
                 .warning, .leaseOutOfReach,
                 "cannot renew its lease in time: a majority takes "
                     + "\(roundTrip.milliseconds) ms to answer; \(Self.advice(timeout))",
-                [.span("roundTrip", roundTrip)]
-                    + (timeout.map { [.span("electionTimeout", $0.lowerBound)] } ?? []))
+                [.duration("roundTrip", roundTrip)]
+                    + (timeout.map { [.duration("electionTimeout", $0.lowerBound)] } ?? []))
         case .committed(let index):
             Account(
                 .debug, .committed, "entries up to \(index) are committed",

@@ -6,9 +6,9 @@
 /// promise that may still be in force (see `EarlierPromise`).
 package struct SavedPromise: Hashable, Sendable {
     /// The duration that is on disk or is being saved, or `nil` if none has been saved.
-    private var span: Duration?
+    private var duration: Duration?
 
-    package init(_ saved: Duration?) { self.span = saved }
+    package init(_ saved: Duration?) { self.duration = saved }
 
     /// Returns a change that saves the node's current minimum election timeout, or `nil` if nothing
     /// should be saved yet.
@@ -19,8 +19,10 @@ package struct SavedPromise: Hashable, Sendable {
     /// state, which spares a new cluster an extra flush.
     package mutating func update(for node: RaftNode) -> DurableChange? {
         let current = node.timing.electionTimeout.lowerBound
-        guard span != current, !node.keepsEarlierPromise, !node.durable.isEmpty else { return nil }
-        span = current
-        return DurableChange(promiseSpan: current)
+        guard duration != current, !node.keepsEarlierPromise, !node.durable.isEmpty else {
+            return nil
+        }
+        duration = current
+        return DurableChange(promiseDuration: current)
     }
 }

@@ -19,16 +19,16 @@ public struct Instant: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// Adds a duration to an instant.
     ///
     /// The result is never earlier than ``zero``.
-    public static func + (instant: Instant, span: Duration) -> Instant {
-        let sum = Int64(instant.microseconds) + span.microseconds
+    public static func + (instant: Instant, duration: Duration) -> Instant {
+        let sum = Int64(instant.microseconds) + duration.microseconds
         return Instant(microseconds: UInt64(max(0, sum)))
     }
 
     /// Subtracts a duration from an instant.
     ///
     /// The result is never earlier than ``zero``.
-    public static func - (instant: Instant, span: Duration) -> Instant {
-        let difference = Int64(instant.microseconds) - span.microseconds
+    public static func - (instant: Instant, duration: Duration) -> Instant {
+        let difference = Int64(instant.microseconds) - duration.microseconds
         return Instant(microseconds: UInt64(max(0, difference)))
     }
 

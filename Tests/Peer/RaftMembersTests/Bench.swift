@@ -50,8 +50,8 @@ struct Bench {
 
     mutating func vouch() { _ = node.handle(.firstRunVouched, at: now, using: &generator) }
 
-    mutating func pass(_ span: Duration) {
-        now = now + span
+    mutating func pass(_ duration: Duration) {
+        now = now + duration
         policy.beginTurn(at: now)
     }
 

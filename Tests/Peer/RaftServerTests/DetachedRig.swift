@@ -85,9 +85,9 @@ struct DetachedRig {
 
     /// Lets time pass among cooperative peers, until something is true or for this span.
     mutating func run(
-        for span: Duration = .seconds(2), until isDone: (Self) -> Bool = { _ in false }
+        for duration: Duration = .seconds(2), until isDone: (Self) -> Bool = { _ in false }
     ) {
-        let end = now + span
+        let end = now + duration
         oblige()
         while !isDone(self), now < end {
             now = max(server.deadline, now + .microseconds(1))

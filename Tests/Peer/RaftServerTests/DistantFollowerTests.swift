@@ -9,10 +9,10 @@ struct DistantFollowerTests {
     /// Leads for some milliseconds while peer 2 answers at once, and peer 3 when `arrival` says.
     ///
     /// Returns the times at which peer 3 was reported as distant.
-    private func lead(_ rig: inout Rig, for span: Int, arrival: (Int) -> Int) -> [Int] {
+    private func lead(_ rig: inout Rig, for duration: Int, arrival: (Int) -> Int) -> [Int] {
         var replies: [(due: Int, sequence: UInt64)] = []
         let reply = AppendEntries.Reply(term: Term(5), isSuccess: true, match: .zero)
-        return stride(from: 0, to: span, by: 10).filter { time in
+        return stride(from: 0, to: duration, by: 10).filter { time in
             rig.pass(.milliseconds(10))
             replies += rig.sent.filter { $0.to == 3 }.map { (arrival(time), $0.sequence) }
             rig.oblige([2])

@@ -12,7 +12,7 @@ struct EarlierPromiseTests {
         _ settings: ServerSettings = Rig.settings()
     ) -> Rig {
         var settings = settings
-        settings.promiseSpan = milliseconds.map { .milliseconds($0) }
+        settings.promiseDuration = milliseconds.map { .milliseconds($0) }
         var rig = Rig(settings, restoring: state)
         rig.take([.peer(.started(Startup(at: Rig.endpoint(1)))), .peer(.tick)])
         return rig
@@ -46,7 +46,9 @@ struct EarlierPromiseTests {
         )
     }
 
-    private func spans(_ rig: Rig) -> [Int64] { rig.saved.compactMap(\.promiseSpan?.milliseconds) }
+    private func spans(_ rig: Rig) -> [Int64] {
+        rig.saved.compactMap(\.promiseDuration?.milliseconds)
+    }
 
     private let all = [true, true, true], none = [false, false, false]
 
@@ -120,7 +122,7 @@ struct EarlierPromiseTests {
         let output = ServerOutput<RigActions>(durableChange: rig.saved.first)
         #expect(commit.take(output) == nil)
         _ = commit.beginWrite()
-        #expect(commit.endWriteWithoutLog().persisted.promiseSpan == .milliseconds(300))
+        #expect(commit.endWriteWithoutLog().persisted.promiseDuration == .milliseconds(300))
     }
 
     @Test("an ordinary restart neither waits nor writes")

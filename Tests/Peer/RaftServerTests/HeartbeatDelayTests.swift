@@ -7,16 +7,17 @@ import Testing
 struct HeartbeatDelayTests {
     private func instant(_ milliseconds: Int64) -> Instant { .zero + .milliseconds(milliseconds) }
 
-    /// Records heartbeats that are each `span` ms late.
+    /// Records heartbeats that are each `duration` ms late.
     ///
     /// Returns the log messages by heartbeat number.
     private func messages(
-        _ delay: inout HeartbeatDelay, heartbeats: Int, lateBy span: Int64, from start: Int64 = 0
+        _ delay: inout HeartbeatDelay, heartbeats: Int, lateBy duration: Int64,
+        from start: Int64 = 0
     ) -> [Int: String] {
         var messages: [Int: String] = [:]
         for number in 0..<heartbeats {
             let due = start + Int64(number) * 100
-            let record = delay.note(due: instant(due), at: instant(due + span))
+            let record = delay.note(due: instant(due), at: instant(due + duration))
             if let record { messages[number] = record.message }
         }
         return messages

@@ -13,10 +13,10 @@ struct MemoryTests {
         return Rig(settings)
     }
 
-    private func reply(remembering term: UInt64, for span: Duration = .zero) -> Message {
+    private func reply(remembering term: UInt64, for duration: Duration = .zero) -> Message {
         var reply = Probe.Reply(term: Term(4), isLeader: false, isEmpty: false, lastLog: .zero)
         reply.rememberedTerm = Term(term)
-        reply.rememberedSpan = span
+        reply.rememberedSpan = duration
         return .probeReply(reply)
     }
 
@@ -104,12 +104,13 @@ struct MemoryTests {
 
     @Test("a term that this process has reached proves a rollback only if it was seen earlier")
     func ownAnswers() {
-        for (span, isProof) in [(Duration.zero, false), (.seconds(2), false), (.seconds(20), true)]
-        {
+        for (duration, isProof) in [
+            (Duration.zero, false), (.seconds(2), false), (.seconds(20), true),
+        ] {
             var rig = Rig()
             rig.heartbeat(from: 2, term: 6)
             rig.now = rig.now + .seconds(10)
-            rig.hear(reply(remembering: 6, for: span), from: 2)
+            rig.hear(reply(remembering: 6, for: duration), from: 2)
             #expect(rig.messages(of: "rolledBack").isEmpty != isProof)
         }
     }
@@ -159,8 +160,8 @@ struct MemoryTests {
     @Test("a peer keeps asking a live peer what it remembers until it gets an answer")
     func asksAgain() {
         var rig = Rig()
-        func probes(after span: Duration) -> Int {
-            rig.now = rig.now + span
+        func probes(after duration: Duration) -> Int {
+            rig.now = rig.now + duration
             rig.heartbeat(from: 2)
             return rig.sent.count { if case .probe = $0.message { true } else { false } }
         }

@@ -101,8 +101,8 @@ struct Rig {
 
     /// Lets time pass, with a tick at its end only.
     @discardableResult
-    mutating func pass(_ span: Duration) -> RigActions {
-        now = now + span
+    mutating func pass(_ duration: Duration) -> RigActions {
+        now = now + duration
         return take(.tick)
     }
 
@@ -110,8 +110,8 @@ struct Rig {
     private static let mostTicks = 20_000
 
     /// Lets time pass, with a tick whenever the server wants one.
-    mutating func run(for span: Duration, _ body: (inout Rig) -> Void = { _ in }) {
-        let end = now + span
+    mutating func run(for duration: Duration, _ body: (inout Rig) -> Void = { _ in }) {
+        let end = now + duration
         var ticks = 0
         while ticks < Self.mostTicks {
             let next = max(server.deadline, now + .microseconds(1))
@@ -265,8 +265,8 @@ extension Rig {
         take(.tick)
     }
 
-    mutating func leadOn(for span: Duration, _ peers: [UInt64] = [2, 3]) {
-        run(for: span) { $0.oblige(peers) }
+    mutating func leadOn(for duration: Duration, _ peers: [UInt64] = [2, 3]) {
+        run(for: duration) { $0.oblige(peers) }
     }
 }
 

@@ -62,15 +62,16 @@ struct DirectoryTests {
         let files = SimulatedFiles(disk: SimulatedDisk())
         func incarnation(saving changes: DurableChange...) throws -> Duration? {
             var storage = try DataDirectory.open(path, of: owner, in: files)
-            let found = storage.promiseSpan
+            let found = storage.promiseDuration
             for change in changes { try storage.save(change) }
             return found
         }
         let vote = RaftStorageTests.save(.unlimited, term: 7, vote: 2)
-        #expect(try incarnation(saving: DurableChange(promiseSpan: .seconds(3)), vote) == nil)
+        #expect(try incarnation(saving: DurableChange(promiseDuration: .seconds(3)), vote) == nil)
         #expect(try incarnation() == .seconds(3))
         #expect(
-            try incarnation(saving: DurableChange(promiseSpan: .milliseconds(300))) == .seconds(3))
+            try incarnation(saving: DurableChange(promiseDuration: .milliseconds(300)))
+                == .seconds(3))
         #expect(try incarnation() == .milliseconds(300))
     }
 

@@ -68,10 +68,10 @@ struct FormatTests {
     @Test("the span of the promises follows the flags, and zero means that none is saved")
     func promiseSpan() {
         var record = StateRevision(sequence: 0, state: .empty, logEnd: 96)
-        for (span, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]
+        for (duration, bytes) in [(nil, [0, 0]), (.milliseconds(0x0B04), [4, 11])]
             as [(Duration?, [UInt8])]
         {
-            record.promiseSpan = span
+            record.promiseDuration = duration
             #expect(Array(record.encoded(for: owner)[154..<156]) == bytes)
             #expect(StateRevision(copy: record.encoded(for: owner)[...]) == record)
         }

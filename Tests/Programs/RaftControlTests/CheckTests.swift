@@ -15,9 +15,9 @@ struct CheckTests {
             (250, [#"in cluster.json, set "electionTimeoutMilliseconds": [1050, 2100]"#]),
             (2_900, ["no timing fits that: bring the peers nearer together"]),
         ] as [(Int64, [String])])
-    func roundTrips(_ span: Int64, _ advice: [String]) throws {
+    func roundTrips(_ duration: Int64, _ advice: [String]) throws {
         let found = try servingView { for index in 0...2 { $0[index].command = nil } }
-            .findings(roundTrips: [.milliseconds(1), .milliseconds(span), nil], Timing())
+            .findings(roundTrips: [.milliseconds(1), .milliseconds(duration), nil], Timing())
         #expect(found == advice.map { Finding(.slowRoundTrip, [NodeID(2)], detail: $0) })
     }
 

@@ -23,13 +23,13 @@ struct CommandTests {
             ([200, 400], "wait", "500 ms"), ([300, 600], "wait", "500 ms"),
             ([400, 700], "wait", "700 ms"), ([3_000, 4_500], "wait --timeout 50", "50 ms"),
         ])
-    func growingTimeout(_ timeouts: [Int], _ line: String, _ span: String) throws {
+    func growingTimeout(_ timeouts: [Int], _ line: String, _ duration: String) throws {
         try with { peers in
             peers.change { $0.leader = nil }
             let rest = try String(contentsOfFile: peers.path, encoding: .utf8).dropFirst()
             try WholeFile.write(
                 #"{ "electionTimeoutMilliseconds": \#(timeouts),\#(rest)"#, to: peers.path)
-            #expect(peers.run(line).error.hasPrefix("no new leader within \(span):"))
+            #expect(peers.run(line).error.hasPrefix("no new leader within \(duration):"))
         }
     }
 

@@ -163,28 +163,28 @@ private final class Run {
     }
 
     private func inflict(_ fault: Explorer.Fault) {
-        var span = Self.long
+        var duration = Self.long
         switch fault {
         case .crash(let host, let keepsWrite, let isLong):
-            if !isLong { span = .milliseconds(1) }
+            if !isLong { duration = .milliseconds(1) }
             world.crash(world[host], keepsWrite: keepsWrite)
-            restart(world[host], after: span)
-        case .deaf(let host): world[host].deafUntil = world.now + span
-        case .late(let host): world[host].lateUntil = world.now + span
-        case .stall(let host): world[host].stalledUntil = world.now + span
+            restart(world[host], after: duration)
+        case .deaf(let host): world[host].deafUntil = world.now + duration
+        case .late(let host): world[host].lateUntil = world.now + duration
+        case .stall(let host): world[host].stalledUntil = world.now + duration
         case .goBack: roll(first)
         case .majority(let hosts):
             for machine in world.machines { world.crash(machine, keepsWrite: false) }
             for host in hosts { restart(world[host], after: .zero) }
         }
-        calmFrom = max(calmFrom, world.now + span)
+        calmFrom = max(calmFrom, world.now + duration)
         world.propose()
     }
 
     /// Starts a machine later, unless it has crashed again by then.
-    private func restart(_ machine: Host, after span: Duration) {
+    private func restart(_ machine: Host, after duration: Duration) {
         let incarnation = machine.peer.incarnation
-        world.after(span) { [unowned world] in
+        world.after(duration) { [unowned world] in
             if machine.peer.incarnation == incarnation { world.start(machine) }
         }
     }

@@ -63,13 +63,13 @@ final class Stage {
     /// The time, which is that of every machine's clock.
     var now: Instant { Instant(microseconds: UInt64(cluster.now.microseconds)) }
 
-    func after(_ span: Duration, _ run: @escaping () -> Void) {
-        let time = cluster.now + span.microseconds
+    func after(_ duration: Duration, _ run: @escaping () -> Void) {
+        let time = cluster.now + duration.microseconds
         agenda.insert((time, run), at: agenda.firstIndex { $0.time > time } ?? agenda.endIndex)
     }
 
-    func run(for span: Duration) {
-        let end = cluster.now + span.microseconds
+    func run(for duration: Duration) {
+        let end = cluster.now + duration.microseconds
         while cluster.now < end { step(until: end) }
     }
 

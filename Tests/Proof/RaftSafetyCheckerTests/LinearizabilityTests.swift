@@ -122,8 +122,8 @@ struct LinearizabilityTests {
                 .write("x\(round)", if: .value(last), from: time, to: nil))
         }
         let clock = ContinuousClock()
-        let span = clock.measure { #expect(Linearizability.contradiction(in: history) == nil) }
-        #expect(span < .seconds(20))
+        let duration = clock.measure { #expect(Linearizability.contradiction(in: history) == nil) }
+        #expect(duration < .seconds(20))
         history.append(.read("7", from: 40_000, to: 40_001))
         #expect(Linearizability.contradiction(in: history)?.count ?? .max < 6)
     }

@@ -37,7 +37,7 @@ struct AgingTests {
     }
 
     /// Restarts both followers of a leader with a lease of 3 s, with the default timing.
-    private func shortened(leaving span: Duration?) throws -> SimulatedCluster {
+    private func shortened(leaving duration: Duration?) throws -> SimulatedCluster {
         var settings = Settings(peers: 3, seed: 1)
         settings.timing = Timing(electionTimeout: .seconds(3) ... .milliseconds(4_500))
         var run = Operator(settings)
@@ -47,8 +47,8 @@ struct AgingTests {
             var file = run.cluster.file
             file.timing = Timing()
             run.replaceFile(of: index, by: file)
-            #expect(run.cluster.peers[index].disk.promiseSpan == .seconds(3))
-            run.cluster.peers[index].disk.promiseSpan = span
+            #expect(run.cluster.peers[index].disk.promiseDuration == .seconds(3))
+            run.cluster.peers[index].disk.promiseDuration = duration
         }
         run.cluster.run(for: .seconds(7))
         return run.cluster
@@ -57,8 +57,8 @@ struct AgingTests {
     @Test(
         "followers with a shorter timeout elect a leader only after the old lease",
         arguments: [Duration.seconds(3), nil])
-    func shorterTimeout(span: Duration?) throws {
-        let cluster = try shortened(leaving: span)
+    func shorterTimeout(duration: Duration?) throws {
+        let cluster = try shortened(leaving: duration)
         #expect(cluster.violations == [])
         #expect(cluster.peers.contains { $0.isLeading && $0.node.timing == Timing() })
     }

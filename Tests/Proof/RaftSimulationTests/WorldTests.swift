@@ -79,7 +79,7 @@ struct NetworkTests {
         cut[0, 1].cutUntil = end
         clogged[0, 1].cloggedUntil = end
         flapping[0, 1].flapsUntil = end
-        flapping[0, 1].flapSpan = 1_000
+        flapping[0, 1].flapInterval = 1_000
         let lost = cut.arrivals()
         let joined = cut.arrivals(at: end)
         #expect(lost.allSatisfy { $0.isEmpty })

@@ -43,9 +43,9 @@ struct DatagramProxyTests {
             try proxy.serve(Poll.wait(for: proxy.descriptors, until: .now + .milliseconds(100)))
         }
 
-        /// The next datagram that reaches the second peer within `span` microseconds.
-        borrowing func arrival(within span: Duration) throws -> RaftPOSIX.Datagram? {
-            let end = Instant.now + span
+        /// The next datagram that reaches the second peer within `duration` microseconds.
+        borrowing func arrival(within duration: Duration) throws -> RaftPOSIX.Datagram? {
+            let end = Instant.now + duration
             while Instant.now < end {
                 let next = proxy.nextDelivery ?? end
                 _ = try Poll.wait(for: [two.descriptor], until: min(next, end))
@@ -86,8 +86,8 @@ struct DatagramProxyTests {
     @Test("a delayed datagram does not arrive early")
     func delay() throws {
         let stage = try Stage()
-        let span = Duration.milliseconds(30)
-        stage.proxy[Stage.way] = LinkQuality(delay: span...span)
+        let duration = Duration.milliseconds(30)
+        stage.proxy[Stage.way] = LinkQuality(delay: duration...duration)
         let began = Instant.now
         try stage.send(term: 3)
         #expect(stage.proxy.nextDelivery.map { $0 >= began + .milliseconds(30) } == true)

@@ -92,8 +92,8 @@ struct Cluster {
             log: self[id].log, at: now, using: &generator)
     }
 
-    mutating func run(for span: Duration) {
-        run(until: now + span) { _ in false }
+    mutating func run(for duration: Duration) {
+        run(until: now + duration) { _ in false }
     }
 
     /// Runs until the condition holds, or returns `false` if `end` comes first.

@@ -89,12 +89,13 @@ struct LinkedCluster {
 
     /// Runs until the condition holds, at most for this span, and returns the time that has passed.
     @discardableResult
-    mutating func run(for span: Duration, until isDone: (Self) -> Bool = { _ in false }) -> Duration
+    mutating func run(for duration: Duration, until isDone: (Self) -> Bool = { _ in false })
+        -> Duration
     {
         let start = now
-        while !isDone(self), now < start + span {
+        while !isDone(self), now < start + duration {
             let deadlines = nodes.map(\.deadline)
-            let due = deadlines.reduce(start + span, min)
+            let due = deadlines.reduce(start + duration, min)
             now = max(now, min(due, events.last?.at ?? due))
             let lease = nodes[0].lease(at: now) ?? .zero
             leastLease = min(leastLease, lease - nodes[0].timing.leaseNotice)

@@ -89,8 +89,8 @@ struct Scenario {
         return saving(outcome(of: output))
     }
 
-    mutating func keepEarlierPromises(of span: Duration?) {
-        node.keepEarlierPromises(of: span, at: now)
+    mutating func keepEarlierPromises(of duration: Duration?) {
+        node.keepEarlierPromises(of: duration, at: now)
     }
 
     /// Sets what the peer's owner knows about its standby.
@@ -174,8 +174,8 @@ struct Scenario {
 
     /// Lets time pass, and calls the peer once at the end of it.
     @discardableResult
-    mutating func wait(_ span: Duration) -> Outcome {
-        now = now + span
+    mutating func wait(_ duration: Duration) -> Outcome {
+        now = now + duration
         return step(.clockAdvanced)
     }
 

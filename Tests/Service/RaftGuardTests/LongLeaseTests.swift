@@ -15,8 +15,8 @@ struct LongLeaseTests {
     }
 
     /// Refuses each renewal of the address in these milliseconds.
-    private func refuse(_ story: inout GuardStory, _ span: ClosedRange<UInt64>) {
-        for time in stride(from: span.lowerBound, through: span.upperBound, by: 50) {
+    private func refuse(_ story: inout GuardStory, _ duration: ClosedRange<UInt64>) {
+        for time in stride(from: duration.lowerBound, through: duration.upperBound, by: 50) {
             story.passes(to: time)
             #expect(story.deeds.contains(.init(at: time, action: .holdAddress)))
             story.happens(.addressRefused("no network"))

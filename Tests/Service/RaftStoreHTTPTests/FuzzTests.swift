@@ -46,8 +46,8 @@ private struct FuzzingClient {
 
 extension StoreDesk {
     /// Advances the clock, reads all responses, and returns their statuses.
-    fileprivate mutating func pass(_ span: Duration) -> Set<Int> {
-        now = now + span
+    fileprivate mutating func pass(_ duration: Duration) -> Set<Int> {
+        now = now + duration
         service.advance(to: now)
         var statuses: Set<Int> = []
         for number in service.server.numbers {

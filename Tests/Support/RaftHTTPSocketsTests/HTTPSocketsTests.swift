@@ -74,8 +74,8 @@ private final class Stage {
     func send(to number: Int) throws { try sockets.send(to: number, from: &server, at: now) }
 
     /// Whether an event loop would wake up, at once or within this time.
-    func wakes(within span: Duration = .zero) throws -> Bool {
-        try Poll.wait(for: [sockets.descriptor], until: .now + span) != [[]]
+    func wakes(within duration: Duration = .zero) throws -> Bool {
+        try Poll.wait(for: [sockets.descriptor], until: .now + duration) != [[]]
     }
 }
 

@@ -74,10 +74,10 @@ func parameter(_ name: String, default fallback: Int) -> Int {
 extension Cluster {
     /// Expects that leader and term stay the same for all of these peers for a while.
     func expectUnchanged(
-        _ leadership: Leadership, for span: Duration, among ids: [NodeID]? = nil
+        _ leadership: Leadership, for duration: Duration, among ids: [NodeID]? = nil
     ) throws {
         let ids = ids ?? running
-        try watch(for: span) { reports in
+        try watch(for: duration) { reports in
             for report in ids.compactMap({ reports[$0] }) {
                 try #require(report.term == leadership.term, "\(report)")
                 try #require(report.leader == leadership.leader, "\(report)")
@@ -89,12 +89,12 @@ extension Cluster {
     /// Waits until there is no leader, and expects that it stays so for a while.
     ///
     /// A leader may take an election timeout to notice that it has no majority.
-    func expectNoLeader(for span: Duration) throws {
+    func expectNoLeader(for duration: Duration) throws {
         let count = running.count
         try wait(for: "nobody to lead", upTo: .seconds(2)) { reports in
             reports.count == count && !reports.values.contains { $0.isLeader } ? true : nil
         }
-        try watch(for: span) { reports in
+        try watch(for: duration) { reports in
             let leaders = reports.values.filter(\.isLeader)
             try #require(leaders.isEmpty)
         }

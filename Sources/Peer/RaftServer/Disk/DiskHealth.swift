@@ -58,7 +58,7 @@ struct DiskHealth: Hashable, Sendable {
     /// How long rewritten files are reported as a fault.
     ///
     /// This leaves time for an alert to fire, and for a person to look at the peer's state.
-    private static let reportSpan = Duration.seconds(600)
+    private static let rewriteReportDuration = Duration.seconds(600)
 
     var isWritable: Bool { obstacle == nil }
 
@@ -90,7 +90,7 @@ struct DiskHealth: Hashable, Sendable {
             writingSince = writingSince.map { _ in now }
             return obstacle.take().map { _ in .diskWritable }
         case .rewritten(let files):
-            rewrittenUntil = now + Self.reportSpan
+            rewrittenUntil = now + Self.rewriteReportDuration
             return .filesRewritten(files)
         }
     }

@@ -278,8 +278,8 @@ struct PeerDirectory: Hashable, Sendable {
     /// Returns when a peer was last heard, or `nil` if it has never been heard.
     func lastContact(of id: NodeID) -> Instant? { index(of: id).flatMap { entries[$0].heard } }
 
-    func isSilent(_ id: NodeID, for span: Duration, at now: Instant) -> Bool {
-        lastContact(of: id).map { now >= $0 + span } ?? true
+    func isSilent(_ id: NodeID, for duration: Duration, at now: Instant) -> Bool {
+        lastContact(of: id).map { now >= $0 + duration } ?? true
     }
 
     /// Returns the peers that have been heard since the given time.

@@ -16,7 +16,7 @@ extension RaftServer {
         let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
         let now = turn.now
         historyQuestions = historyQuestions.filter {
-            now < $1.asked + MembersPolicy.sightingSpan
+            now < $1.asked + MembersPolicy.observationLifetime
         }
         for (peer, endpoint) in targets {
             let last = historyQuestions[endpoint]
@@ -29,7 +29,7 @@ extension RaftServer {
     /// whether it was.
     mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> Bool {
         guard !historyQuestions.isEmpty, let query = historyQuestions[datagram.source],
-            turn.now < query.asked + MembersPolicy.sightingSpan,
+            turn.now < query.asked + MembersPolicy.observationLifetime,
             let (peer, report) = query.answer(in: datagram, codec)
         else { return false }
         let header = report.configuration?.standing

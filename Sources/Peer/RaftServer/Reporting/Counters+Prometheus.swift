@@ -114,8 +114,8 @@ package struct PrometheusText {
         add(name, "counter", help, [("", "\(value)")])
     }
 
-    package mutating func counter(_ name: String, _ help: String, _ span: Duration) {
-        add(name, "counter", help, [("", span.inSeconds)])
+    package mutating func counter(_ name: String, _ help: String, _ duration: Duration) {
+        add(name, "counter", help, [("", duration.inSeconds)])
     }
 
     /// Adds a counter with one sample for each value of a label.

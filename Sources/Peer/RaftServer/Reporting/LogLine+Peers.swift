@@ -108,7 +108,7 @@ extension LogLine {
     ///
     /// A peer that does not start elections sends no requests, and may hear nobody for that reason
     /// alone. The message then says so, instead of claiming that the other peers are down.
-    static func leaderless(_ node: RaftNode, for span: Duration, answering: Int) -> LogLine {
+    static func leaderless(_ node: RaftNode, for duration: Duration, answering: Int) -> LogLine {
         let peers = node.membership.members.count
         let outcome: String
         if let (reason, remedy) = node.unwillingness {
@@ -127,7 +127,7 @@ extension LogLine {
                 .term(node.durable.term), .number("answering", UInt64(answering)),
                 .number("peers", UInt64(peers)),
             ],
-            "there has been no leader for \(span.milliseconds / 1_000) s: \(outcome)")
+            "there has been no leader for \(duration.milliseconds / 1_000) s: \(outcome)")
     }
 
     static var termsUsedUp: LogLine {

@@ -214,10 +214,10 @@ extension LogLine {
             "hands over to peer \(succession.successor): \(reason)")
     }
 
-    static func heartbeatsDelayed(by span: Duration) -> LogLine {
+    static func heartbeatsDelayed(by duration: Duration) -> LogLine {
         LogLine(
-            .warning, "heartbeatsDelayed", [.span("delay", span)],
-            "heartbeats left \(span.milliseconds) ms late within 10 s, because this process did not get "
+            .warning, "heartbeatsDelayed", [.duration("delay", duration)],
+            "heartbeats left \(duration.milliseconds) ms late within 10 s, because this process did not get "
                 + "a processor: raise its limit (CPUQuota=, --cpus) or take load off the machine, or "
                 + "the leadership may be lost")
     }

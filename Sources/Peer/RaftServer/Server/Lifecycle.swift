@@ -89,7 +89,7 @@ extension RaftServer {
             turn.note(.otherMembers(settings.memory.members, node, uncertainty))
         }
         if node.abstains(because: .earlierPromise) {
-            turn.note(.earlierPromise(settings.promiseSpan))
+            turn.note(.earlierPromise(settings.promiseDuration))
         }
         if node.hasRecord { reportStorage(&turn) }
         requestMemory(&turn)

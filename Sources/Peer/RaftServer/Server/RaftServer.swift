@@ -136,12 +136,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         strangerBudget = StrangerBudget(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
         memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
-        promise = SavedPromise(settings.promiseSpan)
+        promise = SavedPromise(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
         for order in members.orders(for: node, settings.file, at: now) {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
-        node.keepEarlierPromises(of: settings.promiseSpan, at: now)
+        node.keepEarlierPromises(of: settings.promiseDuration, at: now)
         if settings.record == nil, let uncertainty = settings.memory.doubt(about: node.membership) {
             node.doubtMembers(uncertainty, at: now)
         }

@@ -37,7 +37,7 @@ package struct ServerSettings: Hashable, Sendable {
     ///
     /// The default is correct only for a peer whose timing never changes. Any other peer must set
     /// this property.
-    package var promiseSpan: Duration?
+    package var promiseDuration: Duration?
 
     /// The random id of the data directory.
     ///
@@ -110,7 +110,7 @@ package struct ServerSettings: Hashable, Sendable {
         self.timing = timing
         self.isPreempting = isPreempting
         self.isDrained = isDrained
-        promiseSpan = timing.electionTimeout.lowerBound
+        promiseDuration = timing.electionTimeout.lowerBound
         self.keys = keys
         self.version = version
     }

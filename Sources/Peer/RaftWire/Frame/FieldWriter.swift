@@ -59,20 +59,22 @@ struct FieldWriter {
     /// Writes a duration in whole milliseconds.
     ///
     /// A negative duration is written as zero.
-    mutating func write(_ span: Duration, _ field: String) throws(WireError) {
-        try write(UInt64(max(0, span.milliseconds)), field)
+    mutating func write(_ duration: Duration, _ field: String) throws(WireError) {
+        try write(UInt64(max(0, duration.milliseconds)), field)
     }
 
     /// Writes a duration in whole microseconds, or omits the field if the duration is `nil`.
     ///
     /// A negative duration is written as zero.
-    mutating func writeMicrosecondsIfPresent(_ span: Duration?, _ field: String) throws(WireError) {
-        try writeIfPresent(span.map { UInt64(max(0, $0.microseconds)) }, field)
+    mutating func writeMicrosecondsIfPresent(_ duration: Duration?, _ field: String)
+        throws(WireError)
+    {
+        try writeIfPresent(duration.map { UInt64(max(0, $0.microseconds)) }, field)
     }
 
     /// Writes a duration in whole milliseconds, or omits the field if the duration is `nil`.
-    mutating func writeIfPresent(_ span: Duration?, _ field: String) throws(WireError) {
-        if let span { try write(span, field) }
+    mutating func writeIfPresent(_ duration: Duration?, _ field: String) throws(WireError) {
+        if let duration { try write(duration, field) }
     }
 
     mutating func write(

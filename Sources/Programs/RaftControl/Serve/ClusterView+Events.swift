@@ -49,7 +49,7 @@ extension ClusterView {
     ///
     /// It omits the election timers, the connectivity checks in progress, how long the service has
     /// been in its state, and the time until its next start.
-    var withoutSpans: ClusterView {
+    var withoutTimers: ClusterView {
         changingReports {
             $0.command?.since = .zero
             $0.command?.nextTry = nil

@@ -169,14 +169,14 @@ extension WebService {
         }
         guard !watchers.isEmpty else { return false }
         publishHeadline(of: view, at: now)
-        guard view.withoutSpans != lastView else {
+        guard view.withoutTimers != lastView else {
             publish(view, to: newcomers, at: now)
             publishTimers(of: view, asked, at: now)
             return false
         }
-        let mayHaveNewHistory = view.withoutSpans.withoutLog != lastView?.withoutLog
+        let mayHaveNewHistory = view.withoutTimers.withoutLog != lastView?.withoutLog
         publishAnswers(confirmed, at: now)
-        lastView = view.withoutSpans
+        lastView = view.withoutTimers
         lastVerdict = view.toldVerdict
         timersSentAt = now
         publish(view, to: watchers, at: now)

@@ -140,8 +140,8 @@ extension CommandReport {
 extension JSONWriter {
     /// Writes a duration as whole, non-negative milliseconds, or writes `null` if the duration is
     /// `nil`.
-    mutating func write(milliseconds span: Duration?, _ key: String) {
-        write(span.map { UInt64(max(0, $0.milliseconds)) }, key)
+    mutating func write(milliseconds duration: Duration?, _ key: String) {
+        write(duration.map { UInt64(max(0, $0.milliseconds)) }, key)
     }
 }
 

@@ -113,9 +113,9 @@ extension Table.Cell {
     /// a bound.
     ///
     /// An unknown duration appears as a hyphen.
-    fileprivate init(_ span: Duration?, _ bound: LeaderTimeline.Bound?) {
+    fileprivate init(_ duration: Duration?, _ bound: LeaderTimeline.Bound?) {
         let words = bound.map { $0 == .atMost ? "at most " : "at least " } ?? ""
-        self.init(span.map { words + $0.inWords } ?? "-")
+        self.init(duration.map { words + $0.inWords } ?? "-")
     }
 }
 

@@ -110,8 +110,8 @@ struct LeaseChecker: Sendable {
 
     /// Returns how many microseconds of true time this duration can last on the slowest permitted
     /// clock.
-    private func longest(_ span: Duration) -> Int64 {
-        span.microseconds * 1_000_000 / (1_000_000 - SimulatedClock.greatestDrift) + 1
+    private func longest(_ duration: Duration) -> Int64 {
+        duration.microseconds * 1_000_000 / (1_000_000 - SimulatedClock.greatestDrift) + 1
     }
 
     /// Finds the start of a lease by bisecting between a time without it and a time with it.

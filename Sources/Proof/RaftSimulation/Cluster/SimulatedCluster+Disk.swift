@@ -13,30 +13,31 @@ extension SimulatedCluster {
             peers[index].disk.write(change, extent)
             return tearStep(of: index)
         }
-        guard let span = peers[index].nextFlush.take() ?? flushTime(of: change, at: index) else {
+        guard let duration = peers[index].nextFlush.take() ?? flushTime(of: change, at: index)
+        else {
             peers[index].disk.write(change, randomExtent())
             return failDisk(of: index)
         }
-        guard span > 0 else { return endWrite(of: change, at: index, after: 0) }
+        guard duration > 0 else { return endWrite(of: change, at: index, after: 0) }
         peers[index].written = change
         if change.changesStateRecord {
             peers[index].hindrances += 1
             excuseCommand(of: index)
             checker.hooks[index].excuse()
         }
-        plan(inIncarnationOf: index, after: span) {
-            $0.endWrite(of: change, at: index, after: span)
+        plan(inIncarnationOf: index, after: duration) {
+            $0.endWrite(of: change, at: index, after: duration)
             $0.alert(index)
         }
     }
 
     /// Completes a disk write, whose outcome the peer sees in the next iteration of its event loop.
-    private mutating func endWrite(of change: DurableChange, at index: Int, after span: Int64) {
+    private mutating func endWrite(of change: DurableChange, at index: Int, after duration: Int64) {
         let isFull = lacksRoom(for: change, at: index)
         peers[index].isRepeatingWrite = isFull
         save(isFull ? change.withoutLog : change, at: index)
         peers[index].written = nil
-        peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(span))
+        peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(duration))
     }
 
     /// Decides whether the disk is too full for the log entries or the snapshot in a change.

@@ -151,7 +151,7 @@ extension SimulatedCluster {
 
     /// Suspends a machine's guard process for this many microseconds, and returns whether there was
     /// a running guard to suspend.
-    mutating func stopGuard(of index: Int, for span: Int64) -> Bool {
+    mutating func stopGuard(of index: Int, for duration: Int64) -> Bool {
         guard let incarnation = peers[index].guardian?.incarnation,
             peers[index].guardian?.isStopped == false
         else { return false }
@@ -159,7 +159,7 @@ extension SimulatedCluster {
         record(.told(.guardFault, "'s guard is stopped"), at: index)
         checker.health[index].excuse()
         excuseCommand(of: index)
-        plan(after: span) { $0.resumeGuard(index, incarnation) }
+        plan(after: duration) { $0.resumeGuard(index, incarnation) }
         return true
     }
 

@@ -101,7 +101,7 @@ extension SimulatedCluster {
         server.record = disk.record
         server.isPaused = disk.isPaused
         server.memory = disk.memory
-        server.promiseSpan = disk.promiseSpan
+        server.promiseDuration = disk.promiseDuration
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
         server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes

@@ -57,14 +57,14 @@ extension SimulatedCluster {
     /// Suspends a running daemon for this many microseconds.
     ///
     /// The machine's clock keeps running, and datagrams pile up in the daemon's inbox.
-    mutating func pause(_ index: Int, for span: Int64) {
+    mutating func pause(_ index: Int, for duration: Int64) {
         guard peers[index].isRunning else { return }
         peers[index].process = .paused
         peers[index].hindrances += 1
         record(.paused, at: index)
         excuseCommand(of: index)
         checker.hooks[index].excuse()
-        plan(inIncarnationOf: index, after: span) { $0.resume(index) }
+        plan(inIncarnationOf: index, after: duration) { $0.resume(index) }
     }
 
     mutating func resume(_ index: Int) {
@@ -168,7 +168,7 @@ extension SimulatedCluster {
         peers[index].wakeTime = .never
         // If the disk does not say how long the peer's promises last, the new process cannot know
         // that the dead process had a longer lease.
-        if peer.disk.promiseSpan == nil, peers[index].node.timing != earlierTiming {
+        if peer.disk.promiseDuration == nil, peers[index].node.timing != earlierTiming {
             checker.leases.noteEnd(of: index, at: now)
         }
         report(checker.noteStart(of: index, peers[index], at: now), by: index)

@@ -16,9 +16,9 @@ extension SimulatedCluster {
                     if: failuresInEight > 0 && generators.processes.below(8) < failuresInEight)
             }
         if fault != nil { statistics.faults[.check] += 1 }
-        let span = generators.processes.longTailed(
+        let duration = generators.processes.longTailed(
             from: 200, doublings: fault == .slowness ? 14 : 4)
-        return start(.check, fault, at: index, taking: span)
+        return start(.check, fault, at: index, taking: duration)
     }
 
     mutating func startCleanup(at index: Int) -> GuardInput {
@@ -32,9 +32,9 @@ extension SimulatedCluster {
         // A cleanup that has failed once is likely to fail again.
         let odds = peers[index].guardian?.subject.isRepeating == true ? 2 : 8
         let fault = randomFault(if: suffers(.commandEnd) && generators.processes.oneIn(odds))
-        let span = generators.processes.longTailed(
+        let duration = generators.processes.longTailed(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
-        return start(.cleanup, fault, at: index, taking: span)
+        return start(.cleanup, fault, at: index, taking: duration)
     }
 
     /// Simulates the cleanup that a daemon runs before it starts listening.
@@ -58,13 +58,13 @@ extension SimulatedCluster {
     }
 
     private mutating func start(
-        _ task: GuardTask, _ fault: ShellFault?, at index: Int, taking span: Int64
+        _ task: GuardTask, _ fault: ShellFault?, at index: Int, taking duration: Int64
     ) -> GuardInput {
         children += 1
         if fault == .noStart { return .spawnFailed(task, errno: 11) }
         peers[index].guardian?.shell = SimulatedShell(
             task: task, run: children, end: .status(fault == .failure ? 1 : 0))
-        if fault != .hanging { planShellEnd(of: index, after: span) }
+        if fault != .hanging { planShellEnd(of: index, after: duration) }
         return .spawned(task, process: UInt32(children))
     }
 
@@ -80,10 +80,10 @@ extension SimulatedCluster {
     /// Makes the running health check or cleanup end this many microseconds from now.
     ///
     /// The process gets a new number, which cancels the end that was scheduled before.
-    mutating func pauseShell(of index: Int, for span: Int64) {
+    mutating func pauseShell(of index: Int, for duration: Int64) {
         children += 1
         peers[index].guardian?.shell?.run = children
-        planShellEnd(of: index, after: span)
+        planShellEnd(of: index, after: duration)
     }
 
     /// Kills the running health check or cleanup.

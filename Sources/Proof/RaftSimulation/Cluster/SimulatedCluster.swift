@@ -226,8 +226,8 @@ extension SimulatedCluster {
     }
 
     /// Runs the cluster for this much simulated time, or until a violation is found.
-    package mutating func run(for span: Duration) {
-        let end = now + span.microseconds
+    package mutating func run(for duration: Duration) {
+        let end = now + duration.microseconds
         while violations.isEmpty, advance(by: end) {}
         if violations.isEmpty { now = max(now, end) }
     }

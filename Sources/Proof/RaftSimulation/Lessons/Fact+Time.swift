@@ -38,41 +38,41 @@ extension Fact {
     /// Returns a fact that holds if one of `peers` is starting a pre-vote, and no other peer's
     /// election timer expires within the given number of milliseconds.
     static func oneAsks(of peers: [Int], by span: Int64) -> Fact {
-        figure("one candidate asks again, \(span) ms or more before any other peer") { scene in
+        figure("one candidate asks again, \(duration) ms or more before any other peer") { scene in
             guard let first = scene.peer, peers.contains(first), scene.event.says(.preVoteStarted)
             else { return false }
             return scene.peers.filter { $0 != first }.allSatisfy { other in
                 let deadline = scene.state(of: other)?.electionDeadline ?? .never
-                return deadline >= scene.time + span * 1_000
+                return deadline >= scene.time + duration * 1_000
             }
         }
     }
 
     /// Returns a fact that holds if a peer's election timer expires in the given number of
     /// milliseconds, with a tolerance of 20 percent.
-    static func turn(of peer: Int, isIn span: Int64) -> Fact {
-        figure("the turn of peer \(peer) is in about \(span) ms") { scene in
+    static func turn(of peer: Int, isIn duration: Int64) -> Fact {
+        figure("the turn of peer \(peer) is in about \(duration) ms") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
-            return abs(end - scene.time - span * 1_000) <= span * 200
+            return abs(end - scene.time - duration * 1_000) <= duration * 200
         }
     }
 
     /// Returns a fact that holds if a peer won its last election the given number of milliseconds
     /// ago.
     static func won(_ peer: Int, ago span: Int64) -> Fact {
-        figure("peer \(peer) won its election \(span) ms ago") { scene in
+        figure("peer \(peer) won its election \(duration) ms ago") { scene in
             let win = scene.last(of: peer) { $0.says(.leadershipWon) }
-            return win.map { (scene.time - $0.time) / 1_000 } == span
+            return win.map { (scene.time - $0.time) / 1_000 } == duration
         }
     }
 
     /// Returns a fact that holds if a peer's last lease ends exactly the given number of
     /// milliseconds after one of its heartbeats was sent.
-    static func lease(of peer: Int, lasts span: Int64) -> Fact {
-        figure("the lease of peer \(peer) lasts for \(span) ms from a heartbeat") { scene in
+    static func lease(of peer: Int, lasts duration: Int64) -> Fact {
+        figure("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") { scene in
             scene.recording.datagrams.contains {
                 $0.sender + 1 == peer && $0.isOf("AppendEntries")
-                    && $0.departure + span * 1_000 == scene.leaseEnd(of: peer)
+                    && $0.departure + duration * 1_000 == scene.leaseEnd(of: peer)
             }
         }
     }
@@ -80,12 +80,12 @@ extension Fact {
     /// Returns a fact that holds if links were last cut the given number of milliseconds ago, with
     /// a tolerance of one heartbeat interval.
     static func cut(ago span: Int64) -> Fact {
-        figure("the network was cut about \(span) ms ago") { scene in
+        figure("the network was cut about \(duration) ms ago") { scene in
             guard let cut = scene.last(of: nil, where: { $0.cause.kind == .linksCut }) else {
                 return false
             }
             let heartbeat = scene.recording.timing.heartbeatInterval.microseconds
-            return abs(scene.time - cut.time - span * 1_000) <= heartbeat
+            return abs(scene.time - cut.time - duration * 1_000) <= heartbeat
         }
     }
 }

@@ -77,13 +77,14 @@ struct Fact: Sendable {
     /// Returns a fact that holds if two peers last logged an event of this kind within the given
     /// time of each other.
     static func bothSaid(
-        _ one: Int, _ other: Int, _ kind: Observation.Kind, within span: Duration
+        _ one: Int, _ other: Int, _ kind: Observation.Kind, within duration: Duration
     ) -> Fact {
-        Fact(words: "\(kind) at peer \(one) and at peer \(other), at most \(span) apart") { scene in
+        Fact(words: "\(kind) at peer \(one) and at peer \(other), at most \(duration) apart") {
+            scene in
             guard let one = scene.last(of: one, where: { $0.says(kind) })?.time,
                 let other = scene.last(of: other, where: { $0.says(kind) })?.time
             else { return nil }
-            return abs(one - other) <= span.microseconds ? min(one, other) : nil
+            return abs(one - other) <= duration.microseconds ? min(one, other) : nil
         }
     }
 
@@ -230,10 +231,11 @@ struct Fact: Sendable {
 
     /// Returns a fact that holds if a peer has received at least `count` AppendEntries requests
     /// that the leader sent within the given number of milliseconds.
-    static func heard(_ count: Int, from leader: Int, by peer: Int, within span: Int64) -> Fact {
+    static func heard(_ count: Int, from leader: Int, by peer: Int, within duration: Int64) -> Fact
+    {
         Fact(words: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
             let calls = scene.arrived(from: leader, to: peer).filter {
-                $0.isOf("AppendEntries") && scene.time - $0.departure <= span * 1_000
+                $0.isOf("AppendEntries") && scene.time - $0.departure <= duration * 1_000
             }
             return calls.count >= count ? calls.first?.departure : nil
         }

@@ -59,7 +59,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
         case close
 
         /// The longest time that the page shows for `close`, in microseconds.
-        static let closeSpan: Int64 = 15_000
+        static let closeUpDuration: Int64 = 15_000
     }
 
     /// One step of a lesson's narration, which is a sentence about a moment in a recorded run.
@@ -163,7 +163,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
         let times = facts.compactMap { $0.check(scene) } + [scene.time]
         switch view {
         case .sinceLastStep: return times
-        case .close: return times.filter { scene.time - $0 <= View.closeSpan }
+        case .close: return times.filter { scene.time - $0 <= View.closeUpDuration }
         case .unfolded:
             // Requiring a moment every 10 ms keeps the page from compressing idle periods.
             let start = last?.time ?? scene.recording.begin

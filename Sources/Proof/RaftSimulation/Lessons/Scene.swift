@@ -70,9 +70,9 @@ struct Moment: Sendable {
     /// not an event happens then.
     ///
     /// For the first passage, the time counts from the beginning of the recording.
-    static func after(_ span: Duration) -> Moment {
+    static func after(_ duration: Duration) -> Moment {
         Moment { recording, last in
-            let time = (last?.time ?? recording.begin) + span.microseconds
+            let time = (last?.time ?? recording.begin) + duration.microseconds
             guard time <= recording.end,
                 let index = recording.events.lastIndex(where: { $0.time <= time })
             else { return nil }

@@ -184,7 +184,7 @@ struct Link: Hashable, Sendable {
     var flapsUntil = TrueTime.zero
 
     /// How long a flapping link stays up, and then stays down, in microseconds.
-    var flapSpan: Int64 = 1
+    var flapInterval: Int64 = 1
 
     /// The arrival time of the last datagram since the link was healed, which no later datagram may
     /// overtake.
@@ -192,7 +192,7 @@ struct Link: Hashable, Sendable {
 
     func isOpen(at now: TrueTime) -> Bool {
         guard !isSevered, now >= cutUntil else { return false }
-        return now >= flapsUntil || (now.microseconds / flapSpan).isMultiple(of: 2)
+        return now >= flapsUntil || (now.microseconds / flapInterval).isMultiple(of: 2)
     }
 }
 

@@ -31,7 +31,7 @@ extension Operator {
         case .cut, .oneWayCut, .clog, .flapping: return strikeLink(kind, victim)
         case .partition where peers.count > 1: strikePartition()
         case .drift: strikeClock(victim)
-        case .pause where isRunning: cluster.pause(victim, for: randomSpan())
+        case .pause where isRunning: cluster.pause(victim, for: randomFaultDuration())
         case .crash where isUp:
             cluster.restart(victim, after: generator.oneIn(3) ? .host : .process)
         case .tornStep where isUp, .forgottenVote where isUp:
@@ -46,10 +46,10 @@ extension Operator {
         case .forgedRefusal: return forgeRefusal(victim)
         case .transfer: return askForTransfer()
         case .cooldown where isRunning:
-            let span = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
-            cluster.take(.event(.electionCooldown(for: span)), at: victim)
+            let duration = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
+            cluster.take(.event(.electionCooldown(for: duration)), at: victim)
         case .guardCrash where peers[victim].guardian != nil: strikeGuard(victim)
-        case .guardPause: return cluster.stopGuard(of: victim, for: randomSpan())
+        case .guardPause: return cluster.stopGuard(of: victim, for: randomFaultDuration())
         case .signal where isRunning: askToStop(victim)
         case .move where settings.usesNames && peers.count > 1: move(victim)
         case .query where isRunning: query(victim)
@@ -79,7 +79,9 @@ extension Operator {
 
     /// Returns a random duration for a fault in microseconds, which is between 10 ms and about 10 s
     /// and is usually short.
-    mutating func randomSpan() -> Int64 { generator.longTailed(from: 10_000, doublings: 9) }
+    mutating func randomFaultDuration() -> Int64 {
+        generator.longTailed(from: 10_000, doublings: 9)
+    }
 
     private mutating func randomCrashPoint() -> CrashPoint {
         generator.oneIn(2)

@@ -62,16 +62,16 @@ extension Operator {
         let limit = settings.timing.survivedPause.microseconds
         let outage =
             generator.oneIn(2) ? limit : generator.number(in: 0...limit >> generator.below(5))
-        let span = hiccup == .narrowPath ? 2 * settings.longestTimeout : outage
+        let duration = hiccup == .narrowPath ? 2 * settings.longestTimeout : outage
         // A health check is so short that a suspension at a random time would rarely interrupt one,
         // so sometimes wait for a check to start.
         if cluster.guardPlan.check != nil, generator.oneIn(2) {
             cluster.run(within: 2_000_000) { $0.peers[holder].guardian?.shell != nil }
         }
-        let text = "\(hiccup.rawValue) for \(span / 1_000) ms"
+        let text = "\(hiccup.rawValue) for \(duration / 1_000) ms"
         cluster.record(.told(.trial, "goes through \(text)"))
-        if span > 0 { cause(hiccup, at: holder, for: span) }
-        cluster.run(for: .microseconds(span + generator.number(in: 2_000_000...3_000_000)))
+        if duration > 0 { cause(hiccup, at: holder, for: duration) }
+        cluster.run(for: .microseconds(duration + generator.number(in: 2_000_000...3_000_000)))
         guard isSound else { return }
         if self.holder != holder || starts != startsBefore {
             cluster.report("\(text) ends the service")
@@ -83,17 +83,17 @@ extension Operator {
     /// A counter that increases whenever a peer or systemd starts the service.
     private var starts: Int { cluster.checker.commands.startOrders + cluster.statistics[.commands] }
 
-    private mutating func cause(_ hiccup: Hiccup, at leader: Int, for span: Int64) {
-        let end = now + span
+    private mutating func cause(_ hiccup: Hiccup, at leader: Int, for duration: Int64) {
+        let end = now + duration
         switch hiccup {
         case .network:
             let fault = generator.pick([\Link.cutUntil, \.cloggedUntil])
             for index in peers.indices { setLinks(of: index, fault, to: end) }
-        case .machine: pauseMachine(leader, for: span)
-        case .daemon: cluster.pause(leader, for: span)
-        case .guardian: _ = cluster.stopGuard(of: leader, for: span)
+        case .machine: pauseMachine(leader, for: duration)
+        case .daemon: cluster.pause(leader, for: duration)
+        case .guardian: _ = cluster.stopGuard(of: leader, for: duration)
         case .followers:
-            for index in peers.indices where index != leader { pauseMachine(index, for: span) }
+            for index in peers.indices where index != leader { pauseMachine(index, for: duration) }
         case .interface:
             if generator.oneIn(2) { setLinks(of: leader, \.cutUntil, to: end) }
             if cluster.guardPlan.holdsAddress { cluster.loseNetwork(at: leader, until: end) }
@@ -120,12 +120,12 @@ extension Operator {
     /// resume in random order.
     ///
     /// In half of the cases, the machine's datagrams are lost during that time.
-    private mutating func pauseMachine(_ index: Int, for span: Int64) {
-        let durations = (0..<3).map { _ in max(0, span - generator.number(in: 0...5_000)) }
+    private mutating func pauseMachine(_ index: Int, for duration: Int64) {
+        let durations = (0..<3).map { _ in max(0, duration - generator.number(in: 0...5_000)) }
         cluster.pause(index, for: durations[0])
         _ = cluster.stopGuard(of: index, for: durations[1])
         cluster.pauseShell(of: index, for: durations[2])
-        if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + span) }
+        if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + duration) }
     }
 
     /// Ends the leadership with a crash, a transfer or a power loss, and checks that the service

@@ -8,7 +8,7 @@ extension Operator {
     mutating func strikeLink(_ kind: FaultKind, _ victim: Int) -> Bool {
         let other = generator.below(peers.count)
         guard other != victim else { return false }
-        let end = now + randomSpan()
+        let end = now + randomFaultDuration()
         let flapInterval = generator.longTailed(from: 5_000, doublings: 6)
         var directions = [(victim, other)]
         if kind != .oneWayCut { directions.append((other, victim)) }
@@ -17,7 +17,7 @@ extension Operator {
                 cluster.network[sender, receiver].cloggedUntil = end
             } else if kind == .flapping {
                 cluster.network[sender, receiver].flapsUntil = end
-                cluster.network[sender, receiver].flapSpan = flapInterval
+                cluster.network[sender, receiver].flapInterval = flapInterval
             } else {
                 cluster.network[sender, receiver].cutUntil = end
             }

@@ -32,7 +32,7 @@ extension Operator {
     mutating func workOnService(at index: Int) {
         cluster.ask(.pause(!generator.oneIn(3)), at: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
-            cluster.plan(after: randomSpan()) {
+            cluster.plan(after: randomFaultDuration()) {
                 if $0.isFaulty { _ = $0.answer(request, at: index) }
             }
         }
@@ -76,8 +76,8 @@ extension Operator {
     private mutating func signalAgain(_ index: Int, _ stallCount: Int) {
         guard peers[index].isRunning else { return }
         cluster.record(.told(.stopRequest, "is asked to stop once more"), at: index)
-        let span = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
-        cluster.expectExit(of: index, after: span, stallCount)
+        let duration = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
+        cluster.expectExit(of: index, after: duration, stallCount)
         cluster.take(.signal(.terminate), at: index)
     }
 
@@ -182,7 +182,7 @@ extension Operator {
         }
         for index in pending.prefix(1 + generator.below(pending.count)) {
             replaceFile(of: index, by: targetFile)
-            if generator.oneIn(4) { cluster.peers[index].disk.promiseSpan = nil }
+            if generator.oneIn(4) { cluster.peers[index].disk.promiseDuration = nil }
         }
         return true
     }

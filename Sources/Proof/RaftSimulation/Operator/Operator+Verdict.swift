@@ -174,9 +174,9 @@ extension Operator {
         let hasCommand = settings.command != nil
         // The service must keep running for several leases in a row, so that it cannot be relying
         // on replies from the lost machine.
-        let span = max(2_000_000, 2 * settings.longestTimeout)
+        let duration = max(2_000_000, 2 * settings.longestTimeout)
         var run: (holder: Int?, since: TrueTime) = (nil, now)
-        let works = cluster.run(within: settings.longestTimeout + bound + span) { cluster in
+        let works = cluster.run(within: settings.longestTimeout + bound + duration) { cluster in
             let holder = cluster.peers.indices.first { index in
                 let holdsLease =
                     cluster.peers[index].isLeading
@@ -185,7 +185,7 @@ extension Operator {
                 return !hasCommand || cluster.hasWorkingService(index)
             }
             if holder != run.holder { run = (holder, cluster.now) }
-            return holder != nil && cluster.now - run.since >= span
+            return holder != nil && cluster.now - run.since >= duration
         }
         guard isSound else { return }
         guard works else {

@@ -23,7 +23,7 @@ struct SimulatedDisk: Hashable, Sendable {
     /// `state`.
     ///
     /// This is `nil` if no duration has been saved.
-    var promiseSpan: Duration?
+    var promiseDuration: Duration?
 
     /// What the peer remembers about the other peers, which is stored in a separate file that is
     /// not flushed.
@@ -59,7 +59,7 @@ struct SimulatedDisk: Hashable, Sendable {
         if let state = change.state { self.state = state }
         isDrained = change.isDrained ?? isDrained
         isPaused = change.isPaused ?? isPaused
-        promiseSpan = change.promiseSpan ?? promiseSpan
+        promiseDuration = change.promiseDuration ?? promiseDuration
         guard extent == .everything else { return }
         if isLogDamaged, change.log != nil {
             snapshot = nil

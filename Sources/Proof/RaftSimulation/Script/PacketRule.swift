@@ -43,7 +43,7 @@ extension SimulatedNetwork {
         guard let index else { return times }
         switch rules.remove(at: index).fate {
         case .isLost: return []
-        case .isLate(let span): return times.map { $0 + span.microseconds }
+        case .isLate(let duration): return times.map { $0 + duration.microseconds }
         case .arrives(let count):
             return times.flatMap { time in (0..<count).map { time + $0 * 100 } }
         }

@@ -34,8 +34,8 @@ struct ScriptedCluster: Sendable {
     init(timeouts: [Int], isProbing: Bool = true, isNew: Bool = false, seed: UInt64? = nil) {
         self.init(peers: timeouts.count, seed: seed) { settings in
             settings.timings = timeouts.map { timeout in
-                let span = Duration.milliseconds(timeout)
-                return Timing(electionTimeout: span...span, isProbing: isProbing)
+                let duration = Duration.milliseconds(timeout)
+                return Timing(electionTimeout: duration...duration, isProbing: isProbing)
             }
         }
         guard !isNew else { return }
@@ -82,7 +82,7 @@ struct ScriptedCluster: Sendable {
 
     private func id(_ peer: Int) -> NodeID { NodeID(UInt64(peer)) }
 
-    mutating func run(for span: Duration) { cluster.run(for: span) }
+    mutating func run(for duration: Duration) { cluster.run(for: duration) }
 }
 
 // MARK: Scripted events
@@ -101,20 +101,20 @@ extension ScriptedCluster {
     mutating func wipe(_ peer: Int) { cluster.replaceDisk(of: index(peer)) }
 
     /// Suspends a peer's daemon for a while, after which it reads the datagrams that have piled up.
-    mutating func stop(_ peer: Int, for span: Duration) {
-        cluster.pause(index(peer), for: span.microseconds)
+    mutating func stop(_ peer: Int, for duration: Duration) {
+        cluster.pause(index(peer), for: duration.microseconds)
     }
 
     /// Freezes a peer's whole machine for a while, including the guard process and the service.
-    mutating func freeze(_ peer: Int, for span: Duration) {
-        stop(peer, for: span)
-        _ = cluster.stopGuard(of: index(peer), for: span.microseconds)
+    mutating func freeze(_ peer: Int, for duration: Duration) {
+        stop(peer, for: duration)
+        _ = cluster.stopGuard(of: index(peer), for: duration.microseconds)
     }
 
     /// Makes the next flush of a peer's disk take this long, which delays everything that has to
     /// wait for the flush.
-    mutating func stallDisk(of peer: Int, for span: Duration) {
-        cluster.peers[index(peer)].nextFlush = span.microseconds
+    mutating func stallDisk(of peer: Int, for duration: Duration) {
+        cluster.peers[index(peer)].nextFlush = duration.microseconds
     }
 
     /// Cuts the link between two peers in both directions.
@@ -152,8 +152,8 @@ extension ScriptedCluster {
     mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
 
     /// Keeps a peer from starting elections for a while, although it can still vote.
-    mutating func coolDown(_ peer: Int, for span: Duration) {
-        cluster.take(.event(.electionCooldown(for: span)), at: index(peer))
+    mutating func coolDown(_ peer: Int, for duration: Duration) {
+        cluster.take(.event(.electionCooldown(for: duration)), at: index(peer))
     }
 
     /// Forges a granted pre-vote, so that a peer starts an election as if there were no pre-vote.

@@ -170,10 +170,10 @@ struct CommandAttempts: Hashable, Sendable {
     ///
     /// The run must have passed its health check or, if there is no check, have lasted 5 s. A
     /// failure to start is cleared as soon as the service runs.
-    mutating func note(_ run: CommandRun, runningFor span: Duration) {
+    mutating func note(_ run: CommandRun, runningFor duration: Duration) {
         let works =
             settings.plan.check == nil
-            ? span >= RunFailures.probations.lowerBound : run.hasPassedCheck
+            ? duration >= RunFailures.probations.lowerBound : run.hasPassedCheck
         if works || failures.last?.reason == .start { failures.last = nil }
     }
 }

@@ -24,16 +24,16 @@ extension LogLine {
             "started \(name) (pid \(process)) as a standby")
     }
 
-    static func standbyReady(_ name: String, after span: Duration) -> LogLine {
+    static func standbyReady(_ name: String, after duration: Duration) -> LogLine {
         LogLine(
-            .info, "standbyReady", [.text("command", name), .span("warming", span)],
-            "\(name) asks to lead, \(span.milliseconds) ms after its start")
+            .info, "standbyReady", [.text("command", name), .duration("warming", duration)],
+            "\(name) asks to lead, \(duration.milliseconds) ms after its start")
     }
 
-    static func standbySlow(_ name: String, _ span: Duration) -> LogLine {
+    static func standbySlow(_ name: String, _ duration: Duration) -> LogLine {
         LogLine(
-            .warning, "standbySlow", [.text("command", name), .span("warming", span)],
-            "\(name) has not asked to lead within \(span.milliseconds / 1_000) s; with --standby, "
+            .warning, "standbySlow", [.text("command", name), .duration("warming", duration)],
+            "\(name) has not asked to lead within \(duration.milliseconds / 1_000) s; with --standby, "
                 + "it must run raftctl lead or send POST /lead")
     }
 

@@ -73,7 +73,7 @@ package enum ServiceNotification: Hashable, Sendable {
         switch self {
         case .ready: "READY=1"
         case .status(let status): "STATUS=\(status)"
-        case .needs(let span): "EXTEND_TIMEOUT_USEC=\((span + .seconds(50)).microseconds)"
+        case .needs(let duration): "EXTEND_TIMEOUT_USEC=\((duration + .seconds(50)).microseconds)"
         // `STOPPING=1` disarms systemd's watchdog until the next keep-alive. The watchdog is still
         // needed, because a unit may still be running.
         case .stopping: "STOPPING=1\nWATCHDOG=1"

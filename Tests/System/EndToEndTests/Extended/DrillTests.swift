@@ -220,13 +220,13 @@ extension RealProcesses {
             let others = cluster.others(than: first.leader)
             cluster[first.leader].send(.stop)
             let second = try cluster.waitForLeader(among: others, after: first.term)
-            let span = (Instant.now - began).milliseconds
+            let duration = (Instant.now - began).milliseconds
             let text = try raftctl(cluster, "history", "--json").output
             let gap = text.split(separator: "nobodyBeforeMilliseconds\":").last?.prefix {
                 $0.isNumber
             }
             let found = try #require(gap.flatMap { Int64($0) }, "\(text)")
-            #expect(100..<span ~= found, "it died within \(span) ms, history says \(found)")
+            #expect(100..<duration ~= found, "it died within \(duration) ms, history says \(found)")
             try cluster[second.leader].kill()
             try cluster.wait(for: "a row for now", upTo: .seconds(5)) { _ in
                 let rows = try raftctl(cluster, "history").output

@@ -128,9 +128,9 @@ final class GuardStage {
     func hasEnded() throws -> Bool { try guardian.reap() != nil }
 
     /// The datagrams that the inbox gets within this time.
-    func received(within span: Duration) throws -> [String] {
+    func received(within duration: Duration) throws -> [String] {
         var texts: [String] = []
-        try receive(within: span) { text, _ in texts.append(text) }
+        try receive(within: duration) { text, _ in texts.append(text) }
         return texts
     }
 
@@ -138,9 +138,9 @@ final class GuardStage {
     ///
     /// Waits longer if fewer than `expected` have arrived.
     func receive(
-        atLeast expected: Int = 0, within span: Duration, _ look: (String, Instant) -> Void
+        atLeast expected: Int = 0, within duration: Duration, _ look: (String, Instant) -> Void
     ) throws {
-        let end = Instant.now + span
+        let end = Instant.now + duration
         var count = 0
         var limit = expected > 0 ? end + .seconds(10) : end
         while Instant.now < limit {

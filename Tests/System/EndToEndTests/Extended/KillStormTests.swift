@@ -86,10 +86,10 @@ private struct KillStorm {
     /// Lets time pass, up to this limit or until such a datagram has reached the proxy.
     @discardableResult
     private mutating func serve(
-        for span: Duration, until isAwaited: (CapturedDatagram) -> Bool = { _ in false }
+        for duration: Duration, until isAwaited: (CapturedDatagram) -> Bool = { _ in false }
     ) throws -> Bool {
         let cluster = cluster
-        return try cluster.poll(for: span) { reports in
+        return try cluster.poll(for: duration) { reports in
             noteEverything(reports).contains(where: isAwaited) ? true : nil
         } ?? false
     }

@@ -88,12 +88,12 @@ extension RealProcesses {
             defer { relay.end() }
             let appenders = try (0..<3).map { try Appender($0) }
             for appender in appenders { Thread.detachNewThread { appender.run(relay) } }
-            let span = Duration.seconds(parameter("RAFT_STORE_SECONDS", default: 4))
-            cluster.serve(for: span / 2)
+            let duration = Duration.seconds(parameter("RAFT_STORE_SECONDS", default: 4))
+            cluster.serve(for: duration / 2)
             try cluster[leadership.leader].kill()
-            cluster.serve(for: span / 4)
+            cluster.serve(for: duration / 4)
             try cluster[leadership.leader].start()
-            cluster.serve(for: span / 4)
+            cluster.serve(for: duration / 4)
             // On a slow machine, this takes longer.
             try cluster.wait(for: "confirmed and refused changes", upTo: .seconds(60)) { _ in
                 let told = appenders.flatMap { $0.told.withLock { Array($0) } }.map { $0.1 }
@@ -223,7 +223,7 @@ extension RealProcesses {
 
 extension Cluster {
     /// Lets time pass, and serves the cluster meanwhile.
-    fileprivate func serve(for span: Duration) {
-        _ = try? wait(for: "time to pass", upTo: span) { _ in Int?.none }
+    fileprivate func serve(for duration: Duration) {
+        _ = try? wait(for: "time to pass", upTo: duration) { _ in Int?.none }
     }
 }
