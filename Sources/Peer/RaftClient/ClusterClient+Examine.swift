@@ -13,7 +13,7 @@ extension ClusterClient {
     /// `isGood` rejects the view, the client keeps polling for up to `settlingTime`. All polling
     /// ends at the deadline.
     package func examine(
-        until deadline: Instant, patience settlingTime: Duration = .milliseconds(500),
+        until deadline: Instant, settlingTime: Duration = .milliseconds(500),
         isGood: (ClusterView) -> Bool
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
         let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: .milliseconds(25))

@@ -8,7 +8,7 @@ extension ClusterClient {
     ///
     /// The test uses a request for metrics, which has the maximum length and gets a reply that is
     /// nearly as long. That exercises both directions, and works with peers of every release.
-    package func peersBehindNarrowPath(among indices: [Int], patience timeout: Duration) throws
+    package func peersLosingLongDatagrams(among indices: [Int], timeout: Duration) throws
         -> [Int]
     {
         var long = RetryPolicy(retries: [.milliseconds(100)], repetition: nil)

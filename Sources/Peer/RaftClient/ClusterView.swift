@@ -65,7 +65,7 @@ package struct ClusterView: Hashable, Sendable {
     /// How long the client waited for the peers to reply.
     ///
     /// It is `nil` if the timeout is not known.
-    package var patience: Duration?
+    package var replyTimeout: Duration?
 
     package var reports: [StateReport] { peers.compactMap(\.report) }
 

@@ -13,7 +13,7 @@ internal import RaftConfiguration
 /// Peers are identified by their index in the client's configuration.
 struct PeerAddresses {
     /// How long a peer must have been silent before its host name is resolved again.
-    private static let patience = Duration.seconds(5)
+    private static let lookupRefreshInterval = Duration.seconds(5)
 
     private var entries: [Entry]
     /// The IP addresses of this machine, with the port set to 0.
@@ -184,7 +184,7 @@ struct PeerAddresses {
     mutating func refresh(_ index: Int, at now: Instant) throws(SystemError) {
         let entry = entries[index]
         guard entry.address.isName, entry.lookup == nil,
-            now - entry.lastContact > Self.patience
+            now - entry.lastContact > Self.lookupRefreshInterval
         else { return }
         entries[index].lastContact = now
         entries[index].lookup = try NameLookup(host: entry.address.host, port: entry.address.port)

@@ -22,7 +22,7 @@ extension PeerQuery {
                 // to another peer. So the client also relies on the refusals that the peers report.
                 let isRefused =
                     statuses[index] == .unreachable(.noAnswer) && refusing.contains(peer.id)
-                    && now - targets[index].asked >= Self.patience
+                    && now - targets[index].asked >= Self.directReplyTimeout
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
@@ -31,7 +31,7 @@ extension PeerQuery {
 
     /// How long the client waits for a peer's own reply before it believes other peers' reports
     /// that nothing listens on that peer's port.
-    private static let patience = Duration.milliseconds(200)
+    private static let directReplyTimeout = Duration.milliseconds(200)
 
     /// Builds a view of the cluster from the replies of the last quarter of a second, for a client
     /// that is polling for a change.

@@ -16,14 +16,14 @@ struct AddressSearch {
 
     /// How long to wait for the host names of the other peers to resolve before going on without
     /// them.
-    static let patience = Duration.seconds(1)
+    static let lookupTimeout = Duration.seconds(1)
 
     private let id: NodeID
     private let configuration: ClusterConfiguration
     private let unlisted: [PeerAddress]
     private let listening: PeerAddress?
     private let isAlone: Bool
-    private let limit = Instant.now + patience
+    private let limit = Instant.now + lookupTimeout
     private var lookups: [PeerAddress: NameLookup] = [:]
     private var answers: [PeerAddress: NameLookup.Answer] = [:]
 

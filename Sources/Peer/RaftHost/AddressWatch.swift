@@ -23,7 +23,7 @@ package struct AddressWatch {
 
     /// How long all other peers must be silent before an address search starts, and also the
     /// interval between such searches.
-    static let patience = Duration.seconds(3)
+    static let searchInterval = Duration.seconds(3)
 
     let id: NodeID
 
@@ -84,7 +84,9 @@ package struct AddressWatch {
     /// Starts or continues an address search if one is due, and returns the findings once the
     /// search has finished.
     mutating func look(heard lastHeard: Instant, at now: Instant) -> [Finding] {
-        var isIsolated: Bool { now >= max(lastHeard, lastLook) + Self.patience && !others.isEmpty }
+        var isIsolated: Bool {
+            now >= max(lastHeard, lastLook) + Self.searchInterval && !others.isEmpty
+        }
         guard havePeersChanged || isIsolated else { return [] }
         do {
             if search == nil {

@@ -25,7 +25,7 @@ package struct PeerFiles: ~Copyable {
     /// - Throws: The first problem that keeps the peer from starting.
     package init(
         _ id: NodeID, of configuration: ClusterConfiguration, directory: String, keys: KeyRing?,
-        patience lockTimeout: Duration
+        lockTimeout: Duration
     ) throws(HostFailure) {
         let owner = Owner(cluster: configuration.cluster, id: id)
         let storage = try Self.open(directory, owner, lockTimeout)
@@ -140,7 +140,7 @@ package struct Binding: ~Copyable {
     ///   bound.
     package static func bind(
         _ files: borrowing PeerFiles, listening: PeerAddress? = nil,
-        patience timeout: Duration, unless isStopped: () -> Bool
+        timeout: Duration, unless isStopped: () -> Bool
     ) throws(HostFailure) -> Binding? {
         let id = files.id
         let configuration = files.configuration

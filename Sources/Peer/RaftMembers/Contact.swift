@@ -80,7 +80,8 @@ extension MembersPolicy {
             contacts.values[index].hear(file, at: source, now, node.shortestBreak)
             return .sameDisk
         }
-        if let known = contacts[peer], known.source != source, now < known.heard + node.patience,
+        if let known = contacts[peer], known.source != source,
+            now < known.heard + node.contactTimeout,
             node.record?.counts(peer, disk: known.standing?.disk) == true
         {
             return .twin
@@ -118,7 +119,7 @@ extension MembersPolicy {
 
     /// Returns whether a datagram from `peer` has arrived within the maximum election timeout.
     package func wasHeard(_ peer: NodeID, by node: RaftNode, at now: Instant) -> Bool {
-        contacts[peer].map { now < $0.heard + node.patience } ?? false
+        contacts[peer].map { now < $0.heard + node.contactTimeout } ?? false
     }
 
     /// Returns whether a member is responsive and has the disk that the membership record lists for
@@ -135,7 +136,7 @@ extension MembersPolicy {
 
 extension RaftNode {
     /// How long a peer is considered responsive after its last datagram arrived.
-    package var patience: Duration { timing.electionTimeout.upperBound }
+    package var contactTimeout: Duration { timing.electionTimeout.upperBound }
 
     /// How long a new peer may be silent before its probation starts again.
     ///
@@ -144,7 +145,7 @@ extension RaftNode {
     /// and then even a dead peer would pass.
     var shortestBreak: Duration {
         // This runs for every datagram, and multiplying a `Duration` directly is slow.
-        min(patience, Duration(attoseconds: timing.heartbeatInterval.attoseconds * 6))
+        min(contactTimeout, Duration(attoseconds: timing.heartbeatInterval.attoseconds * 6))
     }
 }
 

@@ -190,7 +190,7 @@ extension Outlook {
     private func objection(of peer: NodeID) -> String? {
         guard peer != node.id else { return nil }
         guard let contact = policy.contacts[peer], let probed = contact.probed,
-            now < probed.at + node.patience
+            now < probed.at + node.contactTimeout
         else { return "peer \(peer) does not answer" }
         guard probed.reply.isLeaderless else { return "peer \(peer) hears a leader" }
         guard !probed.reply.opposesRecovery else {

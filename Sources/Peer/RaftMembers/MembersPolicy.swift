@@ -97,7 +97,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Creates the policy for a node that has just started.
     package init(for node: RaftNode, at now: Instant) {
         let isAlone = node.record?.ids == [node.id] && !node.learners.isEmpty
-        unsureUntil = isAlone ? now + node.patience : .zero
+        unsureUntil = isAlone ? now + node.contactTimeout : .zero
     }
 
     /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
@@ -150,7 +150,7 @@ package struct MembersPolicy: Hashable, Sendable {
             return
         }
         var current = search ?? Search(since: now, listeningSince: now, lastTurn: now)
-        current.isLong = now >= current.since + node.patience * 3
+        current.isLong = now >= current.since + node.contactTimeout * 3
         search = current
     }
 
@@ -257,7 +257,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Returns whether this peer has been listening without a leader for so long that it would have
     /// heard from any live member.
     package func hasListened(_ node: RaftNode, at now: Instant) -> Bool {
-        search.map { now >= $0.listeningSince + node.patience } ?? false
+        search.map { now >= $0.listeningSince + node.contactTimeout } ?? false
     }
 
     /// Returns whether this peer is probing for a leader.
@@ -281,10 +281,10 @@ package struct MembersPolicy: Hashable, Sendable {
         }
         if node.isBarred { consider(endOfBar(at: now)) }
         guard let search else { return deadline }
-        consider(search.since + node.patience * 3)
+        consider(search.since + node.contactTimeout * 3)
         let isListening = isSearching(node, file) || !hasListened(node, at: now)
         if isListening { consider(search.lastTurn + Search.turn) }
-        consider(search.listeningSince + node.patience)
+        consider(search.listeningSince + node.contactTimeout)
         return deadline
     }
 }

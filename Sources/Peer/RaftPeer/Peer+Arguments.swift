@@ -91,7 +91,7 @@ extension Peer {
             // Lock the directory first, so that a wrong argument cannot overwrite another peer's
             // files.
             let files = try PeerFiles(
-                id, of: file, directory: dataDirectory, keys: ring, patience: .zero)
+                id, of: file, directory: dataDirectory, keys: ring, lockTimeout: .zero)
             if let keyFile = file.keyFile {
                 try WholeFile.install(keyLines, at: keyFile, permissions: 0o600)
             }

@@ -65,7 +65,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         try self.init(machine, cluster, at: configuration, id: id, listen, keyFile: keyFile, log) {
             try PeerFiles(
                 id, of: cluster, directory: dataDirectory, keys: PeerFiles.keys(in: keyFile),
-                patience: .zero)
+                lockTimeout: .zero)
         }
     }
 

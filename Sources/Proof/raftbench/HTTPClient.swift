@@ -10,7 +10,7 @@ final class HTTPClient {
     private var askedAt = Instant.zero
 
     /// The longest time that the client waits for a response.
-    private static let patience = Duration.seconds(10)
+    private static let responseTimeout = Duration.seconds(10)
 
     /// Connects to the Unix socket at the given path.
     ///
@@ -33,7 +33,7 @@ final class HTTPClient {
         try send(request)
         while true {
             guard try !Poll.wait(for: [connection.rawValue], until: limit)[0].isEmpty
-            else { throw Timeout("no answer within \(Self.patience)") }
+            else { throw Timeout("no answer within \(Self.responseTimeout)") }
             if let answer = try take() { return answer.body }
         }
     }
@@ -43,12 +43,14 @@ final class HTTPClient {
     /// The cluster's proxy keeps forwarding datagrams during the wait.
     func time(_ request: [UInt8], in cluster: Cluster) throws -> Duration {
         try send(request)
-        let latency = try cluster.poll(for: Self.patience, asking: [], every: .milliseconds(1)) {
+        let latency = try cluster.poll(
+            for: Self.responseTimeout, asking: [], every: .milliseconds(1)
+        ) {
             _ in
             try Poll.wait(for: [connection.rawValue], until: .now)[0].isEmpty
                 ? nil : take()?.latency
         }
-        guard let latency else { throw Timeout("no answer within \(Self.patience)") }
+        guard let latency else { throw Timeout("no answer within \(Self.responseTimeout)") }
         return latency
     }
 
@@ -67,9 +69,9 @@ final class HTTPClient {
         var waiting = clients.count
         for (client, request) in zip(clients, requests) { try client.send(request) }
         while waiting > 0, !isLeft || Instant.now < end {
-            let states = try Poll.wait(for: descriptors, until: end + patience)
+            let states = try Poll.wait(for: descriptors, until: end + responseTimeout)
             guard states.contains(where: { !$0.isEmpty }) else {
-                throw Timeout("\(waiting) clients have no answer within \(patience)")
+                throw Timeout("\(waiting) clients have no answer within \(responseTimeout)")
             }
             for index in states.indices where !states[index].isEmpty {
                 guard let answer = try clients[index].take() else { continue }
@@ -94,7 +96,7 @@ final class HTTPClient {
         return (count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds), count)
     }
 
-    private var limit: Instant { askedAt + Self.patience }
+    private var limit: Instant { askedAt + Self.responseTimeout }
 
     private func send(_ request: [UInt8]) throws {
         askedAt = .now

@@ -149,7 +149,7 @@ struct Log {
             let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
             durations.leader.append(next.duration)
             var client = StoreClient(
-                try ClusterClient(cluster.configuration), patience: .seconds(10))
+                try ClusterClient(cluster.configuration), timeout: .seconds(10))
             _ = try client.change(in: nil, if: [], [.put(key, value: [])])
             durations.command.append(Instant.now - start)
             try cluster.revive(old.leader, after: .kill)

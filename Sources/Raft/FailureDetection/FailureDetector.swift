@@ -73,7 +73,7 @@ enum FailureDetector: Hashable, Sendable {
     /// How late a heartbeat may be on a network without jitter.
     ///
     /// The value exceeds the drift of the leader's own schedule.
-    static let patience = Duration.milliseconds(8)
+    static let minHeartbeatTolerance = Duration.milliseconds(8)
 
     /// The margin that is added to the measured jitter when a follower decides whether a heartbeat
     /// is late.
@@ -91,17 +91,21 @@ enum FailureDetector: Hashable, Sendable {
 
 extension Follower {
     /// How late a heartbeat may be before the follower probes the leader.
-    var allowance: Duration { max(FailureDetector.patience, jitter + FailureDetector.margin) }
+    var allowance: Duration {
+        max(FailureDetector.minHeartbeatTolerance, jitter + FailureDetector.margin)
+    }
 
     /// How long to wait for the reply to a probe.
     ///
     /// Both the probe and its reply may be delayed as much as any recent heartbeat was.
-    var probePause: Duration { max(FailureDetector.pause, FailureDetector.patience + jitter * 2) }
+    var probePause: Duration {
+        max(FailureDetector.pause, FailureDetector.minHeartbeatTolerance + jitter * 2)
+    }
 
     /// How long to wait after the last probe.
     ///
     /// The wait gives the second-to-last probe a full round trip to be answered.
-    var lastProbePause: Duration { max(probePause, patientRoundTrip - probePause) }
+    var lastProbePause: Duration { max(probePause, paddedRoundTrip - probePause) }
 
     /// Returns the state of the failure detector after the leader's machine has refused a datagram.
     ///
@@ -118,12 +122,12 @@ extension Follower {
             let end = now + FailureDetector.unmeasured
             return .refused(votesFrom: end, standsFrom: end)
         }
-        let end = now + patientRoundTrip + .milliseconds(1)
+        let end = now + paddedRoundTrip + .milliseconds(1)
         return .refused(votesFrom: end, standsFrom: end + min(jitter, roundTrip))
     }
 
     /// The round-trip time to the leader, plus a margin of one eighth.
-    private var patientRoundTrip: Duration { (roundTrip ?? .zero) * 9 / 8 }
+    private var paddedRoundTrip: Duration { (roundTrip ?? .zero) * 9 / 8 }
 
     /// The leader of this term or an earlier one that this follower believes to have failed, and
     /// from which it expects no vote.

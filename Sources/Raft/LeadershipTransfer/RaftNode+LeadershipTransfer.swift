@@ -138,7 +138,7 @@ extension RaftNode {
         role.leader?.transfer?.isTold = true
         // A leader that cannot receive would not notice that its first target has started an
         // election, so it stays with that target.
-        let end = transfer.since + patience(with: transfer.target, of: leader)
+        let end = transfer.since + takeoverTimeout(for: transfer.target, of: leader)
         if !leader.isDeaf, step.now >= end { passOver(&step) }
         role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
         guard let target = role.leader?.transfer?.target else { return }
@@ -168,7 +168,7 @@ extension RaftNode {
     ///
     /// The wait covers a round trip, because two followers that start elections at the same time
     /// could split the vote.
-    private func patience(with target: NodeID, of leader: Leader) -> Duration {
+    private func takeoverTimeout(for target: NodeID, of leader: Leader) -> Duration {
         Timing.transferPause * 2
             + max(Timing.transferPause, (leader[target]?.roundTrip ?? .zero) * 9 / 8)
     }

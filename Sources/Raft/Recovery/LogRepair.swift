@@ -29,7 +29,7 @@ package struct LogRepair: Hashable, Sendable {
 
     /// The time before which no reasons are reported, so that the other peers have time to
     /// reply first.
-    private let patientUntil: Instant
+    private let firstReportTime: Instant
 
     fileprivate struct Round: Hashable {
         let sequence: UInt64
@@ -56,13 +56,13 @@ package struct LogRepair: Hashable, Sendable {
     /// The minimum time for which a reply stays valid.
     ///
     /// Replies expire because a peer that has fallen silent may have a damaged log too.
-    private static let leastPatience = Duration.seconds(1)
+    private static let minimumReplyLifetime = Duration.seconds(1)
 
-    package init(at now: Instant) { patientUntil = now + Self.leastPatience }
+    package init(at now: Instant) { firstReportTime = now + Self.minimumReplyLifetime }
 
     /// Discards expired replies, starts a new round, and returns the probes to send.
     package mutating func beginRound(of node: RaftNode, at now: Instant) -> [Envelope] {
-        let lifetime = max(Self.leastPatience, node.timing.electionTimeout.upperBound)
+        let lifetime = max(Self.minimumReplyLifetime, node.timing.electionTimeout.upperBound)
         rounds.removeAll { now - $0.at > lifetime }
         replies = replies.filter { now - $0.value.round.at <= lifetime }
         let round = Round(sequence: node.sequence(at: now), at: now)
@@ -105,7 +105,7 @@ package struct LogRepair: Hashable, Sendable {
         -> [NodeID: Wait]?
     {
         let waits = waits(of: node, memory)
-        guard now >= patientUntil, waits != reported else { return nil }
+        guard now >= firstReportTime, waits != reported else { return nil }
         reported = waits
         return waits
     }

@@ -24,7 +24,7 @@ struct Campaign: Hashable, Sendable {
 
     /// The number of campaigns without any reply after which the peer assumes that it is cut off,
     /// and sends fewer requests.
-    private static let patience = 8
+    private static let maxUnansweredCampaigns = 8
 
     init(at now: Instant, cause: ElectionCause, suspectedLeader: NodeID?, of candidate: NodeID) {
         requests = RequestSchedule(at: now)
@@ -42,7 +42,7 @@ struct Campaign: Hashable, Sendable {
     mutating func follow(_ previous: Campaign?, timeout: Duration) {
         guard let previous, previous.granted.count == 1, previous.refused.isEmpty else { return }
         unanswered = previous.unanswered + 1
-        if unanswered >= Campaign.patience { requests.pause = timeout }
+        if unanswered >= Campaign.maxUnansweredCampaigns { requests.pause = timeout }
     }
 
     /// The suspected leader, as long as it has not replied.

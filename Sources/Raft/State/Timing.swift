@@ -136,7 +136,7 @@ extension Timing {
 
     /// The minimum time that a candidate gives the remaining voters to save their votes, once one
     /// voter has refused.
-    static let votePatience = Duration.milliseconds(100)
+    static let voteSaveAllowance = Duration.milliseconds(100)
 
     /// The maximum age of a request whose reply still counts.
     ///

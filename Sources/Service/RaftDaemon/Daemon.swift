@@ -52,7 +52,7 @@ package struct Daemon: ~Copyable {
         let files = try PeerFiles(
             id, of: configuration, directory: options.directory,
             keys: PeerFiles.keys(in: options.keyFile),
-            patience: .seconds(2))
+            lockTimeout: .seconds(2))
         self.files = files
         self.options = options
         self.signals = signals
@@ -89,7 +89,7 @@ package struct Daemon: ~Copyable {
         // peers about that death.
         guard
             let binding = try Binding.bind(
-                files, listening: options.listening, patience: .milliseconds(500),
+                files, listening: options.listening, timeout: .milliseconds(500),
                 unless: { signals.asksToStop() })
         else { return 0 }
         let environment = Environment.forCommands(of: ownPeer, in: configuration)

@@ -83,7 +83,7 @@ extension Guard {
         because reason: String, at now: Instant, _ actions: inout [GuardAction]
     ) {
         let since = address?.refusedSince ?? now
-        if address?.isConfirmed == true, now < since + plan.networkPatience {
+        if address?.isConfirmed == true, now < since + plan.networkLossTimeout {
             address?.refusedSince = since
             address?.nextRenewal = now + GuardPlan.renewalRetry
             return

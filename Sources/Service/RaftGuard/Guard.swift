@@ -273,7 +273,7 @@ package struct Guard: Hashable, Sendable {
     private var daemonDeadline: Instant? {
         switch daemon {
         case .alive: nil
-        case .gone(let since): sparedUnitLimit ?? since + plan.patienceForEnd
+        case .gone(let since): sparedUnitLimit ?? since + plan.longestWillDelay
         case .told(_, _, _, isDone: true): exitLimit
         case .told(_, let startedAt, let sentUpTo, isDone: false):
             will.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? laterWillUntil
@@ -303,7 +303,7 @@ package struct Guard: Hashable, Sendable {
             daemon = .told(since: since, opened: now, upTo: .zero, isDone: true)
             actions.append(.closeSocket)
         }
-        if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.patienceForEnd {
+        if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.longestWillDelay {
             // The negative value makes the messages with a delay of zero due.
             daemon = .told(since: since, opened: now, upTo: .microseconds(-1), isDone: false)
             if !hasCommandEnded, let run {

@@ -96,11 +96,11 @@ extension GuardPlan {
     ///
     /// The wait is worthwhile because the last will can tell the next leader more once the service
     /// has ended.
-    static let patience = Duration.milliseconds(40)
+    static let willDelayWithoutCleanup = Duration.milliseconds(40)
 
     /// How long the guard waits for a killed service to exit and for its cleanup to finish before
     /// it sends the last will.
-    static let patienceWithCleanup = Duration.milliseconds(100)
+    static let willDelayWithCleanup = Duration.milliseconds(100)
 
     /// The longest time for which the guard process keeps running after `raftd` has died or quit.
     package static let longestAfterDeath = Duration.milliseconds(900)
@@ -140,7 +140,7 @@ extension GuardPlan {
     ///
     /// This is about as long as a leader may keep running the service without hearing from its
     /// peers.
-    package var networkPatience: Duration { electionTimeout - notice }
+    package var networkLossTimeout: Duration { electionTimeout - notice }
 
     /// How long `raftd` waits for the guard to renew the floating addresses before it replaces the
     /// guard.
@@ -172,7 +172,9 @@ extension GuardPlan {
 
     /// The longest time for which the guard holds back the last will while it waits for the service
     /// to end.
-    var patienceForEnd: Duration { hasCleanup ? Self.patienceWithCleanup : Self.patience }
+    var longestWillDelay: Duration {
+        hasCleanup ? Self.willDelayWithCleanup : Self.willDelayWithoutCleanup
+    }
 }
 
 /// The timing and the failure limit of the service's health check.

@@ -57,7 +57,7 @@ struct LeaseWatchdog: Hashable, Sendable {
 
     /// How long `raftd` keeps relying on the guard after the time limit for a stop or a cleanup has
     /// passed.
-    static let patience = Duration.milliseconds(100)
+    static let deadlineTolerance = Duration.milliseconds(100)
 
     /// How long the guard may take to become ready, not counting a cleanup, or to start the
     /// service.
@@ -113,7 +113,7 @@ struct LeaseWatchdog: Hashable, Sendable {
                 leaseUntil: lease, stopBy: min(limit, stopBy ?? limit), startBy: startBy)
         case (.cleanUp, .idle):
             // The retry of a cleanup has no lease, so only the cleanup's timeout limits it.
-            let limit = now + GuardPlan.longestCleanup + Self.patience
+            let limit = now + GuardPlan.longestCleanup + Self.deadlineTolerance
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
             (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _), (.releaseAddress, _),
@@ -136,7 +136,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             phase = .active(leaseUntil: lease, stopBy: stopBy, startBy: nil)
         case (.cleaning, .active(let lease, _, _)), (.cleaning, .overdue(_, let lease, _)):
             phase = .cleaning(
-                leaseUntil: lease, limit: now + GuardPlan.longestCleanup + Self.patience)
+                leaseUntil: lease, limit: now + GuardPlan.longestCleanup + Self.deadlineTolerance)
         case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.stopped, _),
             (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _):
             break
@@ -153,9 +153,11 @@ struct LeaseWatchdog: Hashable, Sendable {
         case .idle: nil
         case .starting(let readyBy): readyBy
         case .standingBy(let stopBy, let startBy):
-            stopBy.map { ($0 + Self.patience).orEarlier(startBy) } ?? startBy
+            stopBy.map { ($0 + Self.deadlineTolerance).orEarlier(startBy) } ?? startBy
         case .active(let lease, let stopBy, let startBy):
-            min(lease - Self.margin, stopBy.map { $0 + Self.patience } ?? lease, startBy ?? lease)
+            min(
+                lease - Self.margin, stopBy.map { $0 + Self.deadlineTolerance } ?? lease,
+                startBy ?? lease)
         case .cleaning(let lease, let limit): min(lease - Self.margin, limit)
         case .overdue(let since, let lease, let killed):
             // While the lease lasts, one kill is enough, because the guard kills the service too.

@@ -18,7 +18,7 @@ package struct StoreClient {
     package let client: ClusterClient
 
     /// How long to wait for a response, or for the next piece of a long response.
-    package let patience: Duration
+    package let timeout: Duration
 
     /// The index, in the list of peers, of the peer that responded last.
     ///
@@ -31,9 +31,9 @@ package struct StoreClient {
 
     private var generator = SystemGenerator()
 
-    package init(_ client: ClusterClient, patience: Duration) {
+    package init(_ client: ClusterClient, timeout: Duration) {
         self.client = client
-        self.patience = patience
+        self.timeout = timeout
     }
 
     /// Sends a read-only request to the leader, and returns its response.
@@ -77,7 +77,7 @@ package struct StoreClient {
 
     private mutating func begin(_ operation: StoreExchange.Goal) -> StoreExchange {
         StoreExchange(
-            operation, of: client.configuration.peers.count, leader: leader, patience: patience,
+            operation, of: client.configuration.peers.count, leader: leader, timeout: timeout,
             at: .now, using: &generator)
     }
 
@@ -94,7 +94,7 @@ package struct StoreClient {
         guard case .reply(.store(.notLeader(let leader)), let index, _) = event else {
             return false
         }
-        let deadline = Instant.now + min(patience / 4, .seconds(1))
+        let deadline = Instant.now + min(timeout / 4, .seconds(1))
         let namesUnlistedLeader = leader.map { client.index(of: $0) == nil } ?? false
         if !namesUnlistedLeader {
             guard let due = searchTime, .now >= due else { return false }

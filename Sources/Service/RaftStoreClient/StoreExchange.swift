@@ -74,14 +74,14 @@ package struct StoreExchange: Sendable {
     /// `leader` is the index of the peer that responded last, or `nil` to search for the leader.
     /// `timeout` is how long to wait for a response, or for the next piece of a long response.
     package init(
-        _ goal: Goal, of peers: Int, leader: Int?, patience: Duration, at now: Instant,
+        _ goal: Goal, of peers: Int, leader: Int?, timeout: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
         self.goal = goal
         self.peers = peers
         self.leader = leader
-        limit = now + patience
-        silence = min(patience, Self.silence)
+        limit = now + timeout
+        silence = min(timeout, Self.silence)
         silenceEnd = leader == nil ? limit : now + silence
         self.generator = SplitMix64(seed: generator.next())
         (question, conversation) = Self.conversation(
@@ -100,18 +100,20 @@ package struct StoreExchange: Sendable {
     }
 
     /// The time at which to call ``requests(at:)`` again if no reply arrives first.
-    package var deadline: Instant { min(conversation.deadline ?? patienceEnd, patienceEnd) }
+    package var deadline: Instant {
+        min(conversation.deadline ?? conversationDeadline, conversationDeadline)
+    }
 
     /// The time at which the current conversation is abandoned, which moves forward while the peer
     /// makes progress.
-    private var patienceEnd: Instant {
+    private var conversationDeadline: Instant {
         max(
             silenceEnd, min(limit, conversation.pendingAt + silence),
             conversation.progressAt + silence)
     }
 
     private func isConversationOver(at now: Instant) -> Bool {
-        conversation.end != nil || now >= patienceEnd
+        conversation.end != nil || now >= conversationDeadline
     }
 
     /// Returns the datagrams that must be sent now, after starting a new attempt if the last one

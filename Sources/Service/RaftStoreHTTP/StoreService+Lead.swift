@@ -73,7 +73,7 @@ extension StoreService {
                 requests[number] = .read(read, ticket: nil, until: until)
             case .watch(var read, let until):
                 read.wait = max(.zero, until - now)
-                requests[number] = .read(read, ticket: nil, until: now + Self.patience)
+                requests[number] = .read(read, ticket: nil, until: now + Self.leaderTimeout)
             case .change, .retry, .listing, .lead: break
             }
         }

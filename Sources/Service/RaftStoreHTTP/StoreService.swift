@@ -66,7 +66,7 @@ package struct StoreService: Sendable {
     private var withdrawn: [SocketListing] = []
 
     /// How long a request waits for a result from the leader before it fails.
-    static let patience = Duration.seconds(10)
+    static let leaderTimeout = Duration.seconds(10)
 
     /// The maximum number of body bytes to parse in one iteration of the event loop, so that the
     /// JSON parser does not delay heartbeats.
@@ -151,12 +151,12 @@ package struct StoreService: Sendable {
                 switch try HTTPStoreRequest(request) {
                 case .read(let read):
                     requests[number] = .read(
-                        read, ticket: readTicket, until: now + Self.patience)
+                        read, ticket: readTicket, until: now + Self.leaderTimeout)
                     hasReads = true
                 case .change(let write):
                     guard term != nil else { throw .standby }
                     if let problem = self.request(for: write).problem { throw problem }
-                    inputs.append(propose(write, for: number, until: now + Self.patience))
+                    inputs.append(propose(write, for: number, until: now + Self.leaderTimeout))
                 }
             } catch {
                 respond(Response(error), to: number, at: now)
@@ -344,7 +344,7 @@ package struct StoreService: Sendable {
                 // Responding that nothing has changed is a read like any other. The leader must
                 // confirm it, because another peer may have taken over.
                 read.wait = .zero
-                requests[number] = .read(read, ticket: nil, until: now + Self.patience)
+                requests[number] = .read(read, ticket: nil, until: now + Self.leaderTimeout)
             case .listing, .lead: break
             }
         }

@@ -74,7 +74,7 @@ extension ClusterView {
         }
     }
 
-    private var timeLimit: String { patience.map { " within \($0.inWords)" } ?? "" }
+    private var timeLimit: String { replyTimeout.map { " within \($0.inWords)" } ?? "" }
 
     /// A phrase that says how few of the members replied, and why the other members did not.
     var howFewAnswer: String {

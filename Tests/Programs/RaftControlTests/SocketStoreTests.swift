@@ -60,7 +60,7 @@ struct SocketStoreTests {
         _ answers: String..., body: (SocketStore) throws -> Result
     ) throws -> (Result, [String]) {
         let socket = try FakeSocket(answers)
-        let result = try body(SocketStore(path: socket.path, patience: .seconds(20)))
+        let result = try body(SocketStore(path: socket.path, timeout: .seconds(20)))
         return (result, socket.requests)
     }
 
@@ -72,7 +72,7 @@ struct SocketStoreTests {
 
     @Test("A socket whose directory this process cannot see has its own message")
     func hidden() {
-        let store = SocketStore(path: "/no/such/7", patience: .zero)
+        let store = SocketStore(path: "/no/such/7", timeout: .zero)
         let problem = #expect(throws: StoreProblem.self) { try store.ask(.value(key, unless: nil)) }
         #expect(problem?.kind == .fenced)
         #expect(problem?.message.hasPrefix("/no/such/, the directory of RAFT_SOCKET,") == true)
@@ -109,7 +109,8 @@ struct SocketStoreTests {
     func busyUntilTheEnd(pause: Int) throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
         let socket = try FakeSocket([busy, ""])
-        let store = SocketStore(path: socket.path, patience: .seconds(20), pause: .seconds(pause))
+        let store = SocketStore(
+            path: socket.path, timeout: .seconds(20), retryDelay: .seconds(pause))
         let problem = #expect(throws: StoreProblem.self) {
             _ = try store.change(if: [], [.delete(key)])
         }
@@ -164,7 +165,7 @@ struct SocketStoreTests {
 
     @Test("After the end of its leadership, the command reads and changes nothing")
     func fenced() throws {
-        let store = SocketStore(path: "/no/such/socket", patience: .seconds(20))
+        let store = SocketStore(path: "/no/such/socket", timeout: .seconds(20))
         let problem = #expect(throws: StoreProblem.self) {
             _ = try store.change(if: [], [.delete(key)])
         }

@@ -65,7 +65,7 @@ struct StoreTroubleTests {
 
     @Test("a watch says once that the store is silent, and says when a key is deleted")
     func watch() throws {
-        var watch = KeyWatch(try #require(StoreKey("a")), patience: .seconds(5))
+        var watch = KeyWatch(try #require(StoreKey("a")), silenceTimeout: .seconds(5))
         let entry = Store.Entry(value: [1], revision: LogIndex(3))
         #expect(watch.take(.value(nil), at: instant(0)) == [.value(nil)])
         #expect(watch.take(.value(entry), at: instant(0)) == [.value(entry)])

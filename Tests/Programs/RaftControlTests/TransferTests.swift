@@ -45,7 +45,7 @@ struct TransferTests {
             throw CommandError("no command")
         }
         let context = try CommandContext(arguments, .standard).waitingByDefault(.seconds(60))
-        var patience = Patience(context)
+        var patience = ExtendableDeadline(context)
         var now = context.deadline - context.timeout
         for (index, (state, seconds)) in phases.enumerated() {
             for second in 1...seconds where now < patience.deadline {

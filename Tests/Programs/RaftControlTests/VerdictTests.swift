@@ -90,7 +90,7 @@ struct VerdictTests {
     @Test("if too few peers answer, it says how long they had")
     func patience() throws {
         var view = try view([.nothing, .nothing])
-        view.patience = .milliseconds(5)
+        view.replyTimeout = .milliseconds(5)
         #expect(
             view.verdict.description.hasPrefix(
                 "no agreed leader: none of the 2 peers answer within 5 ms: "))

@@ -15,7 +15,7 @@ struct WatchTests {
 
     /// The lines printed for these views, each seen at its time in milliseconds.
     private func lines(_ views: [(UInt64, [Saying])]) throws -> [String] {
-        var watcher = Watcher(from: instant(0), patience: .milliseconds(500))
+        var watcher = Watcher(from: instant(0), initialTimeout: .milliseconds(500))
         return try views.compactMap { time, sayings in
             watcher.look(at: try view(sayings), instant(time))?.line(at: "\(time)")
         }

@@ -73,7 +73,7 @@ struct StoreQuestionTests {
         #expect(ask(put(), &leader) == done(1))
         #expect(leader.server.node.log.last.index == LogIndex(1))
         // The leader has forgotten the question and treats it as new, but the store remembers it.
-        leader.leadOn(for: StoreDesk.patience)
+        leader.leadOn(for: StoreDesk.retention)
         #expect(ask(put(), &leader) == nil)
         leader.oblige([2])
         #expect(told(leader) == [done(1)])
@@ -168,7 +168,7 @@ struct StoreQuestionTests {
             if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
         }
         #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
-        leader.leadOn(for: StoreDesk.patience)
+        leader.leadOn(for: StoreDesk.retention)
         #expect(leader.server.front.desk.deadline == nil)
         #expect(leader.server.peer.requests.bytes == 0)
         guard case .answer? = ask(.position, &leader, 1 << 40) else {
@@ -279,7 +279,7 @@ struct StoreQuestionTests {
             #expect(ask(long, &leader, 1_000 + number) == .incomplete)
         }
         #expect(ask(.position, &leader, 2_000) == .busy)
-        leader.leadOn(for: StoreDesk.patience)
+        leader.leadOn(for: StoreDesk.retention)
         #expect(ask(.position, &leader, 2_000) == answer(.position(.zero)))
         #expect(ask(.answer(from: 0), &leader, 1_001) == .unknownQuestion)
     }

@@ -14,7 +14,7 @@ struct StoreExchangeTests {
         let key = try #require(StoreKey("a"))
         return StoreExchange(
             .change(in: nil, if: [], [.put(key, value: [1])]), of: 3, leader: nil,
-            patience: .seconds(2), at: instant(0), using: &generator)
+            timeout: .seconds(2), at: instant(0), using: &generator)
     }
 
     private func answer(

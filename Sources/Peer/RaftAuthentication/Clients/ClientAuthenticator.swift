@@ -50,7 +50,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     static let sessionCount = 256
     /// How long a client may take to respond to a challenge, or to send its next query, before the
     /// peer forgets it.
-    static let patience = Duration.seconds(10)
+    static let idleTimeout = Duration.seconds(10)
 
     /// The state of a client's session, from the challenge that offers the session until it
     /// expires.
@@ -99,8 +99,8 @@ struct ClientAuthenticator: Hashable, Sendable {
             return .dropped(.unauthenticated)
         }
         let sender = Asker(session: claims.sender, counter: claims.counter, bytes: query.count)
-        open.removeAll { $0.time + Self.patience <= now }
-        sessions.removeAll { $0.time + Self.patience <= now }
+        open.removeAll { $0.time + Self.idleTimeout <= now }
+        sessions.removeAll { $0.time + Self.idleTimeout <= now }
         return takes(claims, at: now) ? .fresh(sender) : .signed(sender)
     }
 

@@ -24,7 +24,7 @@ struct PeerSessions: Hashable, Sendable {
     /// The maximum age of a datagram that is resent after a challenge.
     ///
     /// The receiver would treat an older datagram as if it were current.
-    private static let patience = Duration.seconds(1)
+    private static let maximumResendAge = Duration.seconds(1)
 
     /// A sent datagram, kept without its signature so that it can be signed again for a new
     /// session.
@@ -231,6 +231,8 @@ extension PeerSessions {
         _ session: Session, resending lost: [Sent], at now: Duration
     ) -> [[UInt8]] {
         replaceCurrent(by: session)
-        return lost.filter { now - $0.time <= Self.patience }.map { sign($0.bytes, at: $0.time) }
+        return lost.filter { now - $0.time <= Self.maximumResendAge }.map {
+            sign($0.bytes, at: $0.time)
+        }
     }
 }

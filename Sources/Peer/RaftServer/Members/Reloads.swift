@@ -78,7 +78,7 @@ extension RaftServer {
         // show that: followers do not talk to each other, and a member that was heard recently may
         // just have stopped.
         reloads.held = .init(
-            change: change, displaced: displaced, until: turn.now + node.patience * 3 / 2)
+            change: change, displaced: displaced, until: turn.now + node.contactTimeout * 3 / 2)
     }
 
     /// Applies or refuses a reload that gives a member's address to another id, once probes have

@@ -23,7 +23,7 @@ struct LookupSchedule: Hashable, Sendable {
     /// Without a leader the backoff is at most one second, because the missing peers are needed for
     /// an election.
     func deadline(isLed: Bool) -> Instant? {
-        pausedAt.map { $0 + (isLed ? pause : min(pause, PeerDirectory.patience)) }
+        pausedAt.map { $0 + (isLed ? pause : min(pause, PeerDirectory.silenceTimeout)) }
     }
 
     mutating func begin() { pausedAt = nil }
@@ -32,7 +32,7 @@ struct LookupSchedule: Hashable, Sendable {
     mutating func end(at now: Instant) {
         guard pausedAt == nil else { return }
         pausedAt = now
-        pause = min(max(pause * 2, PeerDirectory.patience), Self.longestPause)
+        pause = min(max(pause * 2, PeerDirectory.silenceTimeout), Self.longestPause)
     }
 
     /// Schedules the next lookup for `delay` after `now`, unless a lookup is in progress.

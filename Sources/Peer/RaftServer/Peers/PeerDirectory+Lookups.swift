@@ -81,7 +81,7 @@ extension PeerDirectory {
 
 extension PeerDirectory.Entry {
     mutating func postponeLookup(at now: Instant) {
-        if !endpoints.isEmpty { lookups.pause(for: PeerDirectory.patience, from: now) }
+        if !endpoints.isEmpty { lookups.pause(for: PeerDirectory.silenceTimeout, from: now) }
     }
 
     /// Returns whether this peer's addresses are protected from being reassigned to another peer.
@@ -89,7 +89,7 @@ extension PeerDirectory.Entry {
     /// They are protected if they are configured as IP addresses, or if the peer was just heard.
     fileprivate func keepsAddresses(at now: Instant) -> Bool {
         guard isName else { return true }
-        return heard.map { now < $0 + PeerDirectory.patience } ?? false
+        return heard.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
     }
 
     /// Alternates between the address in the membership record and the host name in the cluster

@@ -18,7 +18,7 @@ struct PeerDirectory: Hashable, Sendable {
     var family: SocketAddress.Family
 
     /// How long a peer must be silent before its host name is looked up again.
-    static let patience = Duration.seconds(1)
+    static let silenceTimeout = Duration.seconds(1)
 
     /// How long the directory remembers that a peer's host refused a datagram, or that a NAT router
     /// changed a peer's port.
@@ -252,7 +252,7 @@ struct PeerDirectory: Hashable, Sendable {
         let host = endpoint.host
         return entries.filter { entry in
             entry.endpoints.contains { $0.host == host }
-                && entry.heard.map { now - $0 >= Self.patience } ?? true
+                && entry.heard.map { now - $0 >= Self.silenceTimeout } ?? true
         }.map(\.id)
     }
 

@@ -74,7 +74,7 @@ struct PathTrials: Hashable, Sendable {
         // A follower keeps naming its leader until it learns of another one, and a removed peer
         // never does. So report a silent leader even without a check.
         if let leader = node.leader, leader != node.id,
-            peers.isSilent(leader, for: max(threshold, node.patience), at: now)
+            peers.isSilent(leader, for: max(threshold, node.contactTimeout), at: now)
         {
             unheard.insert(leader)
         }

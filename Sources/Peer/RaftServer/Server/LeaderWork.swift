@@ -35,7 +35,7 @@ struct LeaderWork: Hashable, Sendable {
     private var lookedAt = Instant.zero
 
     /// How long a hand-over waits for cancelled work to end.
-    static let patience = Duration.seconds(10)
+    static let cancellationTimeout = Duration.seconds(10)
 
     /// The minimum time for which the current lease must allow the work to run.
     ///
@@ -89,7 +89,7 @@ struct LeaderWork: Hashable, Sendable {
             return .start(node.durable.term, cancelAt: limit)
         case .running(let term, let cancelAt):
             guard isWanted, node.isLeader, node.durable.term == term, now < cancelAt else {
-                phase = .cancelled(giveUpAt: now + Self.patience)
+                phase = .cancelled(giveUpAt: now + Self.cancellationTimeout)
                 return .cancel(at: now)
             }
             guard let limit, limit >= cancelAt + Self.leastExtension else { return nil }

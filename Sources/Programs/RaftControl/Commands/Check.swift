@@ -72,9 +72,9 @@ extension CommandContext {
         }
         // Allow enough time for at least ten attempts, so that random packet loss does not look
         // like a path that drops long datagrams.
-        extraFindings += try client.peersBehindNarrowPath(
+        extraFindings += try client.peersLosingLongDatagrams(
             among: view.peers.indices.filter { view.peers[$0].report != nil },
-            patience: max(timeout, .seconds(1))
+            timeout: max(timeout, .seconds(1))
         ).map { Finding(.narrowPath, [view.peers[$0].id]) }
         let verdict = Verdict(
             view, adding: extraFindings + view.findings(roundTrips: roundTrips, file.timing))

@@ -125,7 +125,7 @@ struct Drain {
     {
         var move = ServiceMove(awayFrom: ids, before: before, at: .now)
         try drainPeers(context.waitingByDefault(usualWait).restarted)
-        var wait = Patience(serviceContext)
+        var wait = ExtendableDeadline(serviceContext)
         while true {
             let view = try currentView()
             wait.note(view)
@@ -182,7 +182,7 @@ struct Drain {
     /// - Returns: The peer on which the service works, or `nil` if the time runs out or `host`
     ///   loses leadership again.
     private func bringServiceBack(to host: NodeID) throws -> NodeID? {
-        var wait = Patience(serviceContext)
+        var wait = ExtendableDeadline(serviceContext)
         var hasLed = false
         while .now < wait.deadline + CommandReport.trial {
             let view = try currentView()

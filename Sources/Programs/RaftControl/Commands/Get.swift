@@ -63,7 +63,7 @@ extension CommandContext {
         // Signals are noticed only between requests, so every request after the first has a short
         // timeout.
         let pollingStore = try store(waitingAtMost: .seconds(1))
-        var watch = KeyWatch(key, patience: storePatience)
+        var watch = KeyWatch(key, silenceTimeout: storeTimeout)
         while signals.next() == nil, StandardStream.output.hasReader {
             let isFirst = watch.known == nil
             let events: [KeyWatch.News]

@@ -43,7 +43,7 @@ extension Command {
         // within two of its rounds of messages. So a new cluster counts as settled only after 500
         // ms without a blocker.
         var unblockedSince = Instant.now
-        var wait = Patience(context, while: [.stopping])
+        var wait = ExtendableDeadline(context, while: [.stopping])
         while isWaiting, .now < wait.deadline {
             if status.waitingFor.isEmpty {
                 let awaitsSilentPeer = status.hasSilentPeer && .now < graceEnd

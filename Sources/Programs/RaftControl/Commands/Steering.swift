@@ -16,7 +16,7 @@ extension CommandContext {
     func successor(_ client: ClusterClient, where isWanted: (Leadership) -> Bool) throws
         -> Leadership?
     {
-        var wait = Patience(self, while: [.stopping])
+        var wait = ExtendableDeadline(self, while: [.stopping])
         return try wait.leader(of: client) { found, _ in isWanted(found) }.leadership
     }
 

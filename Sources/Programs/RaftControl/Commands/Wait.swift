@@ -55,7 +55,7 @@ extension Command {
         let namedID = try context.id(.here, client)
         let isHere = context.arguments.has(.here)
         let localIDs = try isHere ? context.peersHere(client, named: namedID, by: "--here ID") : nil
-        var wait = Patience(context, while: [.stopping])
+        var wait = ExtendableDeadline(context, while: [.stopping])
         while true {
             let (leadership, view) = try wait.leader(of: client) { found, view in
                 guard found.leader != excludedID else { return false }
@@ -89,10 +89,10 @@ extension CommandContext {
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
         let client = try connect()
-        var wait = Patience(self)
+        var wait = ExtendableDeadline(self)
         var deadline: Instant { wait.deadline }
         func examine(until limit: Instant) throws -> ClusterView {
-            try client.examine(until: limit, patience: timeout) {
+            try client.examine(until: limit, settlingTime: timeout) {
                 wait.note($0)
                 return $0.verdict.isReady
             }.view

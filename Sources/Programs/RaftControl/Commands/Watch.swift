@@ -48,7 +48,7 @@ struct ClusterWatch {
         self.context = context
         client = try context.connect()
         query = client.query(.state, .calm)
-        watcher = Watcher(from: .now, patience: context.timeout)
+        watcher = Watcher(from: .now, initialTimeout: context.timeout)
     }
 
     /// Waits for the next reply from a peer, and prints any leader change that it reveals.

@@ -192,7 +192,7 @@ struct CommandContext {
     /// cluster.
     func annotated(_ view: ClusterView) -> ClusterView {
         var view = view
-        view.patience = timeout
+        view.replyTimeout = timeout
         view.script = ScriptCluster.find()?.script(ifItRuns: view.fileName)
         return view
     }

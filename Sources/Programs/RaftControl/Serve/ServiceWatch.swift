@@ -11,7 +11,7 @@ internal import RaftWire
 /// the cluster's health verdict, except that a normal failover is not shown as an alarm.
 struct ServiceWatch {
     /// How long the service may take to move to another machine before the page shows an alarm.
-    private static let patience = Duration.seconds(5)
+    private static let failoverGracePeriod = Duration.seconds(5)
 
     var machines: Machines
 
@@ -65,7 +65,7 @@ struct ServiceWatch {
             outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
         else { return false }
         let outageStart = lastSeen ?? rememberedEnd ?? firstLook ?? now
-        return now - outageStart <= Self.patience
+        return now - outageStart <= Self.failoverGracePeriod
     }
 
     private mutating func withLeader(_ leader: StateReport, _ verdict: Verdict, at now: Instant)

@@ -22,8 +22,8 @@ final class DatagramStore: StoreAccess {
     var isReadOnly = false
 
     /// Creates a store whose changes take effect only in `term`, or in any term if it is `nil`.
-    init(_ client: ClusterClient, in term: Term?, patience: Duration) {
-        store = StoreClient(client, patience: patience)
+    init(_ client: ClusterClient, in term: Term?, timeout: Duration) {
+        store = StoreClient(client, timeout: timeout)
         self.term = term
     }
 
@@ -73,7 +73,7 @@ final class DatagramStore: StoreAccess {
             let name = key.map { " \("\($0)".inShell)" } ?? ""
             throw StoreProblem(
                 .unknown,
-                "the outcome is unknown: no peer confirmed the change within \(store.patience.inWords), and it "
+                "the outcome is unknown: no peer confirmed the change within \(store.timeout.inWords), and it "
                     + "may still take effect; raftctl get\(name) shows whether it has", key: key
             ).adding(store.client.stalledStore())
         }
@@ -85,23 +85,23 @@ final class DatagramStore: StoreAccess {
     /// The error's message begins with `prefix`.
     private func silence(_ prefix: String) throws -> StoreProblem {
         var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
-        view.patience = store.patience
+        view.replyTimeout = store.timeout
         guard let leadership = view.agreement.leadership else {
             return StoreProblem(
-                .busy, "\(prefix) within \(store.patience.inWords): \(view.verdict)")
+                .busy, "\(prefix) within \(store.timeout.inWords): \(view.verdict)")
         }
         if !store.client.isSigning, view.report(of: leadership.leader)?.key != nil {
             return StoreProblem(
                 .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
         }
         if let cause = view.verdict.stalledStore {
-            return StoreProblem(.busy, "\(prefix) within \(store.patience.inWords): \(cause)")
+            return StoreProblem(.busy, "\(prefix) within \(store.timeout.inWords): \(cause)")
         }
         // Releases of `raftd` that have no store do not report their version either.
         let isOld = view.report(of: leadership.leader)?.version == nil
         return StoreProblem(
             .busy,
-            "\(prefix) within \(store.patience.inWords): \(leadership), and does not answer questions about the "
+            "\(prefix) within \(store.timeout.inWords): \(leadership), and does not answer questions about the "
                 + "store; "
                 + (isOld
                     ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))

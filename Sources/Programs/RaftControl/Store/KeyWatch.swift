@@ -22,7 +22,7 @@ struct KeyWatch {
     let key: StoreKey
 
     /// How long the store may fail to respond before the user is warned.
-    let patience: Duration
+    let silenceTimeout: Duration
 
     /// The last known revision of the key, which is zero if the key does not exist.
     ///
@@ -33,9 +33,9 @@ struct KeyWatch {
     /// Whether the user has been warned that the store is not responding.
     private var isBlind = false
 
-    init(_ key: StoreKey, patience: Duration) {
+    init(_ key: StoreKey, silenceTimeout: Duration) {
         self.key = key
-        self.patience = patience
+        self.silenceTimeout = silenceTimeout
     }
 
     /// Records a response from the store, and returns the events to print.
@@ -54,7 +54,7 @@ struct KeyWatch {
     /// Records that a read got no response, and returns a single warning once the silence has
     /// lasted for `silenceTimeout`.
     mutating func miss(at now: Instant) -> [News] {
-        guard !isBlind, now - answeredAt >= patience else { return [] }
+        guard !isBlind, now - answeredAt >= silenceTimeout else { return [] }
         isBlind = true
         let message =
             "no answer for \((now - answeredAt).inWords), so the last value may be old; still "

@@ -14,7 +14,7 @@ struct SocketStore: StoreAccess {
     let path: String
 
     /// How long to wait for a response, including retries.
-    let patience: Duration
+    let timeout: Duration
 
     /// How long to wait before retrying a request when the leader is busy.
     var pause = Duration.milliseconds(50)
@@ -75,7 +75,7 @@ struct SocketStore: StoreAccess {
     private func answer(
         to method: Request.Method, _ target: String, _ body: [UInt8] = []
     ) throws -> ReceivedResponse {
-        let deadline = Instant.now + patience
+        let deadline = Instant.now + timeout
         while true {
             let response = try exchange(method, target, body, until: deadline)
             guard response.status == 503, .now + pause * 2 < deadline else { return response }
@@ -112,7 +112,7 @@ struct SocketStore: StoreAccess {
     private func awaitDirectory() throws {
         guard let slash = path.lastIndex(of: "/") else { return }
         let directory = String(path[...slash])
-        let limit = Instant.now + min(patience, .seconds(1))
+        let limit = Instant.now + min(timeout, .seconds(1))
         while !WholeFile.exists(directory) {
             guard .now < limit else {
                 throw StoreProblem(

@@ -32,7 +32,7 @@ extension CommandContext {
     /// How long to wait for the store.
     ///
     /// The default of 5 s is long enough for a new leader to take over.
-    var storePatience: Duration { arguments.has(.timeout) ? timeout : .seconds(5) }
+    var storeTimeout: Duration { arguments.has(.timeout) ? timeout : .seconds(5) }
 
     /// Returns a `SocketStore` or a `DatagramStore`, depending on the arguments and the
     /// environment.
@@ -43,7 +43,7 @@ extension CommandContext {
     func store(
         in environment: Environment = .inherited, waitingAtMost longest: Duration? = nil
     ) throws -> any StoreAccess {
-        let requestTimeout = min(storePatience, longest ?? storePatience)
+        let requestTimeout = min(storeTimeout, longest ?? storeTimeout)
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
             throw arguments.mistake("--term and --unfenced exclude each other")
         }
@@ -51,14 +51,14 @@ extension CommandContext {
             [Flag.configuration, .cluster, .term, .unfenced].contains { arguments.has($0) }
             || environment.namesOtherConfiguration
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !bypassesSocket {
-            var store = SocketStore(path: path, patience: requestTimeout)
+            var store = SocketStore(path: path, timeout: requestTimeout)
             store.causeOfSilence = { (try? connect())?.stalledStore() }
             return store
         }
         let configuration = try configuration()
         try checkKeyFile(of: configuration)
         let store = DatagramStore(
-            try connect(), in: try term(of: configuration, environment), patience: requestTimeout)
+            try connect(), in: try term(of: configuration, environment), timeout: requestTimeout)
         store.isReadOnly =
             environment["RAFT_STANDBY"]?.isEmpty == false
             && environment["RAFT_CLUSTER"] == configuration.cluster

@@ -16,7 +16,7 @@ struct Watcher {
     ///
     /// During a hand-over, the peers' replies date from different moments, so they disagree for a
     /// short time.
-    private static let patience = Duration.milliseconds(50)
+    private static let leaderLossDelay = Duration.milliseconds(50)
 
     /// The shortest time without a leader that is mentioned in the report of a new leader.
     ///
@@ -24,7 +24,7 @@ struct Watcher {
     private static let blink = Duration.milliseconds(10)
 
     /// How long to wait for the first agreed leader before reporting that there is none.
-    private let firstPatience: Duration
+    private let initialTimeout: Duration
 
     /// The most recent leader that a majority agreed on, or `nil` if none has been seen yet.
     private var last: Leadership?
@@ -34,8 +34,8 @@ struct Watcher {
     private var lost: (at: Instant, isReported: Bool)?
 
     /// Creates a detector that gives the peers `initialTimeout` to name their first leader.
-    init(from now: Instant, patience: Duration) {
-        firstPatience = patience
+    init(from now: Instant, initialTimeout: Duration) {
+        self.initialTimeout = initialTimeout
         lost = (now, false)
     }
 
@@ -71,7 +71,7 @@ struct Watcher {
     /// It is `nil` unless the loss of the leader is waiting to be reported.
     var deadline: Instant? {
         guard let lost, !lost.isReported else { return nil }
-        return lost.at + (last == nil ? firstPatience : Self.patience)
+        return lost.at + (last == nil ? initialTimeout : Self.leaderLossDelay)
     }
 }
 

@@ -48,7 +48,7 @@ struct HealthChecker: Sendable {
     }
 
     /// How long after a check's timeout a running guard process may still take to kill the check.
-    private static let patience = Duration.milliseconds(100)
+    private static let timeoutTolerance = Duration.milliseconds(100)
 
     init(_ plan: CheckPlan?) { self.plan = plan }
 
@@ -155,7 +155,7 @@ struct HealthChecker: Sendable {
 
     private func lateness(at now: Instant, _ plan: CheckPlan) -> [String] {
         guard let (since, isKilled, isExcused) = check, !isExcused, !isKilled,
-            now > since + plan.timeout + Self.patience
+            now > since + plan.timeout + Self.timeoutTolerance
         else { return [] }
         return ["a check of its command takes \((now - since).milliseconds) ms without timing out"]
     }

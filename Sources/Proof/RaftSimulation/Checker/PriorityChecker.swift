@@ -33,7 +33,7 @@ struct PriorityChecker: Sendable {
     var reclaimedTerms: [Int: Term] = [:]
 
     /// The minimum time for which a leader must observe a peer before yielding to it.
-    private static let patience = Duration.seconds(30)
+    private static let minimumObservationTime = Duration.seconds(30)
 
     init(_ priorities: [Int]) {
         self.priorities = priorities
@@ -82,7 +82,7 @@ struct PriorityChecker: Sendable {
         }
         guard isHigher else { return ["it yields to a peer whose priority is not higher"] }
         guard let since = leaderships[index]?.since,
-            now >= since + Self.patience || own == 0
+            now >= since + Self.minimumObservationTime || own == 0
         else { return ["it yields to a peer before it has led for long enough"] }
         return []
     }

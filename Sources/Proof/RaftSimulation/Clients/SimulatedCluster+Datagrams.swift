@@ -13,7 +13,9 @@ extension SimulatedCluster {
     ///
     /// The timeout is short in runs with membership changes, where the retries would otherwise take
     /// a third of the processor time.
-    private var patience: Duration { .milliseconds(settings.changesMachines ? 100 : 2_000) }
+    private var storeClientTimeout: Duration {
+        .milliseconds(settings.changesMachines ? 100 : 2_000)
+    }
 
     /// The UDP port of the first store client.
     ///
@@ -37,7 +39,7 @@ extension SimulatedCluster {
         clients[client].exchange = StoreExchange(
             operation.goal(in: term), of: machines.count,
             leader: guessedLeader ?? clients[client].leader,
-            patience: patience, at: Instant(now), using: &generators.clients)
+            timeout: storeClientTimeout, at: Instant(now), using: &generators.clients)
         clients[client].wakeTime = .never
         advanceExchange(of: client)
     }

@@ -8,7 +8,7 @@ internal import RaftWire
 extension Operator {
     /// The time for which the cluster is observed, in microseconds, which is enough for several
     /// elections.
-    private static let patience: Int64 = 10_000_000
+    private static let observationTime: Int64 = 10_000_000
 
     /// In one of four runs, tests that the peers detect either an outdated cluster file or a disk
     /// that was rolled back.
@@ -38,7 +38,7 @@ extension Operator {
         for index in returning {
             replaceFile(of: index, by: settings.file(of: index).keeping(old.map { $0 + 1 }))
         }
-        let end = now + Self.patience
+        let end = now + Self.observationTime
         while isSound, now < end {
             cluster.advance()
             for index in returning where peers[index].isLeading {
@@ -62,7 +62,7 @@ extension Operator {
         let snapshot = peers[victim].disk
         let successor = followers.first { $0 != victim }.map { NodeID(at: $0) }
         cluster.ask(.transfer(to: successor), at: before.peer)
-        cluster.run(for: .microseconds(Self.patience))
+        cluster.run(for: .microseconds(Self.observationTime))
         guard isSound, let after = cluster.agreedLeader, after.term > before.term,
             after.peer != victim, cluster.mayReplaceDisk(of: victim)
         else { return }
@@ -70,7 +70,7 @@ extension Operator {
         cluster.replaceDisk(of: victim)
         cluster.peers[victim].disk = snapshot
         cluster.start(victim)
-        cluster.run(for: .microseconds(Self.patience))
+        cluster.run(for: .microseconds(Self.observationTime))
         if isSound, !peers[victim].server.peer.isRolledBack {
             cluster.report(
                 "it does not notice that its disk went back to an earlier term", by: victim)

@@ -8,7 +8,7 @@ extension Operator {
     ///
     /// The leader first observes that peer for 30 s, and the peer might have avoided the leadership
     /// for 10 s before that.
-    private static let patience: Int64 = 45_000_000
+    private static let baseYieldTimeout: Int64 = 45_000_000
 
     /// Checks that the leadership moves up to a peer of the highest priority and stays there.
     ///
@@ -19,7 +19,7 @@ extension Operator {
         else { return }
         let term = cluster.highestTerm
         var moves = 0
-        var end = now + patience
+        var end = now + yieldTimeout
         while isSound, now < end {
             cluster.advance()
             guard let next = cluster.agreedLeader?.peer, next != leader else { continue }
@@ -30,7 +30,7 @@ extension Operator {
             }
             leader = next
             moves = moves + 1
-            end = now + patience
+            end = now + yieldTimeout
         }
         guard isSound else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
@@ -46,11 +46,11 @@ extension Operator {
 
     /// The time that a leader may take to yield, in microseconds, including the delay before a peer
     /// whose service has failed is preferred again.
-    private var patience: Int64 {
+    private var yieldTimeout: Int64 {
         let delays = peers.indices.map {
             peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
         }
-        return Self.patience + (delays.max() ?? 0)
+        return Self.baseYieldTimeout + (delays.max() ?? 0)
     }
 
     /// Returns whether this leader still has to yield to a peer of higher priority, which it could

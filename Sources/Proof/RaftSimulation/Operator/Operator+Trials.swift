@@ -6,7 +6,7 @@ internal import RaftService
 
 extension Operator {
     /// The longest time that a trial waits for any one outcome, in microseconds.
-    private static let patience: Int64 = 30_000_000
+    private static let trialTimeout: Int64 = 30_000_000
 
     /// The time in microseconds after which the leader is considered to have survived a trial, if
     /// no new leader has been elected.
@@ -105,7 +105,7 @@ extension Operator {
             cluster.network[successor, other].cutUntil = .never
         }
         cluster.ask(.transfer(to: NodeID(at: successor)), at: leader)
-        cluster.run(within: Self.patience) { !$0.peers[leader].node.isLeader }
+        cluster.run(within: Self.trialTimeout) { !$0.peers[leader].node.isLeader }
         cluster.crash(successor, .host)
     }
 
@@ -115,7 +115,7 @@ extension Operator {
     private mutating func awaitElection() -> Int64? {
         let start = now
         let won = cluster.statistics[.won]
-        while isSound, now - start < Self.patience {
+        while isSound, now - start < Self.trialTimeout {
             cluster.advance()
             if cluster.statistics[.won] > won { return now - start }
             if now - start >= survival, cluster.leader != nil { return 0 }
@@ -143,7 +143,7 @@ extension Operator {
     /// The followers of a deposed leader wait for such a round trip before they start an election,
     /// which would distort the trial.
     private mutating func forgetSlowRoundTrips() {
-        let end = now + Self.patience
+        let end = now + Self.trialTimeout
         let usual = settings.longestRoundTrip + 10_000
         while isSound, now < end, let leader = peers.first(where: \.isLeading)?.node {
             let roundTrips = leader.others.map { leader.roundTrip(to: $0)?.microseconds ?? 0 }

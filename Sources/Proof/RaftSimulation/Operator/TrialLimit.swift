@@ -18,7 +18,7 @@ extension Settings {
             // With two peers, there is no majority until the leader returns.
             let returnTime = peers < 3 ? 2 * longestTimeout : 0
             let usual = (trial == .silence ? silenceDetection : detection) + returnTime
-            return isGivenUp ? (3, usual + patience) : (2, usual)
+            return isGivenUp ? (3, usual + candidateTimeout) : (2, usual)
         case .firstStart: return (2, detection)
         case .restartAll: return (2, 2 * longestTimeout + detection)
         case .transfer: return (2, 150_000 + elections)
@@ -47,13 +47,13 @@ extension Settings {
 
     /// The time in microseconds for which a candidate waits for votes that are neither granted nor
     /// refused.
-    private var patience: Int64 { Timing.longestTimeout.microseconds }
+    private var candidateTimeout: Int64 { Timing.longestTimeout.microseconds }
 
     /// Whether the disks are so slow that a candidate can time out before its votes arrive.
     ///
     /// An election can take three flushes: one for the candidate's own vote, one for a voter's new
     /// term, and one for that voter's vote.
-    private var isGivenUp: Bool { 3 * voteFlush >= patience }
+    private var isGivenUp: Bool { 3 * voteFlush >= candidateTimeout }
 
     /// An upper bound in microseconds for detecting that the leader is missing and electing another
     /// leader.

@@ -146,7 +146,8 @@ extension Candidate {
     /// save a vote. This timeout doubles with each failed election, in case those voters are
     /// farther away.
     mutating func awaitOthers(_ failedElections: Int, _ now: Instant) {
-        let timeout = (slowestRoundTrip * 2 + Timing.votePatience) * (1 << min(failedElections, 8))
+        let timeout =
+            (slowestRoundTrip * 2 + Timing.voteSaveAllowance) * (1 << min(failedElections, 8))
         electionDeadline = min(electionDeadline, max(now, campaign.requests.started + timeout))
     }
 }

@@ -14,7 +14,7 @@ package struct HeldResources {
 
     /// How long start-up waits for leftover systemd units to stop, after their grace period is
     /// over.
-    private static let patience = Duration.seconds(10)
+    private static let stopTimeout = Duration.seconds(10)
 
     /// Creates an empty set of resources, without floating addresses or systemd units.
     package init() {
@@ -52,7 +52,7 @@ package struct HeldResources {
         var events = keeper.stop().flatMap(units.perform)
         while !keeper.isIdle {
             let now = Instant.now
-            guard now < killTime + Self.patience else {
+            guard now < killTime + Self.stopTimeout else {
                 throw SystemError(call: "stop", subject: "the unit", number: .timedOut)
             }
             if now < killTime, signals.asksToStop() { return }

@@ -24,7 +24,7 @@ struct ChangeNotifier: Hashable, Sendable {
     /// How long the hook may run before it is killed.
     static let limit = Duration.seconds(10)
     /// How long to wait for the hook's process to exit after it was killed.
-    private static let patience = Duration.seconds(1)
+    private static let exitTimeout = Duration.seconds(1)
 
     private var phase = Phase.idle
     private var waiting: [ChangeNotice] = []
@@ -87,7 +87,7 @@ struct ChangeNotifier: Hashable, Sendable {
             phase = .running(killAt: now + Self.limit)
             return .run(waiting.removeFirst())
         case .running(let killAt) where now >= killAt:
-            phase = .killed(giveUpAt: now + Self.patience)
+            phase = .killed(giveUpAt: now + Self.exitTimeout)
             return .kill
         case .killed(let giveUpAt) where now >= giveUpAt: phase = .stuck
         case .idle, .running, .killed, .stuck: break

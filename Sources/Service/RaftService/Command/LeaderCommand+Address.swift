@@ -16,7 +16,7 @@ extension LeaderCommand {
     /// the address is reported as stray.
     ///
     /// The kernel and the guard report separately, so they can disagree briefly during a hand-over.
-    private static let strayPatience = Duration.seconds(1)
+    private static let strayAddressDelay = Duration.seconds(1)
 
     /// Records whether the network interfaces allow this machine to serve at the floating
     /// addresses, and logs any change.
@@ -24,7 +24,7 @@ extension LeaderCommand {
     /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
     /// effect only if it persists, because a link may lose its carrier for just a moment.
     mutating func noteNetwork(problem: String?, _ turn: inout ServiceTurn) {
-        let until = networkDoubt.take()?.until ?? turn.now + settings.plan.networkPatience
+        let until = networkDoubt.take()?.until ?? turn.now + settings.plan.networkLossTimeout
         if let problem, holdsAddress, networkProblem == nil, turn.now < until {
             networkDoubt = NetworkDoubt(problem: problem, until: until)
             return
@@ -50,7 +50,7 @@ extension LeaderCommand {
         guard settings.plan.holdsAddress else { return }
         report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
         let presentSince = addressSeen ?? now
-        report.hasStrayAddress = !holdsAddress && now >= presentSince + Self.strayPatience
+        report.hasStrayAddress = !holdsAddress && now >= presentSince + Self.strayAddressDelay
         report.holdsAddresses = holdsAddress || report.hasStrayAddress
         guard let networkProblem else { return }
         report.isUnfit = true

@@ -22,7 +22,7 @@ struct StoreAlarm: Hashable, Sendable {
     /// How long the commit index may stand still before the stall is logged.
     ///
     /// The log line should appear before `raftctl` gives up, which it does after 5 s.
-    static let patience = Duration.seconds(3)
+    static let stallThreshold = Duration.seconds(3)
 
     /// The minimum interval between two log lines about a full store, because a service may retry
     /// in a tight loop.
@@ -45,7 +45,7 @@ struct StoreAlarm: Hashable, Sendable {
             waiting = isWaiting ? Wait(commitIndex: node.commitIndex, since: now) : nil
             return hasResumed ? .storeResumed : nil
         }
-        guard !wait.isLogged, now - wait.since >= Self.patience else { return nil }
+        guard !wait.isLogged, now - wait.since >= Self.stallThreshold else { return nil }
         waiting?.isLogged = true
         return .storeStalled
     }

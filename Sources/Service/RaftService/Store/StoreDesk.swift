@@ -21,7 +21,7 @@ struct StoreDesk: Hashable, Sendable {
     static let mostBytes = 16 << 20
 
     /// How long a request is remembered after its last datagram.
-    static let patience = Duration.seconds(5)
+    static let retention = Duration.seconds(5)
 
     /// How long a response with several pieces is kept for a silent client when other requests need
     /// the space.
@@ -61,7 +61,7 @@ struct StoreDesk: Hashable, Sendable {
     private var lastTicket: UInt64 = 0
 
     /// The time at which the oldest request expires, or `nil` if there are no requests.
-    var deadline: Instant? { questions.first.map { $0.askedAt + Self.patience } }
+    var deadline: Instant? { questions.first.map { $0.askedAt + Self.retention } }
 
     /// Forgets the requests whose clients have been silent for longer than `retention`.
     mutating func forget(at now: Instant) {

@@ -131,7 +131,7 @@ final class OutsideDoor: StoreDoor {
     private var found = LogIndex.zero
 
     init(_ configuration: ClusterConfiguration) throws {
-        client = StoreClient(try ClusterClient(configuration), patience: .seconds(2))
+        client = StoreClient(try ClusterClient(configuration), timeout: .seconds(2))
     }
 
     func read(_ key: String) -> StoreDoorAnswer {

@@ -30,7 +30,7 @@ private final class Appender: Sendable {
     func run(_ relay: ClientRelay) {
         defer { isDone.withLock { $0 = true } }
         guard let client = try? ClusterClient(relay.configuration) else { return }
-        var store = StoreClient(client, patience: .seconds(10))
+        var store = StoreClient(client, timeout: .seconds(10))
         var count = 0
         while !isOver.withLock({ $0 }) {
             count += 1
@@ -189,7 +189,7 @@ extension RealProcesses {
             _ = try cluster.waitForLeader()
             let keys = KeyRing([Key(bytes: [UInt8](repeating: 1, count: 32))])
             let client = try ClusterClient(cluster.configuration, keys: keys)
-            var store = StoreClient(client, patience: .seconds(5))
+            var store = StoreClient(client, timeout: .seconds(5))
             let begun = Instant.now
             for count in 0..<100 {
                 let change = StoreChange.put(

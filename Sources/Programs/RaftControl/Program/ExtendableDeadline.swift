@@ -20,7 +20,7 @@ internal import RaftWire
 /// Only the longest stop and the longest start count, because a failing service starts over and
 /// over. With a timeout of 60 s and a service that fails after 4 s of every start, the wait ends
 /// after about 66 s at the latest, instead of lasting forever.
-struct Patience {
+struct ExtendableDeadline {
     /// The time at which the command gives up, including all extensions so far.
     private(set) var deadline: Instant
     private let context: CommandContext
