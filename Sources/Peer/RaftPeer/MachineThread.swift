@@ -59,9 +59,9 @@ final class MachineThread: Sendable {
     /// one.
     init(
         _ machine: any StateMachine, restoring snapshot: Snapshot?,
-        tell post: @escaping @Sendable (Request) -> Void
+        post: @escaping @Sendable (Request) -> Void
     ) throws {
-        state = Locked(State(worker: Worker(machine: machine, saved: snapshot, tell: post)))
+        state = Locked(State(worker: Worker(machine: machine, saved: snapshot, post: post)))
         try SystemThread.startWithoutSignals { [state, wakeup] in
             guard var worker = state.withLock({ $0.worker.take() }) else { return }
             while worker.work(on: state, wakeup) {}
@@ -105,7 +105,7 @@ final class MachineThread: Sendable {
         /// The snapshot from the data directory, or `nil` if there is none or it has been restored.
         var saved: Snapshot?
         /// Posts a request to the peer's thread.
-        let tell: @Sendable (Request) -> Void
+        let post: @Sendable (Request) -> Void
 
         /// Whether the state machine has rejected a snapshot.
         ///
@@ -162,12 +162,12 @@ final class MachineThread: Sendable {
                 // Only an empty snapshot is tested, because restoring every one would double the
                 // time and memory that a snapshot takes.
                 if snapshot.data.isEmpty, type(of: machine).init(snapshot: []) == nil {
-                    return tell(.input(.snapshotRefused(snapshot)))
+                    return post(.input(.snapshotRefused(snapshot)))
                 }
-                tell(.input(.peer(.event(.snapshotTaken(snapshot)))))
+                post(.input(.peer(.event(.snapshotTaken(snapshot)))))
             case .server(.report(let progress), _):
                 activity.lastApplied = progress.position.index
-                tell(.input(.reached(progress)))
+                post(.input(.reached(progress)))
             case .read(let reader): reader(.success(machine))
             case .call(let body): body()
             }
@@ -182,7 +182,7 @@ final class MachineThread: Sendable {
             let reason =
                 "\(type(of: machine)) refuses the snapshot \(origin); run the same state machine on all "
                 + "peers, and let it read the snapshots of its earlier versions"
-            tell(.fail(.failed(reason)))
+            post(.fail(.failed(reason)))
         }
     }
 }

@@ -31,7 +31,7 @@ package struct TrafficChecker: Sendable {
     /// The term of the latest message that was checked on each route.
     private var sent: [Route: Term] = [:]
     /// The term in the latest state report of each peer.
-    private var told: [NodeID: Term] = [:]
+    private var lastReportedTerms: [NodeID: Term] = [:]
 
     /// A voter and a term, which together identify at most one legitimate vote.
     private struct Ballot: Hashable {
@@ -91,12 +91,12 @@ package struct TrafficChecker: Sendable {
             blame("peer \(report.id) forgot its vote for \(vote) in term \(report.term)")
         }
         if report.isLeader { note(leader: report.id, in: report.term) }
-        if let before = told[report.id], before > report.term,
+        if let before = lastReportedTerms[report.id], before > report.term,
             !mayForgetTerms.contains(report.id)
         {
             blame("peer \(report.id) told term \(report.term) after \(before)")
         }
-        told[report.id] = report.term
+        lastReportedTerms[report.id] = report.term
     }
 
     private mutating func note(

@@ -27,9 +27,9 @@ struct CommandStart {
 
     /// Acts as the service by announcing its start on standard error, and then waiting until it is
     /// killed.
-    static func tellAndWait(hasCursor: Bool) throws -> Never {
+    static func announceAndWait(readsCursor: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
-        if hasCursor {
+        if readsCursor {
             _ = try HTTPClient(at: socket).ask(HTTPClient.request(.get, "/store/cursor"))
         }
         let now = Instant.now

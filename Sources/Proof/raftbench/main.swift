@@ -8,8 +8,8 @@ ThisProcess.exit(run(ThisProcess.arguments).rawValue)
 private func run(_ arguments: [String]) -> ExitStatus {
     do {
         switch arguments {
-        case [CommandStart.stamp]: try CommandStart.tellAndWait(hasCursor: false)
-        case [CommandStart.stampWithCursor]: try CommandStart.tellAndWait(hasCursor: true)
+        case [CommandStart.stamp]: try CommandStart.announceAndWait(readsCursor: false)
+        case [CommandStart.stampWithCursor]: try CommandStart.announceAndWait(readsCursor: true)
         case [Calm.spinArgument]: Calm.spin()
         case _: break
         }

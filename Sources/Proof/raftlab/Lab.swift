@@ -71,7 +71,7 @@ struct Lab: ~Copyable {
     mutating func run() throws {
         let input = FileDescriptor(owning: 0)
         var buffer: [UInt8] = []
-        if let snapshot = storage.snapshot { tell(installed: snapshot) }
+        if let snapshot = storage.snapshot { reportInstalled(snapshot) }
         guard let ownIndex = peers.firstIndex(of: server.settings.id) else { return }
         try take(.started(Startup(at: Self.endpoint(at: ownIndex))))
         while true {
@@ -176,8 +176,8 @@ struct Lab: ~Copyable {
     private mutating func turn() throws {
         while let effect = loop.next(at: .now, using: &generator) { try carryOut(effect) }
         for actions in news {
-            if let snapshot = actions.installed { tell(installed: snapshot) }
-            for applied in actions.applied { tell(applied) }
+            if let snapshot = actions.installed { reportInstalled(snapshot) }
+            for applied in actions.applied { reportApplied(applied) }
         }
         news = []
     }
@@ -209,7 +209,7 @@ struct Lab: ~Copyable {
         }
     }
 
-    private mutating func tell(_ applied: AppliedCommand) {
+    private mutating func reportApplied(_ applied: AppliedCommand) {
         positions.append(applied.position)
         write("applied") {
             $0.write(snapshotCount + UInt64(positions.count), "index")
@@ -219,7 +219,7 @@ struct Lab: ~Copyable {
         }
     }
 
-    private mutating func tell(installed snapshot: Snapshot) {
+    private mutating func reportInstalled(_ snapshot: Snapshot) {
         guard let service = Service(snapshot: snapshot.data) else { return }
         snapshotCount = service.count
         positions = []

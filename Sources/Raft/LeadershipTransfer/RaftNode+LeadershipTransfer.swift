@@ -130,12 +130,12 @@ extension RaftNode {
         guard let leader = role.leader, let transfer = leader.transfer else { return }
         guard step.now < transfer.limit else { return abandonTransfer(to: transfer.target, &step) }
         // "The prior leader fully updates the target's log to match its own" (§3.10).
-        guard leader[transfer.target]?.match == log.last.index || transfer.isTold else {
+        guard leader[transfer.target]?.match == log.last.index || transfer.hasSentRequest else {
             role.leader?.transfer?.since = step.now
             role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
             return
         }
-        role.leader?.transfer?.isTold = true
+        role.leader?.transfer?.hasSentRequest = true
         // A leader that cannot receive would not notice that its first target has started an
         // election, so it stays with that target.
         let end = transfer.since + takeoverTimeout(for: transfer.target, of: leader)
@@ -152,7 +152,8 @@ extension RaftNode {
     /// also unsuitable if it falls behind.
     private mutating func replaceLaggingTarget(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer,
-            !transfer.isTold, step.now < transfer.limit, let target = leader[transfer.target]
+            !transfer.hasSentRequest, step.now < transfer.limit,
+            let target = leader[transfer.target]
         else { return }
         let isChosenAndLagging = transfer.isOwnChoice && !target.keepsUp(at: step.now, timing)
         guard isChosenAndLagging || !target.isResponsive(at: step.now, timing),
@@ -183,7 +184,7 @@ extension RaftNode {
     private mutating func passOver(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer else { return }
         let candidates = successors(of: leader, step.now)
-        let untried = candidates.first { !transfer.wasTold($0) }
+        let untried = candidates.first { !transfer.hasTried($0) }
         guard let next = untried ?? candidates.first(where: { $0 != transfer.target }) else {
             return
         }
@@ -198,7 +199,7 @@ extension RaftNode {
     mutating func handleRefusedOrder(by peer: NodeID, _ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer, transfer.target == peer,
             step.now < transfer.limit,
-            successors(of: leader, step.now).contains(where: { !transfer.wasTold($0) })
+            successors(of: leader, step.now).contains(where: { !transfer.hasTried($0) })
         else { return }
         passOver(&step)
         continueTransfer(&step)
@@ -279,7 +280,7 @@ extension LeadershipTransfer {
     var deadline: Instant { min(nextRequest, limit) }
 
     /// Returns whether `peer` is the current target of this transfer or was an earlier one.
-    func wasTold(_ peer: NodeID) -> Bool { peer == target || passedOver.contains(peer) }
+    func hasTried(_ peer: NodeID) -> Bool { peer == target || passedOver.contains(peer) }
 
     /// Makes `next` the target of the transfer, because the current target did not take over.
     mutating func turn(to next: NodeID, at now: Instant) {

@@ -35,7 +35,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     private let restoredTerm: Term?
 
     /// The latest term in which this process has replied to each of the other peers.
-    private var told: [NodeID: Term] = [:]
+    private var lastTermsSent: [NodeID: Term] = [:]
 
     /// The latest term in which this process was the leader, or `nil` if it has never led.
     ///
@@ -51,7 +51,7 @@ package struct MemoryKeeper: Hashable, Sendable {
 
     /// The peers that have not yet said what they remember about this peer, each with the time
     /// until which to keep probing it.
-    private var untold: [NodeID: Instant] = [:]
+    private var probeDeadlines: [NodeID: Instant] = [:]
 
     /// The memory as it was last handed out for saving.
     private var saved: ClusterMemory
@@ -84,7 +84,7 @@ package struct MemoryKeeper: Hashable, Sendable {
         start = now
         restoredTerm = durable.votingRights == nil ? nil : durable.term
         guard restoredTerm != nil else { return }
-        for peer in others { untold[peer] = now }
+        for peer in others { probeDeadlines[peer] = now }
     }
 
     /// Returns the peers that were heard from recently, but have not yet said what they remember
@@ -93,7 +93,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     /// The server has to probe them itself, because the node stops its own startup probes when it
     /// hears from a leader.
     package func peersToAsk(at now: Instant) -> [NodeID] {
-        untold.isEmpty ? [] : untold.filter { now < $0.value }.keys.sorted()
+        probeDeadlines.isEmpty ? [] : probeDeadlines.filter { now < $0.value }.keys.sorted()
     }
 
     /// Adds to an outgoing probe or probe reply the latest term in which the receiver has replied
@@ -103,8 +103,8 @@ package struct MemoryKeeper: Hashable, Sendable {
     /// process replies, so every outgoing message must pass through this method.
     package mutating func complete(_ message: Message, to peer: NodeID, at now: Instant) -> Message
     {
-        if message.isPromise, told[peer].map({ $0 < message.term }) ?? true {
-            told[peer] = message.term
+        if message.isPromise, lastTermsSent[peer].map({ $0 < message.term }) ?? true {
+            lastTermsSent[peer] = message.term
         }
         switch message {
         case .probe(var probe):
@@ -134,11 +134,13 @@ package struct MemoryKeeper: Hashable, Sendable {
         }
         // Do not probe again right after startup, because the replies to the first probes may still
         // be in flight.
-        if untold[peer] != nil, now >= start + Self.pause { untold[peer] = now + Self.pause }
+        if probeDeadlines[peer] != nil, now >= start + Self.pause {
+            probeDeadlines[peer] = now + Self.pause
+        }
         switch message {
         case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
         case .probeReply(let reply):
-            untold[peer] = nil
+            probeDeadlines[peer] = nil
             return disprove(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
         case .appendEntries(let request):
             return note(.init(of: peer, in: request.term, sequence: sequence))
@@ -159,7 +161,7 @@ package struct MemoryKeeper: Hashable, Sendable {
         }
         // The margin of 2 % allows for the rates of the two clocks, which differ by less than 1 %.
         let predatesThisProcess = age > (now - start) * 102 / 100
-        let lastTermSent = told[peer] ?? .zero
+        let lastTermSent = lastTermsSent[peer] ?? .zero
         guard predatesThisProcess || remembered > lastTermSent else { return nil }
         isDisproved = true
         isUnsettled = true

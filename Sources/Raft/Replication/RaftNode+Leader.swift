@@ -104,7 +104,7 @@ extension RaftNode {
         advanceCommit(&step)
         replicate(to: peer, &step)
         guard let transfer = leader.transfer, step.now < transfer.limit else { return }
-        if transfer.target == peer, !transfer.isTold { continueTransfer(&step) }
+        if transfer.target == peer, !transfer.hasSentRequest { continueTransfer(&step) }
     }
 
     /// Commits the entries that a majority has saved, provided that the last of them is from the

@@ -287,7 +287,7 @@ struct LeadershipTransfer: Hashable, Sendable {
     var nextRequest: Instant
 
     /// Whether the leader has sent `TimeoutNow` to any follower yet.
-    var isTold = false
+    var hasSentRequest = false
 
     /// The request to send, without the remaining lease time, which is filled in for each attempt.
     let order: TimeoutNow

@@ -124,7 +124,8 @@ package struct Guard: Hashable, Sendable {
         case gone(since: Instant)
         /// The guard began to send the last will at `startedAt`, and has sent the messages whose
         /// delay is at most `sentUpTo`.
-        case told(since: Instant, opened: Instant, upTo: Duration, isDone: Bool)
+        case sendingLastWill(
+            goneSince: Instant, startedAt: Instant, sentUpTo: Duration, isDone: Bool)
     }
 
     /// Creates an idle guard that waits for orders from `raftd`.
@@ -263,7 +264,8 @@ package struct Guard: Hashable, Sendable {
     var exitLimit: Instant? {
         switch daemon {
         case .alive: nil
-        case .gone(let since), .told(let since, _, _, _): since + GuardPlan.longestAfterDeath
+        case .gone(let since), .sendingLastWill(let since, _, _, _):
+            since + GuardPlan.longestAfterDeath
         }
     }
 
@@ -274,8 +276,8 @@ package struct Guard: Hashable, Sendable {
         switch daemon {
         case .alive: nil
         case .gone(let since): sparedUnitLimit ?? since + plan.longestWillDelay
-        case .told(_, _, _, isDone: true): exitLimit
-        case .told(_, let startedAt, let sentUpTo, isDone: false):
+        case .sendingLastWill(_, _, _, isDone: true): exitLimit
+        case .sendingLastWill(_, let startedAt, let sentUpTo, isDone: false):
             will.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? laterWillUntil
         }
     }
@@ -290,7 +292,7 @@ package struct Guard: Hashable, Sendable {
     private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
         // The last will was sent while the service was still running. Start over if the service has
         // ended since.
-        if let until = laterWillUntil, case .told(let since, _, _, _) = daemon,
+        if let until = laterWillUntil, case .sendingLastWill(let since, _, _, _) = daemon,
             hasCommandEnded || now >= until
         {
             laterWillUntil = nil
@@ -300,17 +302,20 @@ package struct Guard: Hashable, Sendable {
         // long, no last will is sent.
         if case .gone(let since) = daemon, let limit = sparedUnitLimit {
             guard now >= limit else { return }
-            daemon = .told(since: since, opened: now, upTo: .zero, isDone: true)
+            daemon = .sendingLastWill(
+                goneSince: since, startedAt: now, sentUpTo: .zero, isDone: true)
             actions.append(.closeSocket)
         }
         if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.longestWillDelay {
             // The negative value makes the messages with a delay of zero due.
-            daemon = .told(since: since, opened: now, upTo: .microseconds(-1), isDone: false)
+            daemon = .sendingLastWill(
+                goneSince: since, startedAt: now, sentUpTo: .microseconds(-1), isDone: false)
             if !hasCommandEnded, let run {
                 laterWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
             }
         }
-        guard case .told(let since, let startedAt, let sentUpTo, let wasDone) = daemon else {
+        guard case .sendingLastWill(let since, let startedAt, let sentUpTo, let wasDone) = daemon
+        else {
             return
         }
         let elapsed = now - startedAt
@@ -323,10 +328,13 @@ package struct Guard: Hashable, Sendable {
                 actions.append(.send(bytes, to: message.address))
             }
             let isDone = will.nextDelay(after: elapsed) == nil && laterWillUntil == nil
-            daemon = .told(since: since, opened: startedAt, upTo: elapsed, isDone: isDone)
+            daemon = .sendingLastWill(
+                goneSince: since, startedAt: startedAt, sentUpTo: elapsed, isDone: isDone)
             if isDone { actions.append(.closeSocket) }
         }
-        guard case .told(_, _, _, isDone: true) = daemon, let exitTime = exitLimit else { return }
+        guard case .sendingLastWill(_, _, _, isDone: true) = daemon, let exitTime = exitLimit else {
+            return
+        }
         if !isBusy || now >= exitTime { actions.append(.exit) }
     }
 }

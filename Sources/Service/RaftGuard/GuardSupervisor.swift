@@ -88,7 +88,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// term is `nil`.
         case start(cleaningUpAfter: Term?)
         /// Send an order to the guard.
-        case tell(GuardOrder)
+        case sendOrder(GuardOrder)
         /// Kill all processes that the guard has started and that can be found, but not the guard
         /// itself.
         case killCommand
@@ -223,7 +223,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         if case .standBy = order, !watchdog.isIdle { return [] }
         if case .cleanUp = order, !watchdog.isIdle, !watchdog.isStandingBy { return [] }
         watch { $0.note(order, at: now) }
-        return [.tell(order)]
+        return [.sendOrder(order)]
     }
 
     private mutating func advance(at now: Instant) -> [Action] {
@@ -260,7 +260,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         pauseEnd = now + Self.retryPause
         phase = .present(LeaseWatchdog(plan, at: now, isCleaningUp: uncleanedTerm != nil))
         return [.start(cleaningUpAfter: uncleanedTerm)]
-            + (will.messages.isEmpty ? [] : [.tell(.will(will))])
+            + (will.messages.isEmpty ? [] : [.sendOrder(.will(will))])
     }
 
     /// Completes the shutdown of `raftd`, unless the cleanup after the service has yet to run.
@@ -273,14 +273,14 @@ package struct GuardSupervisor: Hashable, Sendable {
         }
         defer { uncleanedTerm = nil }
         leaveBy = now + Self.longestQuit
-        return replace(at: now) + [.tell(.quit)]
+        return replace(at: now) + [.sendOrder(.quit)]
     }
 
     private mutating func leave(_ leaseUntil: Instant, at now: Instant) -> [Action] {
         switch phase {
         case .present:
             leaveBy = max(now, leaseUntil) + Self.longestQuit
-            return [.tell(.quit)]
+            return [.sendOrder(.quit)]
         case .clearing:
             leaveBy = now + Self.longestClearing
             return []

@@ -14,7 +14,7 @@ struct LongLeaseTests {
     @Test("a successor waits only for the part of the lease that a client was told")
     mutating func told() {
         #expect(rig.lease()?.lease == .milliseconds(300))
-        #expect(rig.server.peer.toldUntil == rig.now + .milliseconds(400))
+        #expect(rig.server.peer.reportedLeaseEnd == rig.now + .milliseconds(400))
         #expect(rig.metric("raft_lease_seconds").flatMap { Double($0) } == 2.97)
     }
 

@@ -30,7 +30,7 @@ struct StoreTroubleTests {
         let colour: Colour = line == nil ? .good : .doubtful
         #expect(
             view.table(Paint(isOn: true)).last == Paint(isOn: true)(view.verdict.summary, colour))
-        #expect(view.toldVerdict.contains(#""tone":"\#(colour.tone)""#))
+        #expect(view.verdictEventJSON.contains(#""tone":"\#(colour.tone)""#))
     }
 
     @Test("if the disks of a majority are full, check and the errors name them")

@@ -15,7 +15,7 @@ func expect(
     _ cluster: inout ScriptedCluster, withDetails: Bool = false, tells expected: String,
     sourceLocation: SourceLocation = #_sourceLocation, in path: String = #filePath
 ) {
-    let story = cluster.tell(withDetails: withDetails)
+    let story = cluster.readTrace(withDetails: withDetails)
     if StoryUpdate.isWanted, story != expected {
         do {
             try StoryUpdate.write(story, insteadOf: expected, in: path)

@@ -115,7 +115,7 @@ struct StandbyTests {
         _ = supervisor.handle(.order(.standBy(run: 9)), at: .zero)
         _ = supervisor.handle(.report(.started(.zero, process: 812)), at: .zero)
         #expect(supervisor.deadline == nil)
-        #expect(supervisor.handle(.order(lead), at: .zero) == [.tell(lead)])
+        #expect(supervisor.handle(.order(lead), at: .zero) == [.sendOrder(lead)])
         #expect(supervisor.handle(.clockAdvanced, at: instant(295)) == [.killCommand])
     }
 }

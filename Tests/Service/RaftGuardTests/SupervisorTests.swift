@@ -20,7 +20,7 @@ struct SupervisorTests {
         var supervisor = GuardSupervisor(GuardPlan(hasCleanup: hasCleanup), at: instant(0))
         #expect(supervisor.handle(.report(.ready), at: instant(1)) == [])
         for order in orders {
-            #expect(supervisor.handle(.order(order), at: instant(1)) == [.tell(order)])
+            #expect(supervisor.handle(.order(order), at: instant(1)) == [.sendOrder(order)])
         }
         return supervisor
     }
@@ -32,7 +32,7 @@ struct SupervisorTests {
         #expect(supervisor.handle(.guardLost, at: instant(5)) == [.killGuard, .clear])
         #expect(supervisor.handle(.cleared, at: instant(5)) == [.reportGone])
         #expect(supervisor.deadline == instant(5))
-        #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .tell(will)])
+        #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .sendOrder(will)])
         #expect(supervisor.handle(.report(.ready), at: instant(6)) == [])
         #expect(supervisor.deadline == nil)
     }
@@ -43,7 +43,7 @@ struct SupervisorTests {
         _ = supervisor.handle(.guardLost, at: instant(5))
         #expect(supervisor.handle(.order(will), at: instant(5)) == [])
         _ = supervisor.handle(.cleared, at: instant(5))
-        #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .tell(will)])
+        #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .sendOrder(will)])
     }
 
     @Test("a replacement guard runs the clean-up if it is still outstanding")
@@ -71,7 +71,7 @@ struct SupervisorTests {
         _ = supervisor.handle(.leave(leaseUntil: instant(300)), at: instant(5))
         #expect(
             supervisor.handle(.cleared, at: instant(6))
-                == [.start(cleaningUpAfter: Term(7)), .tell(.quit)])
+                == [.start(cleaningUpAfter: Term(7)), .sendOrder(.quit)])
         #expect(!supervisor.hasLeft)
         #expect(supervisor.handle(.clockAdvanced, at: instant(2_006)) == [.killGuard, .clear])
         #expect(supervisor.handle(.cleared, at: instant(2_007)) == [])
@@ -120,7 +120,7 @@ struct SupervisorTests {
         #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next])
         #expect(supervisor.handle(.order(start), at: instant(5)) == [])
         _ = supervisor.handle(.report(.ready), at: instant(6))
-        #expect(supervisor.handle(.order(start), at: instant(6)) == [.tell(start)])
+        #expect(supervisor.handle(.order(start), at: instant(6)) == [.sendOrder(start)])
     }
 
     @Test("a guard that hangs during a repeat of the clean-up gets no command, and is replaced")
@@ -168,7 +168,9 @@ struct SupervisorTests {
     func quits() {
         var supervisor = supervisor()
         #expect(
-            supervisor.handle(.leave(leaseUntil: instant(0)), at: instant(10)) == [.tell(.quit)])
+            supervisor.handle(.leave(leaseUntil: instant(0)), at: instant(10)) == [
+                .sendOrder(.quit)
+            ])
         #expect(!supervisor.hasLeft)
         #expect(supervisor.handle(.guardLost, at: instant(12)) == [.killGuard, .clear])
         #expect(supervisor.handle(.cleared, at: instant(12)) == [])

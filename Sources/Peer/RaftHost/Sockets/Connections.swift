@@ -140,7 +140,9 @@ struct Connections {
     ///
     /// If the connection to that peer was trying a different source address, it is closed, so that
     /// the next connection uses the right one.
-    mutating func noteSpeaker(_ source: SocketAddress, toldOf host: SocketAddress.Host) {
+    mutating func learnSourceAddress(
+        fromPeer source: SocketAddress, sentTo host: SocketAddress.Host
+    ) {
         guard let connection = self[source] else { return }
         lastHeard = .now
         guard !connection.isCertain, let origin = connection.origin, origin.host != host else {

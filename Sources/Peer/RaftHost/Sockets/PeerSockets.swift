@@ -159,8 +159,8 @@ package struct PeerSockets: ~Copyable {
         guard ready.isReady(listener.descriptor) else { return nil }
         if let failure = listener.socket.nextFailure(&ready) { return failure }
         guard let datagram = try listeners.receive(at: listener, &ready) else { return nil }
-        connections.noteSpeaker(
-            datagram.source, toldOf: datagram.destination ?? listener.address.host)
+        connections.learnSourceAddress(
+            fromPeer: datagram.source, sentTo: datagram.destination ?? listener.address.host)
         return listener.socket.input(datagram)
     }
 }

@@ -90,7 +90,9 @@ extension RaftServer {
             report.lease = lease
             // The extra 100 ms keep frequent queries from each causing a new last will (the
             // datagrams that the guard process sends if this process dies).
-            if turn.now + lease > toldUntil { toldUntil = turn.now + lease + .milliseconds(100) }
+            if turn.now + lease > reportedLeaseEnd {
+                reportedLeaseEnd = turn.now + lease + .milliseconds(100)
+            }
         }
         var bytes = encode(.state(report), for: client)
         for omit in StateReport.omissions where bytes == nil {

@@ -77,7 +77,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package internal(set) var hasCaughtUp = false
 
     /// The latest time until which a client may rely on a lease that this peer has reported to it.
-    package internal(set) var toldUntil = Instant.zero
+    package internal(set) var reportedLeaseEnd = Instant.zero
 
     /// The state of the leader's work.
     ///
@@ -314,7 +314,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ) -> ProposalOutcome? {
         deliverJoinedRequests(&turn)
         let old = settings.keepsSteps ? node : nil
-        node.leaseUse = work == .stuck ? .unbounded : .until(toldUntil)
+        node.leaseUse = work == .stuck ? .unbounded : .until(reportedLeaseEnd)
         let writeDuration = turn.now - (disk.writingSince ?? turn.now)
         node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
         let output = body(&node, turn.now, &turn.generator)

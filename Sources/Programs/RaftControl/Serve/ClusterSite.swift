@@ -288,7 +288,7 @@ final class ClusterSite {
         let view = round.query.view(
             of: client.configuration, at: now, notOlderThan: questions.timeout)
         guard view.isComplete || now >= round.deadline else { return nil }
-        questions.noteTold(.state)
+        questions.markDelivered(.state)
         let asked = round.query.targets.map { $0.replies.last?.asked }
         if service.answer(view: view, asked: asked, at: now) { isHistoryOld = true }
         var query = round.query

@@ -25,7 +25,7 @@ extension ClusterConfiguration {
 extension ClusterView {
     /// A JSON object for the live page with the summary line of `raftctl check`, its colour, the
     /// leader and its term, and whether the leader holds the lease.
-    var toldVerdict: String {
+    var verdictEventJSON: String {
         JSONWriter.line { json in
             let leadership = agreement.leadership
             let verdict = verdict

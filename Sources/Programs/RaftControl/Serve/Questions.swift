@@ -107,7 +107,7 @@ struct Questions {
 
     /// Records that a repeating query has delivered its first result, after which its deadline no
     /// longer applies.
-    mutating func noteTold(_ kind: Kind) { rounds[kind]?.isHandedOut = true }
+    mutating func markDelivered(_ kind: Kind) { rounds[kind]?.isHandedOut = true }
 
     /// The earliest deadline among the queries that have not delivered a result yet.
     ///

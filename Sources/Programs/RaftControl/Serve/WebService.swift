@@ -177,7 +177,7 @@ extension WebService {
         let mayHaveNewHistory = view.withoutTimers.withoutLog != lastView?.withoutLog
         publishAnswers(confirmed, at: now)
         lastView = view.withoutTimers
-        lastVerdict = view.toldVerdict
+        lastVerdict = view.verdictEventJSON
         timersSentAt = now
         publish(view, to: watchers, at: now)
         return mayHaveNewHistory
@@ -195,7 +195,7 @@ extension WebService {
     /// Sends the `verdict` and `state` events to the given connections.
     private mutating func publish(_ view: ClusterView, to numbers: [Int], at now: Instant) {
         guard !numbers.isEmpty else { return }
-        publish("verdict", view.toldVerdict, to: numbers, at: now)
+        publish("verdict", view.verdictEventJSON, to: numbers, at: now)
         publish("state", view.json, to: numbers, at: now)
     }
 
@@ -218,7 +218,7 @@ extension WebService {
         timersSentAt = now
         publishAnswers(asked, at: now)
         publish("timers", view.timers, at: now)
-        let verdict = view.toldVerdict
+        let verdict = view.verdictEventJSON
         guard verdict != lastVerdict else { return }
         lastVerdict = verdict
         publish("verdict", verdict, at: now)

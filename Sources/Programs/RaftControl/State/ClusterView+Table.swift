@@ -18,7 +18,7 @@ extension ClusterView {
         let verdict = verdict
         let columns = StateColumn.all(verdict).dropLast(causes.count > 1 ? 0 : 1).filter {
             column in
-            column.isTold.map { reports.contains(where: $0) } ?? true
+            column.hasValue.map { reports.contains(where: $0) } ?? true
         }
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
@@ -59,7 +59,7 @@ private struct StateColumn: Sendable {
     /// has one.
     ///
     /// It is `nil` for a column that is always shown.
-    var isTold: (@Sendable (StateReport) -> Bool)?
+    var hasValue: (@Sendable (StateReport) -> Bool)?
     let cell: @Sendable (StateReport) -> Table.Cell
 
     static func all(_ verdict: Verdict) -> [Self] {
@@ -74,24 +74,24 @@ private struct StateColumn: Sendable {
             Self(title: "LEADER", isNumber: true) { "\($0.leader?.description ?? "-")" },
             Self(title: "VOTE", isNumber: true) { "\($0.votedFor?.description ?? "-")" },
             Self(title: "LEASE") { $0.holdsLease ? "held" : "-" },
-            Self(title: "PRIORITY", isNumber: true, isTold: { $0.priority != nil }) {
+            Self(title: "PRIORITY", isNumber: true, hasValue: { $0.priority != nil }) {
                 "\($0.priority?.description ?? "-")"
             },
-            Self(title: "LOG", isNumber: true, isTold: { $0.lastLog != .zero }) {
+            Self(title: "LOG", isNumber: true, hasValue: { $0.lastLog != .zero }) {
                 "\($0.lastLog.index)/\($0.lastLog.term)"
             },
-            Self(title: "COMMIT", isNumber: true, isTold: { $0.commitIndex != .zero }) {
+            Self(title: "COMMIT", isNumber: true, hasValue: { $0.commitIndex != .zero }) {
                 "\($0.commitIndex)"
             },
-            Self(title: "SNAPSHOT", isNumber: true, isTold: { $0.store?.snapshotText != nil }) {
+            Self(title: "SNAPSHOT", isNumber: true, hasValue: { $0.store?.snapshotText != nil }) {
                 "\($0.store?.snapshotText ?? "-")"
             },
-            Self(title: "STORE", isTold: { $0.store != nil }) { "\($0.store?.text ?? "-")" },
-            Self(title: "KEY", isTold: { $0.key != nil }) { "\($0.key?.printable ?? "-")" },
-            Self(title: "FLOATING IP", isTold: { $0.command?.addresses != nil }) {
+            Self(title: "STORE", hasValue: { $0.store != nil }) { "\($0.store?.text ?? "-")" },
+            Self(title: "KEY", hasValue: { $0.key != nil }) { "\($0.key?.printable ?? "-")" },
+            Self(title: "FLOATING IP", hasValue: { $0.command?.addresses != nil }) {
                 "\($0.command?.heldAddresses ?? "-")"
             },
-            Self(title: "COMMAND", isTold: { $0.command != nil }) {
+            Self(title: "COMMAND", hasValue: { $0.command != nil }) {
                 .init(verdict.commandText(of: $0), verdict.activity(of: $0).colour)
             },
             Self(title: "WHY") { "\($0.cause?.causeInWords ?? "")" },

@@ -150,7 +150,7 @@ extension MembersOperator {
         let host = newHost()
         cluster.powerOff(index)
         cluster.network.addresses.move(index, to: host)
-        cluster.record(.told(.move, "moves to \(cluster.network.addresses[index])"), at: index)
+        cluster.record(.custom(.move, "moves to \(cluster.network.addresses[index])"), at: index)
         roll(wanted.usesNames ? wanted : wanted.putting(id(of: index), on: host))
         weather()
     }

@@ -139,7 +139,7 @@ extension MembersOperator {
         cluster.statistics.faults[.cut] += 1
         setLink(one, other, cutUntil: .never)
         cluster.record(
-            .told(.linkFault, "loses its link to \(cluster.trace.subject(other))"), at: one)
+            .custom(.linkFault, "loses its link to \(cluster.trace.subject(other))"), at: one)
     }
 
     /// Cuts all links between the given machines and the rest of the cluster.
@@ -151,7 +151,7 @@ extension MembersOperator {
             }
         }
         let names = side.map(cluster.trace.subject).joined(separator: ", ")
-        cluster.record(.told(.partition, "cuts off \(names)"))
+        cluster.record(.custom(.partition, "cuts off \(names)"))
     }
 
     /// Restores one of a machine's cut links, and soon afterwards resumes the daemon at the other
@@ -168,7 +168,7 @@ extension MembersOperator {
     mutating func mend(_ one: Int, _ other: Int) {
         setLink(one, other, cutUntil: .zero)
         cluster.record(
-            .told(.linksMended, "reaches \(cluster.trace.subject(other)) again"), at: one)
+            .custom(.linksMended, "reaches \(cluster.trace.subject(other)) again"), at: one)
     }
 
     private mutating func setLink(_ one: Int, _ other: Int, cutUntil end: TrueTime) {

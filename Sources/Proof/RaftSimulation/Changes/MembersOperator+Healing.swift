@@ -15,7 +15,7 @@ extension MembersOperator {
         isRough = false
         cluster.isFaulty = false
         cluster.network.heal()
-        cluster.record(.told(.healing, "is healed"))
+        cluster.record(.custom(.healing, "is healed"))
         let members = members
         for index in involved { heal(index, isMember: members.contains(index), undraining) }
         for _ in 0..<12 {
@@ -106,7 +106,7 @@ extension MembersOperator {
         let gone = cluster.peers[index].disk.record?.members.filter {
             $0.votes && !wanted.lists($0.id)
         }
-        cluster.record(.told(.members, "is asked to recover"), at: index)
+        cluster.record(.custom(.members, "is asked to recover"), at: index)
         cluster.ask(.recover(gone: gone?.map(\.id) ?? []), at: index)
     }
 }

@@ -171,7 +171,7 @@ struct MembersOperator: Sendable {
     mutating func make(_ kind: ChangeKind, isRough: Bool, _ change: (inout MembersOperator) -> Void)
     {
         let text = "sees a change: \(kind.rawValue)" + (isRough ? ", among faults" : "")
-        cluster.record(.told(.members, text))
+        cluster.record(.custom(.members, text))
         involved = members
         self.isRough = isRough
         ambushes = 1 + generator.below(3)

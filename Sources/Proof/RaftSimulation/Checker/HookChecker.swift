@@ -10,12 +10,12 @@ struct HookChecker: Sendable {
     let isOn: Bool
 
     /// The leader changes for which the peer has not requested a hook yet.
-    private var untold: [(term: Term, leader: NodeID?)] = []
+    private var unreportedChanges: [(term: Term, leader: NodeID?)] = []
 
     /// Whether the peer has requested a hook and has not yet learned that the hook has ended.
     ///
     /// The hook may not have started yet, because the request can be waiting for a disk write.
-    private var isTelling = false
+    private var isHookPending = false
 
     private var knowsLeader = false
     private var runsSince: Instant?
@@ -25,7 +25,7 @@ struct HookChecker: Sendable {
     ///
     /// That notice replaces a pending leader change, so the checker cannot predict the later
     /// notices.
-    private var isToldOfStop = false
+    private var hasReportedStop = false
 
     /// The number of times that the daemon has been asked to stop or has begun to stop by itself.
     ///
@@ -43,7 +43,7 @@ struct HookChecker: Sendable {
 
     /// Records that the peer has seen the leader change.
     mutating func noteChange(to leader: NodeID?, in term: Term) {
-        untold = untold.prefix(1) + [(term, leader)]
+        unreportedChanges = unreportedChanges.prefix(1) + [(term, leader)]
         knowsLeader = leader != nil
     }
 
@@ -64,21 +64,23 @@ struct HookChecker: Sendable {
         for input in inputs {
             switch input {
             case .signal(.terminate), .signal(.interrupt): stops += 1
-            case .hookEnded, .hookFailed: isTelling = false
+            case .hookEnded, .hookFailed: isHookPending = false
             case _: break
             }
         }
         for case .run(let notice) in actions.hook {
-            isTelling = true
-            if notice.reason == "stopped" { isToldOfStop = true }
-            guard !isToldOfStop else { continue }
-            guard let due = untold.first, due == (notice.term, notice.leader) else {
+            isHookPending = true
+            if notice.reason == "stopped" { hasReportedStop = true }
+            guard !hasReportedStop else { continue }
+            guard let due = unreportedChanges.first, due == (notice.term, notice.leader) else {
                 return ["its hook is notified of term \(notice.term) out of order"]
             }
-            untold.removeFirst()
+            unreportedChanges.removeFirst()
         }
         if actions.notifications.contains(.stopping) { stops = max(stops, 1) }
-        guard isOn, !isTelling, !untold.isEmpty, !isToldOfStop, stops < 2 else { return [] }
+        guard isOn, !isHookPending, !unreportedChanges.isEmpty, !hasReportedStop, stops < 2 else {
+            return []
+        }
         return [
             actions.exitStatus == nil
                 ? "its hook is idle, but is not notified of a leader change"

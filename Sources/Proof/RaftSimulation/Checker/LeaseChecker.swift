@@ -31,7 +31,7 @@ struct LeaseChecker: Sendable {
     private var terms: [Term] = []
 
     /// The time until which a client may rely on a lease that each peer has reported to it.
-    private var toldUntil: [TrueTime] = []
+    private var advertisedEnds: [TrueTime] = []
 
     /// The leaders, with their terms, whose clock has stood still while they were leading.
     private var stoppedClocks: Set<Leadership> = []
@@ -44,7 +44,7 @@ struct LeaseChecker: Sendable {
         services.append(0)
         lastWithout.append(.zero)
         terms.append(.zero)
-        toldUntil.append(.zero)
+        advertisedEnds.append(.zero)
     }
 
     /// Records that a peer now leads this service, and forgets any lease that the peer had in
@@ -128,8 +128,8 @@ struct LeaseChecker: Sendable {
     }
 
     /// Records that a peer has reported a lease of this length to a client.
-    mutating func noteTold(_ lease: Duration, of index: Int, at now: TrueTime) {
-        toldUntil[index] = max(toldUntil[index], now + longest(lease))
+    mutating func recordAdvertisedLease(_ lease: Duration, of index: Int, at now: TrueTime) {
+        advertisedEnds[index] = max(advertisedEnds[index], now + longest(lease))
     }
 
     /// Ends a dead leader's lease early, because its guard process has announced in the last will
@@ -139,6 +139,6 @@ struct LeaseChecker: Sendable {
     /// may rely on it.
     mutating func noteWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
-        noteEnd(of: index, at: max(now, toldUntil[index]))
+        noteEnd(of: index, at: max(now, advertisedEnds[index]))
     }
 }

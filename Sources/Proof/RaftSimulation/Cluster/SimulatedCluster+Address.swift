@@ -23,7 +23,7 @@ extension SimulatedCluster {
         let lifetime = Int64(GuardPlan.addressLifetime) * 1_000_000
         let lateness = generators.processes.number(in: 0...1_000_000)
         keepAddress(at: index, for: lifetime + lateness)
-        if isNew { record(.told(.command, "adds the floating address"), at: index) }
+        if isNew { record(.custom(.command, "adds the floating address"), at: index) }
         report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)
         return .addressHeld(isNew: isNew)
     }
@@ -43,7 +43,7 @@ extension SimulatedCluster {
     mutating func claimAddress(at index: Int) {
         guard peers[index].address != nil, neighbourCache != index else { return }
         neighbourCache = index
-        record(.told(.command, "draws the clients of the floating address"), at: index)
+        record(.custom(.command, "draws the clients of the floating address"), at: index)
     }
 
     /// Removes the floating address and takes its network down until `end`, as a network manager
@@ -57,7 +57,7 @@ extension SimulatedCluster {
 
     mutating func removeAddress(at index: Int) {
         guard peers[index].address.take() != nil else { return }
-        record(.told(.command, "no longer has the floating address"), at: index)
+        record(.custom(.command, "no longer has the floating address"), at: index)
         report(checker.commands.noteRelease(of: index, at: clock(index)), by: index)
     }
 }

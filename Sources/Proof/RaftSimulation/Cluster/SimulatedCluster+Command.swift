@@ -20,7 +20,8 @@ extension SimulatedCluster {
         children += 1
         statistics[.commands] += 1
         record(
-            term == .zero ? .told(.command, "'s standby starts") : .commandStarted(term), at: index)
+            term == .zero ? .custom(.command, "'s standby starts") : .commandStarted(term),
+            at: index)
         report(
             checker.noteCommandStart(of: index, peers[index], in: term, at: clock(index)), by: index
         )
@@ -101,7 +102,7 @@ extension SimulatedCluster {
     /// The command usually ends within a millisecond, but a fault can make it take much longer.
     mutating func killCommand(of index: Int) {
         killShell(of: index)
-        guard let command = peers[index].command else { return tellIfAllGone(index) }
+        guard let command = peers[index].command else { return notifyGuardIfDescendantsGone(index) }
         if !command.isMainGone { peers[index].command?.end = .signal(9) }
         if command.cannotBeKilled { noteCommandEnd(of: index) }
         planCommandEnd(of: index, after: command.death, isKilled: true)
@@ -141,7 +142,7 @@ extension SimulatedCluster {
 
     private mutating func finishCommand(of index: Int) {
         removeCommand(of: index)
-        tellIfAllGone(index)
+        notifyGuardIfDescendantsGone(index)
     }
 
     /// Removes a command whose processes have all ended.

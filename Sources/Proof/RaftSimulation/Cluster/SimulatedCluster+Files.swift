@@ -28,7 +28,7 @@ extension SimulatedCluster {
     mutating func mount(_ disk: SimulatedDisk, at index: Int) {
         peers[index].disk = disk
         checker.noteOtherDisk(of: index, peers[index].id, upTo: highestTerm)
-        record(.told(.wiped, "gets an earlier disk back"), at: index)
+        record(.custom(.wiped, "gets an earlier disk back"), at: index)
     }
 
     /// Corrupts the log on a machine whose daemon is down, regardless of the state of the other
@@ -36,7 +36,7 @@ extension SimulatedCluster {
     mutating func damageLog(of index: Int) {
         peers[index].disk.isLogDamaged = true
         checker.noteLostLog(of: peers[index].id, upTo: highestTerm)
-        record(.told(.wiped, "has a flipped bit in its log"), at: index)
+        record(.custom(.wiped, "has a flipped bit in its log"), at: index)
     }
 
     /// Makes a peer reload its cluster file and key file, either of which may randomly turn out to

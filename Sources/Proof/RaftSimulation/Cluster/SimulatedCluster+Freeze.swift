@@ -26,7 +26,7 @@ extension SimulatedCluster {
         _ = stopGuard(of: index, for: Self.indefinitely)
         peers[index].clock.stop(at: now)
         checker.leases.noteStoppedClock(of: index, in: peers[index].node.durable.term)
-        record(.told(.trial, "is paused, and its clock stands still"), at: index)
+        record(.custom(.trial, "is paused, and its clock stands still"), at: index)
         return FrozenMachine(index: index, addressLifetime: lifetime)
     }
 
@@ -35,7 +35,7 @@ extension SimulatedCluster {
     mutating func thaw(_ machine: FrozenMachine, jitter: Int64) {
         let index = machine.index
         peers[index].clock.resume(at: now)
-        record(.told(.trial, "wakes, and its clock goes on"), at: index)
+        record(.custom(.trial, "wakes, and its clock goes on"), at: index)
         if let lifetime = machine.addressLifetime { keepAddress(at: index, for: lifetime) }
         plan(after: generators.faults.number(in: 0...jitter)) { $0.resume(index) }
         guard let incarnation = peers[index].guardian?.incarnation else { return }

@@ -156,7 +156,7 @@ extension SimulatedCluster {
             peers[index].guardian?.isStopped == false
         else { return false }
         peers[index].guardian?.isStopped = true
-        record(.told(.guardFault, "'s guard is stopped"), at: index)
+        record(.custom(.guardFault, "'s guard is stopped"), at: index)
         checker.health[index].excuse()
         excuseCommand(of: index)
         plan(after: duration) { $0.resumeGuard(index, incarnation) }

@@ -44,7 +44,7 @@ extension SimulatedCluster {
                 case .start where isFaulty && generators.processes.oneIn(16):
                     inputs.append(.cannotStart("no process left"))
                 case .start(let term): startGuard(of: index, cleaningUpAfter: term)
-                case .tell(let order): write(.order(order), toGuardOf: index)
+                case .sendOrder(let order): write(.order(order), toGuardOf: index)
                 case .killCommand: tryToKillCommand(of: index)
                 case .killGuard: endGuard(of: index)
                 case .clear: if peers[index].command == nil { inputs.append(.cleared) }
@@ -58,13 +58,13 @@ extension SimulatedCluster {
             }
         }
         if let deadline = peers[index].supervisor.deadline { plan(wakeOf: index, at: deadline) }
-        tell(updates, to: index)
+        forwardGuardUpdates(updates, to: index)
     }
 
     /// Passes updates about the guard process to the server, unless the daemon is exiting.
     ///
     /// An exiting daemon ends here as soon as it no longer has to wait for its guard.
-    private mutating func tell(_ updates: [ServiceInput], to index: Int) {
+    private mutating func forwardGuardUpdates(_ updates: [ServiceInput], to index: Int) {
         for input in updates where peers[index].isRunning {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
             take(input, at: index)

@@ -33,7 +33,7 @@ extension SimulatedCluster {
         append(NodeID(UInt64(id)), with: file)
         peers[index].process = .down(isHostUp: false)
         peers[index].hasStarted = false
-        record(.told(.members, "is a new machine at \(network.addresses[index])"), at: index)
+        record(.custom(.members, "is a new machine at \(network.addresses[index])"), at: index)
         return index
     }
 
@@ -63,7 +63,9 @@ extension SimulatedCluster {
 
     /// Replaces a machine's cluster file, and makes its daemon reload the file if the daemon is up.
     mutating func install(_ file: SimulatedFile, at index: Int) {
-        if file != peers[index].file { record(.told(.members, "gets the file \(file)"), at: index) }
+        if file != peers[index].file {
+            record(.custom(.members, "gets the file \(file)"), at: index)
+        }
         peers[index].file = file
         guard peers[index].isUp else { return }
         let reloaded = ClusterFile(

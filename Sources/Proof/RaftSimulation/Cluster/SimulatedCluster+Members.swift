@@ -42,7 +42,7 @@ extension SimulatedCluster {
             if cluster.settings.changesMachines, cluster.peers[index].disk.state.isEmpty {
                 cluster.openings.append(.firstRecord(of: index))
             }
-            cluster.record(.told(.members, "saves the members: \(record.summary)"), at: index)
+            cluster.record(.custom(.members, "saves the members: \(record.summary)"), at: index)
             cluster.take(.recordSaved(failure: nil), at: index)
         }
     }

@@ -49,7 +49,7 @@ extension SimulatedCluster {
     private mutating func noteReply(_ bytes: [UInt8], from index: Int) {
         lastReply = bytes
         guard let lease = Wire.lease(in: bytes) else { return }
-        checker.leases.noteTold(lease, of: index, at: now)
+        checker.leases.recordAdvertisedLease(lease, of: index, at: now)
     }
 
     /// Wraps a datagram in an `InFlightPacket` and sends it from one machine to another.

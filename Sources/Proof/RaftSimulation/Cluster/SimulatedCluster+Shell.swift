@@ -114,11 +114,11 @@ extension SimulatedCluster {
         peers[index].guardian?.shell = nil
         if shell.task == .cleanup, shell.end == .status(0) { checker.commands.dirty.remove(index) }
         write(.taskEnded(shell.task, shell.end), toGuardOf: index)
-        tellIfAllGone(index)
+        notifyGuardIfDescendantsGone(index)
     }
 
     /// Notifies a machine's guard process if all its descendant processes have ended.
-    mutating func tellIfAllGone(_ index: Int) {
+    mutating func notifyGuardIfDescendantsGone(_ index: Int) {
         if !hasDescendants(index) { write(.descendantsGone, toGuardOf: index) }
     }
 

@@ -158,7 +158,7 @@ extension SimulatedCluster {
         for line in log where line.level <= .info {
             peers[index].log.append(line)
             guard line.level <= .warning else { continue }
-            record(.told(.members, "logs: \(line.message)"), at: index)
+            record(.custom(.members, "logs: \(line.message)"), at: index)
         }
     }
 

@@ -55,7 +55,8 @@ extension SimulatedCluster {
                     ? current.unit.connections.ofGuard == connection.ofGuard
                     : current.unit.connections.ofPeer == connection.ofPeer
                 guard isSameProcess, isSameConnection else { return }
-                cluster.tell(cluster.answer(request, at: index), at: index, toGuard: byGuard)
+                cluster.sendUnitEvent(
+                    cluster.answer(request, at: index), at: index, toGuard: byGuard)
             }
         case .inspect: break
         case .finish where byGuard: peers[index].unit.connections.ofGuard += 1
@@ -68,7 +69,7 @@ extension SimulatedCluster {
         generators.processes.longTailed(from: 100, doublings: isFaulty ? 9 : 3)
     }
 
-    private mutating func tell(_ event: UnitEvent, at index: Int, toGuard: Bool) {
+    private mutating func sendUnitEvent(_ event: UnitEvent, at index: Int, toGuard: Bool) {
         if toGuard { write(.unit(event), toGuardOf: index) } else { say(.unit(event), to: index) }
     }
 
@@ -106,7 +107,7 @@ extension SimulatedCluster {
     {
         peers[index].unit.state = state
         peers[index].unit.job += 1
-        for toGuard in [true, false] { tell(.changed, at: index, toGuard: toGuard) }
+        for toGuard in [true, false] { sendUnitEvent(.changed, at: index, toGuard: toGuard) }
         guard let step else { return }
         let job = peers[index].unit.job
         plan(after: systemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }

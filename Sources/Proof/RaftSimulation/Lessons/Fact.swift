@@ -134,13 +134,13 @@ struct Fact: Sendable {
         let saving = "saves the members: "
         return Fact(words: "peer \(peer) \(saving)\(ids)") { scene in
             let last = scene.last(of: peer) { event in
-                if case .world(.told(.members, let words)) = event.cause {
+                if case .world(.custom(.members, let words)) = event.cause {
                     words.hasPrefix(saving)
                 } else {
                     false
                 }
             }
-            return last?.cause == .world(.told(.members, saving + ids)) ? last?.time : nil
+            return last?.cause == .world(.custom(.members, saving + ids)) ? last?.time : nil
         }
     }
 

@@ -13,9 +13,9 @@ extension Lesson {
         }
         // The whole lesson takes place in one term, so the picture does not show terms.
         lesson.untaught = [.terms]
-        lesson.tellChange()
-        lesson.tellCatchingUp()
-        lesson.tellMinority()
+        lesson.narrateFirstWrite()
+        lesson.narrateCatchingUp()
+        lesson.narrateIsolatedLeader()
         return lesson
     }
 
@@ -44,7 +44,7 @@ extension Lesson {
         return cluster
     }
 
-    private mutating func tellChange() {
+    private mutating func narrateFirstWrite() {
         say(
             .after(.milliseconds(19)),
             "Peer 1 leads, and each peer has a copy of the data: its store.",
@@ -91,7 +91,7 @@ extension Lesson {
             notes: [2: "applies x=1", 3: "applies x=1"])
     }
 
-    private mutating func tellCatchingUp() {
+    private mutating func narrateCatchingUp() {
         say(
             .world(.proposal, to: 1), "Peer 3 is cut off, so it misses the next change, y=2.",
             [.isCutOff(3), .log(of: 1, [1, 1], committed: 1), .log(of: 3, [1], committed: 1)],
@@ -114,7 +114,7 @@ extension Lesson {
             """, notes: [3: "applies y=2"])
     }
 
-    private mutating func tellMinority() {
+    private mutating func narrateIsolatedLeader() {
         say(
             .world(.proposal, to: 1),
             "Now the leader itself is cut off, and its next entry, x=3, reaches no follower.",

@@ -10,13 +10,13 @@ extension Lesson {
             $0 = $0.plain(from: TwoElections.start, hasTimers: true)
         }
         lesson.untaught = [.roles, .timers, .terms]
-        lesson.tellFollowers()
-        lesson.tellElection()
-        lesson.tellFailure(successor: run.successor)
+        lesson.narrateFollowers()
+        lesson.narrateElection()
+        lesson.narrateLeaderFailure(successor: run.successor)
         return lesson
     }
 
-    private mutating func tellFollowers() {
+    private mutating func narrateFollowers() {
         let followers = (1...3).map { Fact.is($0, .follower, in: 0) }
         say(
             .after(.milliseconds(8)),
@@ -52,7 +52,7 @@ extension Lesson {
             """, notes: [2: "timeout"])
     }
 
-    private mutating func tellElection() {
+    private mutating func narrateElection() {
         say(
             .says(2, .electionStarted), "Peer 2 becomes a candidate: it wants to be the leader.",
             [.is(2, .candidate, in: 1)], view: .close, notes: [2: "candidate"])
@@ -104,7 +104,7 @@ extension Lesson {
             """)
     }
 
-    private mutating func tellFailure(successor: Int) {
+    private mutating func narrateLeaderFailure(successor: Int) {
         say(
             .world(.lostPower, to: 2), "The leader loses its power, so its heartbeats stop.",
             [.done(.lostPower, to: 2)], notes: [1: .timer, 3: .timer])

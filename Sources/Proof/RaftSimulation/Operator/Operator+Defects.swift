@@ -39,7 +39,7 @@ extension Operator {
         let defect = generator.pick(
             hasCheck ? [.failsCheck, .hangsCheck] : exits + [.lacksProgram])
         cluster.peers[index].defect = defect
-        cluster.record(.told(.trial, "has the defect \(defect)"), at: index)
+        cluster.record(.custom(.trial, "has the defect \(defect)"), at: index)
         if !hasCheck { cluster.planCommandEnd(of: index, after: 1_000) }
     }
 

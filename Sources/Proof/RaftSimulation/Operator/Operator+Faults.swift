@@ -118,7 +118,7 @@ extension Operator {
         var isForged = false
         for victim in generator.oneIn(4) ? Array(peers.indices) : [victim]
         where peers[victim].isRunning && victim != other {
-            cluster.record(.told(.forgedRefusal, text), at: victim)
+            cluster.record(.custom(.forgedRefusal, text), at: victim)
             cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
             isForged = true
         }

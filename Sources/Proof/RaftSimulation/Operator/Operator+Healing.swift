@@ -76,7 +76,7 @@ extension Operator {
         guard isSound, settings.isTimingFit else { return }
         cluster.network.joinSevered()
         cluster.network.heal()
-        cluster.record(.told(.healing, "is healed"))
+        cluster.record(.custom(.healing, "is healed"))
         for index in peers.indices { heal(index) }
         endWaitForUnsavedEntry()
         _ = awaitLeader(among: Array(peers.indices)) { cluster in
@@ -148,7 +148,7 @@ extension Operator {
         let core = cluster.network.core
         if settings.severedShare > 0, core.allSatisfy(voters.contains) {
             let text = "is healed, but for links that are severed; \(list(core)) hear each other"
-            cluster.record(.told(.healing, text))
+            cluster.record(.custom(.healing, text))
             return (core, .severed)
         }
         cluster.network.joinSevered()
@@ -157,7 +157,7 @@ extension Operator {
         let rest =
             healed.count < peers.count
             ? " for \(list(healed)); the others \(condition.rawValue)" : ""
-        cluster.record(.told(.healing, "is healed" + rest))
+        cluster.record(.custom(.healing, "is healed" + rest))
         return (healed, condition)
     }
 

@@ -69,7 +69,7 @@ extension Operator {
             cluster.run(within: 2_000_000) { $0.peers[holder].guardian?.shell != nil }
         }
         let text = "\(hiccup.rawValue) for \(duration / 1_000) ms"
-        cluster.record(.told(.trial, "goes through \(text)"))
+        cluster.record(.custom(.trial, "goes through \(text)"))
         if duration > 0 { cause(hiccup, at: holder, for: duration) }
         cluster.run(for: .microseconds(duration + generator.number(in: 2_000_000...3_000_000)))
         guard isSound else { return }
@@ -139,7 +139,7 @@ extension Operator {
         let exitDelay = generator.number(in: 0...500_000)
         cluster.peers[old].command?.death = exitDelay
         cluster.peers[old].command?.terminationDelay = exitDelay
-        cluster.record(.told(.trial, "goes through the trial \(trial)"))
+        cluster.record(.custom(.trial, "goes through the trial \(trial)"))
         if generator.oneIn(2) { cluster.ask(.lease, at: old) }
         begin(trial, old)
         let lease = trial == .silence ? settings.timing.electionTimeout.lowerBound.microseconds : 0

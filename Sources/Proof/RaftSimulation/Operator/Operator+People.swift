@@ -56,7 +56,7 @@ extension Operator {
     /// Sends a daemon a signal to shut down, and in half of the cases sends a second signal a
     /// moment later.
     mutating func askToStop(_ victim: Int) {
-        cluster.record(.told(.stopRequest, "is asked to stop"), at: victim)
+        cluster.record(.custom(.stopRequest, "is asked to stop"), at: victim)
         let grace = settings.command?.plan.grace ?? .zero
         let stallCount = peers[victim].hindrances
         cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, stallCount)
@@ -75,7 +75,7 @@ extension Operator {
     /// exit may take longer.
     private mutating func signalAgain(_ index: Int, _ stallCount: Int) {
         guard peers[index].isRunning else { return }
-        cluster.record(.told(.stopRequest, "is asked to stop once more"), at: index)
+        cluster.record(.custom(.stopRequest, "is asked to stop once more"), at: index)
         let duration = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
         cluster.expectExit(of: index, after: duration, stallCount)
         cluster.take(.signal(.terminate), at: index)
@@ -84,7 +84,7 @@ extension Operator {
     /// Kills a machine's guard process, and in half of the cases kills its daemon at the same
     /// instant.
     mutating func strikeGuard(_ victim: Int) {
-        cluster.record(.told(.guardFault, "'s guard is killed"), at: victim)
+        cluster.record(.custom(.guardFault, "'s guard is killed"), at: victim)
         guard peers[victim].isUp, peers[victim].process != .leaving, generator.oneIn(2) else {
             return cluster.killGuard(of: victim)
         }
@@ -98,7 +98,7 @@ extension Operator {
     mutating func move(_ victim: Int) {
         let gone = peers.indices.first { $0 != victim && cluster.isHostGone($0) }
         cluster.network.addresses.move(victim, inPlaceOf: gone)
-        cluster.record(.told(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
+        cluster.record(.custom(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
     }
 
     /// Delivers a datagram that the peer must reject, such as a Raft message from a host outside
@@ -190,7 +190,7 @@ extension Operator {
     mutating func replaceFile(of index: Int, by file: SimulatedFile) {
         cluster.crash(index, .process)
         cluster.peers[index].file = file
-        cluster.record(.told(.configuration, "comes back with the file \(file)"), at: index)
+        cluster.record(.custom(.configuration, "comes back with the file \(file)"), at: index)
         cluster.planRestart(of: index)
     }
 

@@ -162,7 +162,7 @@ extension Operator {
         leadInPeace()
         if trial == .higherTerm { forgetSlowRoundTrips() }
         guard isSound, let leader = cluster.leader, !mayGiveWay(leader) else { return }
-        cluster.record(.told(.trial, "goes through the trial \(trial)"))
+        cluster.record(.custom(.trial, "goes through the trial \(trial)"))
         let result = run(trial)
         let limit = settings.limit(of: trial)
         let leaderlessTime = result.leaderlessTime ?? .max

@@ -71,7 +71,7 @@ extension Operator {
                 cluster.network[sender, receiver].cutUntil = .never
             }
         }
-        cluster.record(.told(.healing, "keeps its cuts for good, and gets no more faults"))
+        cluster.record(.custom(.healing, "keeps its cuts for good, and gets no more faults"))
         cluster.run(for: .microseconds(bound))
     }
 
@@ -79,7 +79,7 @@ extension Operator {
         let victim = randomVictim()
         let fault = generator.pick(StandingFault.allCases)
         let other = (victim + 1 + generator.below(max(1, peers.count - 1))) % peers.count
-        cluster.record(.told(.trial, fault.rawValue), at: victim)
+        cluster.record(.custom(.trial, fault.rawValue), at: victim)
         switch fault {
         case .cut, .oneWayCut:
             cluster.network[other, victim].cutUntil = .never

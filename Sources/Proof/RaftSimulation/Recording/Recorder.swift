@@ -109,7 +109,7 @@ struct Recorder: Sendable {
     mutating func note(store: String, of peer: Int, at now: TrueTime) {
         guard states[peer]?.store != store else { return }
         states[peer]?.store = store
-        let event = WorldEvent.told(.applied, "applies what is committed: its store has \(store)")
+        let event = WorldEvent.custom(.applied, "applies what is committed: its store has \(store)")
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: states[peer]))
     }
 

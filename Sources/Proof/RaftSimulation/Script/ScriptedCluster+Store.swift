@@ -15,7 +15,7 @@ extension ScriptedCluster {
         let arguments = #""args":{"term":\#(token),"key":"\#(key)","value":"\#(value)"}"#
         if peer != leader {
             let text = "'s service sends a write with token \(token)"
-            cluster.record(.told(.write, text), at: index(peer))
+            cluster.record(.custom(.write, text), at: index(peer))
         }
         let call = send(arguments, from: peer, to: leader)
         cluster.trace.recorder?.noteReading(of: call)
@@ -24,9 +24,9 @@ extension ScriptedCluster {
         guard let outcome = replay(at: leader).outcome else { return }
         let event: WorldEvent =
             if let problem = outcome.problem {
-                .told(.fenced, "'s store refuses the write: \(problem.message)")
+                .custom(.fenced, "'s store refuses the write: \(problem.message)")
             } else {
-                .told(.written, "'s store has the write of the service")
+                .custom(.written, "'s store has the write of the service")
             }
         cluster.record(event, at: index(leader))
         let object = outcome.problem.map { String(decoding: $0.object, as: UTF8.self) } ?? "{}"

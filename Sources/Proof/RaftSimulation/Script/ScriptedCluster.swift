@@ -25,7 +25,7 @@ struct ScriptedCluster: Sendable {
     var cluster: SimulatedCluster
 
     /// The number of trace lines that the script has already read or skipped.
-    private var told = 0
+    private var readLineCount = 0
 
     /// Creates a cluster with one peer for each of these election timeouts, which are in
     /// milliseconds.
@@ -40,7 +40,7 @@ struct ScriptedCluster: Sendable {
         }
         guard !isNew else { return }
         run(for: .milliseconds(50))
-        told = cluster.trace.lines.count
+        readLineCount = cluster.trace.lines.count
     }
 
     /// Creates a new cluster whose settings `configure` can adjust.
@@ -62,14 +62,14 @@ struct ScriptedCluster: Sendable {
     /// The trace since the script last read it, with one event per line and times in whole
     /// milliseconds.
     var story: String {
-        mutating get { tell(withDetails: false) }
+        mutating get { readTrace(withDetails: false) }
     }
 
     /// Returns the trace since the script last read it, optionally including the debug-level
     /// events.
-    mutating func tell(withDetails: Bool) -> String {
-        let new = cluster.trace.lines.dropFirst(told)
-        told = cluster.trace.lines.count
+    mutating func readTrace(withDetails: Bool) -> String {
+        let new = cluster.trace.lines.dropFirst(readLineCount)
+        readLineCount = cluster.trace.lines.count
         return new.filter { withDetails || !$0.isDetail }
             .map { "\($0.time.microseconds / 1_000) \($0.subject) \($0.occurrence)" }
             .joined(separator: "\n")

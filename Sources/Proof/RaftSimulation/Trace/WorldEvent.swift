@@ -16,7 +16,7 @@ enum WorldEvent: Hashable, Sendable {
     case commandStarted(Term)
     case commandEnded
     /// Any other event, with its kind for a recording and its text for the trace.
-    case told(Recording.Cause.Kind, String)
+    case custom(Recording.Cause.Kind, String)
 
     /// The event's kind in a recording, and its text in a trace.
     var account: (kind: Recording.Cause.Kind, words: String) {
@@ -36,7 +36,7 @@ enum WorldEvent: Hashable, Sendable {
         case .willSent(let peer): (.willSent, "'s guard orders peer \(peer) to take over")
         case .commandStarted(let term): (.command, "'s command starts in term \(term)")
         case .commandEnded: (.command, "'s command has ended")
-        case .told(let kind, let words): (kind, words)
+        case .custom(let kind, let words): (kind, words)
         }
     }
 }

@@ -151,7 +151,7 @@ struct GuardDoor: ~Copyable {
                 case .start(let lostTerm):
                     options.lostTerm = lostTerm
                     unhandled += tryToStart()
-                case .tell(let order): unhandled += write(order)
+                case .sendOrder(let order): unhandled += write(order)
                 case .killCommand: killCommand()
                 case .killGuard: killGuard()
                 case .clear: unhandled += leftovers(sparing: spared).clear()

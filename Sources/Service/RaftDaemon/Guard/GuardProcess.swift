@@ -221,7 +221,7 @@ package final class GuardProcess {
         case .announceAddress: resources.addresses?.announce()
         case .releaseAddress: resources.addresses?.release()
         case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []
-        case .report(let report): tell(tasks.explain(report, beside: resources.units))
+        case .report(let report): sendReport(tasks.explain(report, beside: resources.units))
         case .send(let bytes, let address): send(bytes, to: address)
         case .closeSocket: socket = nil
         case .exit: break
@@ -233,7 +233,7 @@ package final class GuardProcess {
     ///
     /// If the channel is full, the report is dropped, and `raftd` acts when its own deadline
     /// passes.
-    private func tell(_ report: GuardReport) { _ = try? channel.write(report.bytes[...]) }
+    private func sendReport(_ report: GuardReport) { _ = try? channel.write(report.bytes[...]) }
 
     private func send(_ bytes: [UInt8], to address: [UInt8]) {
         guard let address = SocketAddress(text: String(decoding: address, as: UTF8.self)) else {

@@ -102,7 +102,7 @@ struct WillWriter: Hashable, Sendable {
         let roundTrip = recipients.compactMap { node.roundTrip(to: $0) }.max() ?? Self.latest
         return Subject(
             term: node.durable.term, successors: recipients,
-            freeFrom: max(leaseFreeFrom, peer.toldUntil),
+            freeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
             roundTrip: longestRoundTrip(after: roundTrip, in: node.durable.term),
             addresses: recipients.map { peer.endpoint(of: $0, at: now) },
             signatures: recipients.map { peer.signingBasis(with: $0) })
