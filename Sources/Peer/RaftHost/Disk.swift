@@ -45,12 +45,12 @@ struct Disk {
 
     fileprivate struct Report: Sendable {
         let answer: Answer?
-        let news: [DiskNews]
+        let events: [DiskEvent]
         let isInspection: Bool
     }
 
     private let worker: Worker<Job, Report>
-    private var news: [DiskNews] = []
+    private var pendingEvents: [DiskEvent] = []
 
     private enum Inspection: Equatable { case due(Instant), underWay(since: Instant), late }
 
@@ -95,9 +95,9 @@ struct Disk {
     mutating func nextAnswer() throws(HostFailure) -> Answer? {
         let worker = worker
         while let report = try HostFailure.calling(worker.answer) {
-            news += report.news
+            pendingEvents += report.events
             if report.isInspection {
-                if inspection == .late { news.append(.inspection(isLate: false)) }
+                if inspection == .late { pendingEvents.append(.inspection(isLate: false)) }
                 inspection = .due(.now + Self.inspectionPause)
             }
             if let answer = report.answer { return answer }
@@ -115,10 +115,10 @@ struct Disk {
             inspection = .underWay(since: now)
         } else if case .underWay(let since) = inspection, now - since >= Timing.longestTimeout {
             inspection = .late
-            news.append(.inspection(isLate: true))
+            pendingEvents.append(.inspection(isLate: true))
         }
-        defer { news = [] }
-        return news.map { .disk($0) }
+        defer { pendingEvents = [] }
+        return pendingEvents.map { .disk($0) }
     }
 }
 
@@ -156,13 +156,13 @@ private final class StorageKeeper: @unchecked Sendable {
             let answer = save(change)
             // Space runs out only if the log grows or another program writes. Inspections catch the
             // latter.
-            let events = takeNews(measuringRoom: room != nil || storage.logCapacity != size)
-            return Disk.Report(answer: answer, news: events, isInspection: false)
+            let events = collectEvents(measuringSpace: room != nil || storage.logCapacity != size)
+            return Disk.Report(answer: answer, events: events, isInspection: false)
         case .remember(let memory):
-            return Disk.Report(answer: save(memory), news: [], isInspection: false)
+            return Disk.Report(answer: save(memory), events: [], isInspection: false)
         case .record(let record, let setsLogAside):
             let answer = save(record: record, settingLogAside: setsLogAside)
-            return Disk.Report(answer: answer, news: [], isInspection: false)
+            return Disk.Report(answer: answer, events: [], isInspection: false)
         case .inspect:
             if waiting == nil { storage.inspect() }
             if .now >= lastWrite + Self.probePause {
@@ -170,7 +170,7 @@ private final class StorageKeeper: @unchecked Sendable {
                 lastWrite = .now
             }
             let answer = waiting.take().flatMap { save($0) }
-            return Disk.Report(answer: answer, news: takeNews(), isInspection: true)
+            return Disk.Report(answer: answer, events: collectEvents(), isInspection: true)
         }
     }
 
@@ -202,15 +202,15 @@ private final class StorageKeeper: @unchecked Sendable {
     }
 
     /// Returns the changes in the disk's health that have not been reported to the server yet.
-    private func takeNews(measuringRoom: Bool = true) -> [DiskNews] {
-        var events: [DiskNews] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
+    private func collectEvents(measuringSpace: Bool = true) -> [DiskEvent] {
+        var events: [DiskEvent] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
         storage.rewritten = []
         if storage.obstacle != obstacle {
             obstacle = storage.obstacle
             events.append(
                 obstacle.map { .unwritable($0.problem, isReadOnly: $0.isReadOnly) } ?? .writable)
         }
-        guard measuringRoom || storage.isFull else { return events }
+        guard measuringSpace || storage.isFull else { return events }
         let currentSpace = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }
         if currentSpace != room { events.append(.room(currentSpace)) }
         room = currentSpace

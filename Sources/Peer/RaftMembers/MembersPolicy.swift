@@ -249,7 +249,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Returns a decision to log that `"bootstrap": false` is making this peer wait, unless that
     /// has already been logged.
-    mutating func reportRestraint(_ event: News) -> [Decision] {
+    mutating func reportRestraint(_ event: MembershipEvent) -> [Decision] {
         defer { hasReportedRestraint = true }
         return hasReportedRestraint ? [] : [.report(event)]
     }

@@ -33,7 +33,7 @@ extension MembersPolicy {
     package mutating func sight(
         _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
         _ node: RaftNode, _ now: Instant
-    ) -> News? {
+    ) -> MembershipEvent? {
         let known = sightings.sighting(of: id, at: source, now)
         var state = known?.note ?? Rumour()
         state.standing = header
@@ -135,7 +135,7 @@ extension MembersPolicy {
     /// running.
     package mutating func noteForeign(
         _ theirs: MembershipRecord, of peer: NodeID, _ node: RaftNode, _ now: Instant
-    ) -> News? {
+    ) -> MembershipEvent? {
         // A cluster that counts this peer as a voter takes priority over a cluster that this peer
         // bootstrapped separately.
         let mustYield =

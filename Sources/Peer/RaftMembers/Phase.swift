@@ -86,11 +86,11 @@ package enum Decision: Hashable, Sendable {
     /// the record to its members.
     case recover(MembershipRecord)
     /// The server should log this event.
-    case report(News)
+    case report(MembershipEvent)
 }
 
 /// An event concerning the cluster's members that is logged for the operator.
-package enum News: Hashable, Sendable {
+package enum MembershipEvent: Hashable, Sendable {
     /// A change of the members has been blocked for a while, for the given reason.
     case wait(String)
     /// The peer is waiting to join a cluster, because `"bootstrap": false` forbids creating one.

@@ -34,7 +34,7 @@ struct Lab: ~Copyable {
     /// yet.
     ///
     /// They are reported only after the event loop has finished its writes to the disk.
-    private var news: [ServerActions] = []
+    private var unreportedActions: [ServerActions] = []
 
     init(_ options: Options) throws {
         peers = options.peers
@@ -175,11 +175,11 @@ struct Lab: ~Copyable {
     /// snapshots and applied commands.
     private mutating func turn() throws {
         while let effect = loop.next(at: .now, using: &generator) { try carryOut(effect) }
-        for actions in news {
+        for actions in unreportedActions {
             if let snapshot = actions.installed { reportInstalled(snapshot) }
             for applied in actions.applied { reportApplied(applied) }
         }
-        news = []
+        unreportedActions = []
     }
 
     private mutating func carryOut(_ effect: EventLoop<EmbeddedServer<Service>>.Effect) throws {
@@ -188,7 +188,7 @@ struct Lab: ~Copyable {
         case .perform(let actions):
             send(actions.peer.datagrams)
             for job in actions.peer.snapshotJobs { loop.add(job.run()) }
-            news.append(actions.peer)
+            unreportedActions.append(actions.peer)
         case .save(let change):
             let start = Instant.now
             try storage.save(change)

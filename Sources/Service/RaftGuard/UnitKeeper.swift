@@ -34,7 +34,7 @@ package struct UnitKeeper: Hashable, Sendable {
     }
 
     /// A change in the state of the units to which the controller's caller has to react.
-    package enum News: Hashable, Sendable {
+    package enum StateChange: Hashable, Sendable {
         /// All units are active, and the first unit has this main process.
         case active(process: UInt32)
         /// The units were all active, but at least one of them no longer is, for example because
@@ -237,7 +237,7 @@ package struct UnitKeeper: Hashable, Sendable {
 // The handling of replies from systemd and of the results of kills.
 extension UnitKeeper {
     /// Handles an event, and returns the resulting change in the state of the units, if any.
-    package mutating func note(_ event: UnitEvent, at now: Instant) -> News? {
+    package mutating func note(_ event: UnitEvent, at now: Instant) -> StateChange? {
         switch event {
         case .changed: look(at: now)
         case .disconnected where isIdle: break
@@ -290,7 +290,7 @@ extension UnitKeeper {
     /// if any.
     private mutating func watch(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
-    ) -> News? {
+    ) -> StateChange? {
         if case .starting = phase {
             phase = .running
             restarts = units.map { _ in RestartCount() }
@@ -350,7 +350,7 @@ extension UnitKeeper {
         return end
     }
 
-    private mutating func fail(_ end: CommandEnd) -> News {
+    private mutating func fail(_ end: CommandEnd) -> StateChange {
         phase = .failed
         resets = false
         return .ended(end)

@@ -38,7 +38,7 @@ extension StoreService {
     }
 
     /// Returns the inputs that tell `ServiceServer` about new or withdrawn requests to lead.
-    mutating func takeQuestionNews() -> [ServiceInput] {
+    mutating func takeLeadInputs() -> [ServiceInput] {
         guard hasQuestionChanged else { return hasNewQuestion ? [.peer(.tick)] : [] }
         isAsking.toggle()
         return [.asksToLead(isAsking, run: run)]

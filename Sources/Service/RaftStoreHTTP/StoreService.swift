@@ -95,14 +95,14 @@ package struct StoreService: Sendable {
     /// The time at which the handler needs to run again even if no data arrives, or `nil` if it has
     /// nothing scheduled.
     package var deadline: Instant? {
-        if hasNews { return .zero }
+        if hasWorkDue { return .zero }
         return requests.values.reduce(server.deadline) { first, request in
             request.until.map { min(first ?? $0, $0) } ?? first
         }
     }
 
     /// Whether `takeRequests` has work to do, such as a new request or a change to propose again.
-    private var hasNews: Bool {
+    private var hasWorkDue: Bool {
         if hasQuestionChanged { return true }
         if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
         return server.waitingNumbers.contains { requests[$0]?.isRetry ?? true }
@@ -166,7 +166,7 @@ package struct StoreService: Sendable {
         if hasReads {
             inputs.append(term == nil ? .readStale(ticket: readTicket) : .read(ticket: readTicket))
         }
-        return inputs + takeQuestionNews()
+        return inputs + takeLeadInputs()
     }
 
     /// Returns the transaction for a write, restricted to this handler's term.

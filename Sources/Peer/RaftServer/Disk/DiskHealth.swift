@@ -4,7 +4,7 @@ internal import RaftWire
 
 /// A change in the state of the data directory, which the host process reports to the server.
 @usableFromInline
-package enum DiskNews: Hashable, Sendable {
+package enum DiskEvent: Hashable, Sendable {
     /// The disk is running low on space.
     ///
     /// `nil` means that it has enough space again.
@@ -75,7 +75,7 @@ struct DiskHealth: Hashable, Sendable {
         return reason.contains(text: "open files") ? .outOfDescriptors(reason) : .diskFull(reason)
     }
 
-    mutating func note(_ event: DiskNews, at now: Instant) -> LogLine? {
+    mutating func note(_ event: DiskEvent, at now: Instant) -> LogLine? {
         switch event {
         case .room: return nil
         case .inspection(let isLate):
@@ -110,7 +110,7 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
-    mutating func take(_ event: DiskNews, _ turn: inout Turn) {
+    mutating func take(_ event: DiskEvent, _ turn: inout Turn) {
         if case .room(let room) = event { snapshots.room = room }
         turn.note(disk.note(event, at: turn.now))
         reportStorage(&turn)

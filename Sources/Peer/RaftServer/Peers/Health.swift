@@ -33,7 +33,7 @@ struct ClusterHealth: Hashable, Sendable {
     ///
     /// Every observation is logged, except that contradictions are limited to one per minute for
     /// each peer.
-    mutating func isNews(_ observation: Observation, at now: Instant) -> Bool {
+    mutating func shouldLog(_ observation: Observation, at now: Instant) -> Bool {
         guard case .contradicted(let peer, _) = observation else { return true }
         if let last = contradictions[peer], now - last < Self.interval { return false }
         contradictions[peer] = now

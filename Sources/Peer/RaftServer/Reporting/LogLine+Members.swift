@@ -3,7 +3,7 @@ internal import RaftWire
 
 // Log lines about the members of the cluster, and about other clusters with the same name.
 extension LogLine {
-    init(_ event: News) {
+    init(_ event: MembershipEvent) {
         self =
             switch event {
             case .wait(let reason): .membersWait(reason)

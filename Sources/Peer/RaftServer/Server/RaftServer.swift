@@ -341,7 +341,7 @@ extension RaftServer {
         for observation in observations {
             counters.note(observation)
             leaders.record(observation, after: event, of: node, at: turn.now)
-            if health.isNews(observation, at: turn.now) {
+            if health.shouldLog(observation, at: turn.now) {
                 turn.note(LogLine(observation, of: node, isOrdered: event == nil))
             }
             if observation == .bootstrapped, settings.givesTokens { turn.note(.tokenBegins) }

@@ -48,7 +48,7 @@ package enum ServerInput: Hashable, Sendable {
     /// `nil` means that it has space again.
     case diskFull(String?)
 
-    case disk(DiskNews)
+    case disk(DiskEvent)
 
     /// A save of the membership record has ended.
     ///

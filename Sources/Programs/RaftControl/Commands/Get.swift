@@ -66,7 +66,7 @@ extension CommandContext {
         var watch = KeyWatch(key, silenceTimeout: storeTimeout)
         while signals.next() == nil, StandardStream.output.hasReader {
             let isFirst = watch.known == nil
-            let events: [KeyWatch.News]
+            let events: [KeyWatch.Event]
             do {
                 let answer = try (isFirst ? initialStore : pollingStore).ask(
                     .value(key, unless: watch.known))
@@ -84,7 +84,7 @@ extension CommandContext {
 
     /// Prints one event of `get --watch`, with values on standard output and everything else on
     /// standard error.
-    private func write(_ event: KeyWatch.News, about key: StoreKey, isFirst: Bool) throws {
+    private func write(_ event: KeyWatch.Event, about key: StoreKey, isFirst: Bool) throws {
         switch event {
         case .value(let entry):
             let value = entry?.value ?? fallback

@@ -9,7 +9,7 @@ internal import RaftStore
 /// It does no I/O itself.
 struct KeyWatch {
     /// Something that `get --watch` reports to the user.
-    enum News: Hashable {
+    enum Event: Hashable {
         /// The key has a new value, or does not exist if the entry is `nil`.
         case value(Store.Entry?)
         /// A message that goes to standard error, so that a script does not confuse it with a
@@ -39,8 +39,8 @@ struct KeyWatch {
     }
 
     /// Records a response from the store, and returns the events to print.
-    mutating func take(_ response: StoreAnswer, at now: Instant) -> [News] {
-        var events: [News] = isBlind ? [.note("the store answers again")] : []
+    mutating func take(_ response: StoreAnswer, at now: Instant) -> [Event] {
+        var events: [Event] = isBlind ? [.note("the store answers again")] : []
         answeredAt = now
         isBlind = false
         guard case .value(let entry) = response else { return events }
@@ -53,7 +53,7 @@ struct KeyWatch {
 
     /// Records that a read got no response, and returns a single warning once the silence has
     /// lasted for `silenceTimeout`.
-    mutating func miss(at now: Instant) -> [News] {
+    mutating func miss(at now: Instant) -> [Event] {
         guard !isBlind, now - answeredAt >= silenceTimeout else { return [] }
         isBlind = true
         let message =

@@ -35,7 +35,8 @@ extension SimulatedCluster {
                 case .save(let change): beginWrite(of: change, at: index)
                 }
             }
-        } while isGoing(index, in: incarnation) && look(at: index, { $0.hasNews }) && cost == 0
+        } while isGoing(index, in: incarnation) && look(at: index, { $0.hasPendingInput })
+            && cost == 0
         peers[index].isInTurn = false
         guard isGoing(index, in: incarnation) else { return }
         guard cost > 0 else { return planWake(of: index) }

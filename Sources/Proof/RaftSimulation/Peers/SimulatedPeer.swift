@@ -163,7 +163,7 @@ struct SimulatedPeer: Sendable {
 
     /// Whether a datagram or the outcome of a disk write is waiting for the next iteration of the
     /// event loop.
-    @inline(__always) var hasNews: Bool { writeOutcome != nil || !inbox.isEmpty }
+    @inline(__always) var hasPendingInput: Bool { writeOutcome != nil || !inbox.isEmpty }
 
     @inline(__always) var isRunning: Bool { process == .running }
 

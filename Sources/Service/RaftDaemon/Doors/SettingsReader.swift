@@ -47,16 +47,16 @@ struct SettingsReader {
     /// Starts a read of the settings files if one is due, and returns the changes that a finished
     /// read has found.
     mutating func advance(_ files: SettingsFiles, at now: Instant) -> SettingsFiles.Contents? {
-        if isAnswering != nil { return jobs.next().map { news(in: $0, at: now) } }
+        if isAnswering != nil { return jobs.next().map { finishRead($0, at: now) } }
         guard let deadline, now >= deadline else { return nil }
         isAnswering = isAsked
         isAsked = false
-        return jobs.start(files).map { news(in: $0, at: now) }
+        return jobs.start(files).map { finishRead($0, at: now) }
     }
 
     /// Records the end of a read, and returns the files that have changed, or all files if the read
     /// was requested.
-    private mutating func news(in read: SettingsFiles.Contents, at now: Instant)
+    private mutating func finishRead(_ read: SettingsFiles.Contents, at now: Instant)
         -> SettingsFiles.Contents
     {
         let baseline = isAnswering == true ? nil : last
