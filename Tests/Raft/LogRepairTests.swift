@@ -65,7 +65,7 @@ struct LogRepairTests {
     }
 
     private let newDisk = Damage(
-        record: .of(), standing: Standing(disk: 999, history: 7, version: .init(4, 1)))
+        record: .of(), standing: Standing(disk: 999, clusterID: 7, version: .init(4, 1)))
     private let whole = Probe.Reply.upTo(9)
     private let stranger = Probe.Reply.upTo(9, remembers: false)
 
@@ -164,7 +164,7 @@ struct LogRepairTests {
 
     @Test("a reply from another history does not count")
     func otherHistory() {
-        Damage(record: .of(), standing: Standing(disk: 102, history: 8, version: .init(4, 1)))
+        Damage(record: .of(), standing: Standing(disk: 102, clusterID: 8, version: .init(4, 1)))
             .expect([1: whole, 2: whole], waits: [2: .silent])
     }
 

@@ -298,7 +298,7 @@ struct RecordTests {
     func otherHistory() {
         var peer = Scenario(under: first)
         var foreign = first.standing(of: 1)
-        foreign.history = 8
+        foreign.clusterID = 8
         #expect(peer.hear(.append(9, by: 1), from: 1, foreign) == .nothing)
     }
 
@@ -336,7 +336,7 @@ struct RecordTests {
 
     @Test("the first vote in a new history reports the longest lease")
     func leaseOfOldHistory() {
-        var record = MembershipRecord(history: 8, version: .init(6, 2), members: first.members)
+        var record = MembershipRecord(clusterID: 8, version: .init(6, 2), members: first.members)
         record.ancestors = [7]
         record.phase = .recovering
         var voter = Scenario(under: first)

@@ -67,7 +67,7 @@ extension MembersPolicy {
     func hasDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
             guard let header = contacts[peer]?.standing else { return false }
-            return header.history == nil && node.hears(peer, at: now)
+            return header.clusterID == nil && node.hears(peer, at: now)
         }
     }
 
@@ -102,7 +102,7 @@ extension Outlook {
         of peers: [ClusterFile.Peer], using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
         MembershipRecord(
-            history: .random(in: MembershipRecord.numbers, using: &generator),
+            clusterID: .random(in: MembershipRecord.numbers, using: &generator),
             version: .init(node.durable.term, 1),
             members: peers.compactMap(member).sorted { $0.id < $1.id })
     }
@@ -260,7 +260,7 @@ extension Outlook {
         guard let header = digest(of: peer)?.standing else {
             return "peer \(peer) runs an earlier version"
         }
-        return header.history == node.record?.history
+        return header.clusterID == node.record?.clusterID
             ? "peer \(peer) is getting the log" : "peer \(peer) has another history"
     }
 

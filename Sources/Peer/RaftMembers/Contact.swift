@@ -45,7 +45,7 @@ package struct Contact: Hashable, Sendable {
         self.source = source
         heard = now
         var reported = reported
-        if reported?.standing?.version == nil, reported?.standing?.history == standing?.history,
+        if reported?.standing?.version == nil, reported?.standing?.clusterID == standing?.clusterID,
             standing != nil
         {
             reported?.standing = standing
@@ -102,7 +102,7 @@ extension MembersPolicy {
     ) {
         if message.isFromLeader { contacts[peer]?.leadsUntil = now + Self.observationLifetime }
         guard let header, node.hasRecord, !node.awaitsRecordSave,
-            node.sharesHistory(with: peer, header)
+            node.isInSameCluster(as: peer, header)
         else { return }
         if !foreigners.isEmpty { foreigners[peer] = nil }
         if case .probeReply(let reply) = message {

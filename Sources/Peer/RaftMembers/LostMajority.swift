@@ -200,7 +200,7 @@ extension Outlook {
             return "peer \(peer) has other ids in its file; reload it"
         }
         let isSame =
-            contact.standing?.history == node.record?.history
+            contact.standing?.clusterID == node.record?.clusterID
             && contact.standing?.version == node.record?.version
         return isSame ? nil : "peer \(peer) knows other members"
     }
@@ -226,11 +226,11 @@ extension Outlook {
         var lost = old.members.filter { !file.lists($0.id) }.sorted { $0.votes && !$1.votes }
         for index in lost.indices { lost[index].part = .lost }
         var record = MembershipRecord(
-            history: .random(in: MembershipRecord.numbers, using: &generator),
+            clusterID: .random(in: MembershipRecord.numbers, using: &generator),
             version: .init(term, old.version.number + 1),
             members: (file.peers.compactMap(member) + lost.prefix(Self.mostLost))
                 .sorted { $0.id < $1.id })
-        record.ancestors = Array((old.ancestors + [old.history]).suffix(Self.mostAncestors))
+        record.ancestors = Array((old.ancestors + [old.clusterID]).suffix(Self.mostAncestors))
         record.phase = phase
         return record
     }

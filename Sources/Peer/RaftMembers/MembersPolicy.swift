@@ -161,7 +161,7 @@ package struct MembersPolicy: Hashable, Sendable {
         // After a real change, keep leading for now. A successor that has only just become a member
         // has not said yet whether it is willing to lead.
         keepsLeading = node.hasOwnRecord ? node.record?.version.number != old?.version.number : nil
-        guard node.record?.history != old?.history else { return }
+        guard node.record?.clusterID != old?.clusterID else { return }
         sightings = Sightings()
         foreigners = [:]
         if old == nil { search = nil }

@@ -48,7 +48,7 @@ extension MembersPolicy {
         }
         state.reported = kind
         return kind == .elder && node.hasEntries
-            ? .otherHistory(id, yields: true) : .heard(Stranger(kind, id: id, at: "\(source)"))
+            ? .otherCluster(id, yields: true) : .heard(Stranger(kind, id: id, at: "\(source)"))
     }
 
     /// Forgets all foreign peers, because their datagrams were authenticated with keys that have
@@ -67,8 +67,8 @@ extension MembersPolicy {
         {
             return .member
         }
-        guard let clusterID = state.standing?.history else { return nil }
-        let isOwnCluster = clusterID == record.history || record.ancestors.contains(clusterID)
+        guard let clusterID = state.standing?.clusterID else { return nil }
+        let isOwnCluster = clusterID == record.clusterID || record.ancestors.contains(clusterID)
         return isOwnCluster ? nil : .foreign
     }
 
@@ -99,8 +99,8 @@ extension MembersPolicy {
     /// Returns whether a foreign peer has missed a recovery of this cluster, or has missed the
     /// change that removed it.
     package static func isLeftBehind(_ id: NodeID, _ header: Standing, by node: RaftNode) -> Bool {
-        guard let record = node.record, let clusterID = header.history else { return false }
-        guard clusterID == record.history else { return record.ancestors.contains(clusterID) }
+        guard let record = node.record, let clusterID = header.clusterID else { return false }
+        guard clusterID == record.clusterID else { return record.ancestors.contains(clusterID) }
         let isOutdated = header.version.map { $0 < record.version } ?? true
         return !record.counts(id, disk: header.disk) && isOutdated
     }
@@ -148,7 +148,7 @@ extension MembersPolicy {
         defer {
             foreigners[peer] = Foreigner(until: now + Self.observationLifetime, isRival: mustYield)
         }
-        return isForeign(peer, at: now) ? nil : .otherHistory(peer, yields: mustYield)
+        return isForeign(peer, at: now) ? nil : .otherCluster(peer, yields: mustYield)
     }
 
     /// Returns whether `peer` has recently shown a membership record from a different cluster.
@@ -159,7 +159,7 @@ extension MembersPolicy {
 
     /// Returns the peers that belong to a different cluster, so that an operator has to choose
     /// which cluster to keep.
-    package func otherHistory(_ node: RaftNode, at now: Instant) -> [NodeID] {
+    package func peersOfOtherClusters(_ node: RaftNode, at now: Instant) -> [NodeID] {
         Set(foreignPeers(at: now) + (node.hasEntries ? elders(node, at: now) : [])).sorted()
     }
 
@@ -193,7 +193,7 @@ extension MembersPolicy {
         return node.learners.contains { peer in
             guard let header = contacts[peer]?.standing else { return true }
             let mayBeNewer = header.version.map { $0 > record.version } ?? true
-            return header.history == record.history && mayBeNewer
+            return header.clusterID == record.clusterID && mayBeNewer
         }
     }
 }

@@ -104,7 +104,7 @@ package enum MembershipEvent: Hashable, Sendable {
     /// The given peer belongs to a different cluster.
     ///
     /// If `yields` is true, this peer stops voting and leading in favour of that cluster.
-    case otherHistory(NodeID, yields: Bool)
+    case otherCluster(NodeID, yields: Bool)
 }
 
 /// Computes membership changes and recoveries from a read-only view of the policy, the node and the

@@ -20,7 +20,7 @@ extension Explorer.Replacement {
     /// Returns the membership record that all peers start with.
     func firstRecord(among ids: [NodeID]) -> MembershipRecord {
         let members = ids.dropLast(self == .peer ? 1 : 0).map(Self.member)
-        return MembershipRecord(history: 1, version: .init(.zero, 1), members: members)
+        return MembershipRecord(clusterID: 1, version: .init(.zero, 1), members: members)
     }
 
     /// Returns every membership record that a leader may be asked to write when its current record

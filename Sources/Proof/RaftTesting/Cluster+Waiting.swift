@@ -100,7 +100,7 @@ extension Cluster {
     package func waitUntilMembersAreSaved() throws {
         try wait(for: "all peers to save the members", upTo: .seconds(20)) { reports in
             let headers = running.map { reports[$0]?.configuration?.standing }
-            return headers.allSatisfy { $0?.history != nil && $0?.isUnsaved == false }
+            return headers.allSatisfy { $0?.clusterID != nil && $0?.isUnsaved == false }
                 ? true : nil
         }
     }

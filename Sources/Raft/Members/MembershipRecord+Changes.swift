@@ -66,7 +66,7 @@ extension MembershipRecord {
     /// voters change, one of the two records must be joint. Addresses and priorities do not affect
     /// majorities, and can change without a joint record.
     package func isNeighbour(of next: MembershipRecord) -> Bool {
-        guard next.history == history, next.ancestors == ancestors, next.isWellFormed else {
+        guard next.clusterID == clusterID, next.ancestors == ancestors, next.isWellFormed else {
             return false
         }
         guard phase == .settled else {

@@ -115,7 +115,7 @@ package struct MembershipRecord: Hashable, Sendable {
     ///
     /// It is chosen when the first record is written, and again at each recovery from a lost
     /// majority. Peers with different cluster ids never exchange entries.
-    package var history: UInt64
+    package var clusterID: UInt64
 
     /// The ids that this cluster had before its recoveries from a lost majority, from oldest to
     /// newest.
@@ -127,8 +127,8 @@ package struct MembershipRecord: Hashable, Sendable {
     /// The current members and the most recent former members, sorted by id.
     package var members: [Member]
 
-    package init(history: UInt64, version: Version, members: [Member]) {
-        self.history = history
+    package init(clusterID: UInt64, version: Version, members: [Member]) {
+        self.clusterID = clusterID
         self.version = version
         self.members = members
     }

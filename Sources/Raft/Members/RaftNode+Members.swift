@@ -103,7 +103,7 @@ extension RaftNode {
         case .write(let record): write(record, &step)
         case .take(let record): take(record, &step)
         case .saved(let record):
-            roster?.savedHistory = record.history
+            roster?.savedClusterID = record.clusterID
             roster?.savedVersion = record.version
         case .met(let peer, let disk): meet(peer, disk: disk, &step)
         case .file(let file): use(file, &step)

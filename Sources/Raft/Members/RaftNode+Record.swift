@@ -88,7 +88,7 @@ extension RaftNode {
             // A peer with log entries never joins a cluster whose record does not list its disk.
             return theirs[id]?.disk == disk || !hasEntries ? .theirs : .apart
         }
-        if own.history == theirs.history, isLeader, theirs.version.term < durable.term {
+        if own.clusterID == theirs.clusterID, isLeader, theirs.version.term < durable.term {
             guard theirs.version > own.version else { return .neither }
             // A leader's own record prevails, just as its log does. The exception is a leader that
             // has missed a committed record, which is possible only if its disk was rolled back.
@@ -96,7 +96,7 @@ extension RaftNode {
         }
         if theirs.supersedes(own, at: id, disk: disk) { return .theirs }
         if own.supersedes(theirs, at: peer, disk: roster?.sender(peer)?.disk) { return .own }
-        return own.history == theirs.history ? .neither : .apart
+        return own.clusterID == theirs.clusterID ? .neither : .apart
     }
 
     /// Whether this peer's log has entries, or may have had some before it was damaged.
@@ -130,19 +130,19 @@ extension RaftNode {
         let old = record
         roster?.record = next
         roster?.forgetFormerSenders()
-        if next.history != old?.history { enterHistory(of: next, after: old, &step) }
+        if next.clusterID != old?.clusterID { enterCluster(of: next, after: old, &step) }
         recount(&step)
         if isDoubtingMembers { trustOwnDisk() }
     }
 
     /// Handles a record that changes this peer's cluster id, which happens with its first record
     /// and after a recovery from a lost majority.
-    private mutating func enterHistory(
+    private mutating func enterCluster(
         of next: MembershipRecord, after old: MembershipRecord?, _ step: inout Step
     ) {
         for index in roster?.senders.indices ?? 0..<0 { roster?.senders[index].confirmed = nil }
         if old != nil, !next.ancestors.isEmpty, storage == .writable {
-            beginHistory(in: next.version.term, &step)
+            enterFirstTermOfCluster(in: next.version.term, &step)
         }
         // A disk that is new to this cluster stays silent until the record is saved. Otherwise,
         // after a restart, the peer would treat this cluster's entries as entries of its
@@ -159,12 +159,12 @@ extension RaftNode {
     mutating func followRecord(_ step: inout Step) {
         guard let record, storage == .writable else { return }
         if awaitsRecordSave {
-            guard roster?.savedHistory == record.history else { return }
+            guard roster?.savedClusterID == record.clusterID else { return }
             roster?.awaitsRecordSave = false
             trustOwnDisk()
             // Stop following any leader from a cluster that this peer bootstrapped before it joined
             // this one.
-            beginHistory(in: record.version.term, &step)
+            enterFirstTermOfCluster(in: record.version.term, &step)
         }
         // Rule 1: a peer that receives a record enters the record's term.
         if record.version.term > durable.term { enter(record.version.term, &step) }
@@ -200,7 +200,7 @@ extension RaftNode {
     ///
     /// The peer acts as if it had just acknowledged a heartbeat, so the winner of the election
     /// waits until any lease from the previous cluster has expired.
-    private mutating func beginHistory(in term: Term, _ step: inout Step) {
+    private mutating func enterFirstTermOfCluster(in term: Term, _ step: inout Step) {
         enter(term, &step)
         lastAcknowledged = step.now
         failedElections = 0
@@ -213,14 +213,14 @@ extension MembershipRecord {
     /// Returns whether the peer with the given id and disk should replace its record `other` with
     /// this record.
     fileprivate func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
-        if history == other.history { return version > other.version }
-        if ancestors.contains(other.history) { return true }
+        if clusterID == other.clusterID { return version > other.version }
+        if ancestors.contains(other.clusterID) { return true }
         guard ancestors == other.ancestors, counts(id, disk: disk) else { return false }
         // Two leaders of the same fixed cluster have each written a first record. The later one
         // wins.
         if ancestors.isEmpty { return other.version.number == 1 && version > other.version }
         // Two peers have started the same recovery, and neither can win an election without the
         // other. The higher cluster id breaks the tie.
-        return isUnanimous && other.isUnanimous && history > other.history
+        return isUnanimous && other.isUnanimous && clusterID > other.clusterID
     }
 }

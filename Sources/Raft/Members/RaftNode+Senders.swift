@@ -33,7 +33,7 @@ extension RaftNode {
     package func admits(_ message: Message, from peer: NodeID, _ header: Standing?) -> Bool {
         guard disk != nil else { return true }
         guard let record else {
-            if header?.history == nil { return true }
+            if header?.clusterID == nil { return true }
             // This peer's own leader may have just written the first record.
             return leader == peer && message.term == durable.term
         }
@@ -45,7 +45,7 @@ extension RaftNode {
             return false
         }
         // Peers exchange entries only if they have the same cluster id.
-        guard sharesHistory(with: peer, header) else { return false }
+        guard isInSameCluster(as: peer, header) else { return false }
         // Rule 1: a vote counts only between peers with the same version of the record.
         if case .requestVote = message { return header.version == record.version }
         return true
@@ -57,14 +57,14 @@ extension RaftNode {
     /// their members from their files, their majorities might not overlap.
     package func admitsOtherIDs(from header: Standing?) -> Bool {
         guard disk != nil else { return false }
-        return hasRecord || header?.history != nil
+        return hasRecord || header?.clusterID != nil
     }
 
     /// Returns whether a peer has the same cluster id as this peer, or is an original member that
     /// has not received the first record yet.
-    package func sharesHistory(with peer: NodeID, _ header: Standing) -> Bool {
-        guard let record, header.history == nil else {
-            return header.history == record?.history
+    package func isInSameCluster(as peer: NodeID, _ header: Standing) -> Bool {
+        guard let record, header.clusterID == nil else {
+            return header.clusterID == record?.clusterID
         }
         return record.ancestors.isEmpty && record.counts(peer, disk: header.disk)
     }
@@ -108,7 +108,7 @@ extension RaftNode {
     /// peer may have voted in that term under the previous record before it saved this one.
     private mutating func noteSaved(_ header: Standing, of peer: NodeID, in term: Term) {
         guard isLeader, let version = header.version, !header.isUnsaved, term <= version.term,
-            header.history == roster?.record?.history,
+            header.clusterID == roster?.record?.clusterID,
             let index = roster?.senders.firstIndex(where: { $0.id == peer }),
             roster?.senders[index].confirmed.map({ $0 < version }) ?? true
         else { return }

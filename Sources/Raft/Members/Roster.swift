@@ -20,7 +20,7 @@ struct Roster: Hashable, Sendable {
     var record: MembershipRecord?
 
     /// The cluster id of the record that is on disk, or `nil` if no record has been saved.
-    var savedHistory: UInt64?
+    var savedClusterID: UInt64?
 
     /// The version of the record that is on disk, or `nil` if no record has been saved.
     var savedVersion: MembershipRecord.Version?
@@ -69,13 +69,13 @@ struct Roster: Hashable, Sendable {
         self.disk = disk
         self.file = file
         self.record = record
-        savedHistory = record?.history
+        savedClusterID = record?.clusterID
         savedVersion = record?.version
         leadsWhileLeaving = file.contains(id)
     }
 
     /// Whether the current membership record is the one on disk.
-    var isSaved: Bool { savedHistory == record?.history && savedVersion == record?.version }
+    var isSaved: Bool { savedClusterID == record?.clusterID && savedVersion == record?.version }
 
     func sender(_ id: NodeID) -> Sender? { senders.first { $0.id == id } }
 
@@ -122,7 +122,7 @@ extension RaftNode {
 
     /// Whether this peer has a membership record, which is cheaper to check than ``record`` because
     /// nothing is copied.
-    package var hasRecord: Bool { roster?.record?.history != nil }
+    package var hasRecord: Bool { roster?.record?.clusterID != nil }
 
     /// The random id of this peer's disk.
     ///
@@ -167,7 +167,7 @@ extension RaftNode {
     package var standing: Standing? {
         guard let disk else { return nil }
         var header = Standing(
-            disk: disk, history: roster?.record?.history, version: roster?.record?.version)
+            disk: disk, clusterID: roster?.record?.clusterID, version: roster?.record?.version)
         header.isUnsaved = !isRecordSaved
         return header
     }

@@ -5,7 +5,7 @@ package struct Standing: Hashable, Sendable {
     package var disk: UInt64
 
     /// The id of the sender's cluster, or `nil` if the sender has no membership record yet.
-    package var history: UInt64?
+    package var clusterID: UInt64?
 
     /// The version of the sender's membership record.
     ///
@@ -16,9 +16,9 @@ package struct Standing: Hashable, Sendable {
     /// Whether the sender has not yet saved its membership record to disk.
     package var isUnsaved = false
 
-    package init(disk: UInt64, history: UInt64? = nil, version: MembershipRecord.Version? = nil) {
+    package init(disk: UInt64, clusterID: UInt64? = nil, version: MembershipRecord.Version? = nil) {
         self.disk = disk
-        self.history = history
+        self.clusterID = clusterID
         self.version = version
     }
 }

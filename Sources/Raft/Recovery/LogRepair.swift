@@ -92,7 +92,7 @@ package struct LogRepair: Hashable, Sendable {
     func answers(to node: RaftNode) -> [NodeID: Reply] {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
-            return reply.standing?.history == record.history
+            return reply.standing?.clusterID == record.clusterID
                 && record.counts(peer, disk: reply.standing?.disk)
         }
     }

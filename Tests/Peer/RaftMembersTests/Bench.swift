@@ -27,7 +27,7 @@ struct Bench {
         let members = Self.file([1, 2, 3]).peers.map {
             MembershipRecord.Member($0.id, disk: $0.id.number, address: $0.address, priority: 1)
         }
-        let record = MembershipRecord(history: 7, version: .init(Term(4), 1), members: members)
+        let record = MembershipRecord(clusterID: 7, version: .init(Term(4), 1), members: members)
         let voter = DurableState(term: Term(5), vote: nil, votingRights: .unlimited)
         self.file = file
         node = RaftNode(

@@ -206,7 +206,7 @@ struct DetachedMachineTests {
         let member = MembershipRecord.Member(
             NodeID(1), disk: 9, address: Rig.peer(1).address, priority: 1)
         settings.disk = 9
-        settings.record = .init(history: 8, version: .init(Term(4), 1), members: [member])
+        settings.record = .init(clusterID: 8, version: .init(Term(4), 1), members: [member])
         settings.record?.phase = .recovering
         var peer = leader(settings, log: largeLog(6))
         peer.take(.workWaits, .command([1], ticket: 1))

@@ -11,12 +11,12 @@ struct RecordExchangeTests {
         var rig = Rig()
         rig.lead()
         var record = try #require(rig.server.node.record)
-        record.ancestors = [record.history]
-        record.history = 78
+        record.ancestors = [record.clusterID]
+        record.clusterID = 78
         record.version = .init(Term(9), 2)
         record.members[0].part = .lost
         var file = Rig.settings().digest
-        file.standing = Standing(disk: Rig.disk(2), history: 78, version: record.version)
+        file.standing = Standing(disk: Rig.disk(2), clusterID: 78, version: record.version)
         for offset in Piece.offsets(of: record.bytes.count, in: MembershipRecord.pieceBytes) {
             let piece = Piece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
             let bytes = try Rig.codec.encode(

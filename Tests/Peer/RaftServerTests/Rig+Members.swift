@@ -21,7 +21,7 @@ extension Rig {
 
 extension MembershipRecord {
     fileprivate func standing(of id: UInt64) -> Standing {
-        Standing(disk: Rig.disk(id), history: history, version: version)
+        Standing(disk: Rig.disk(id), clusterID: clusterID, version: version)
     }
 }
 
@@ -36,7 +36,7 @@ extension ServerSettings {
         }
         settings.disk = Rig.disk(id.number)
         settings.record = MembershipRecord(
-            history: 77, version: .init(Term(1), 1), members: members)
+            clusterID: 77, version: .init(Term(1), 1), members: members)
         return settings
     }
 

@@ -17,7 +17,7 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
     for index in reports.indices {
         reports[index].configuration = file.digest
         reports[index].configuration?.standing = Standing(
-            disk: 9, history: 7, version: .init(Term(4), 1))
+            disk: 9, clusterID: 7, version: .init(Term(4), 1))
         reports[index].members = file.peers.map(\.id)
         reports[index].version = "0.3.0"
         reports[index].command = CommandReport(state: index == 0 ? .running : .idle, since: .zero)

@@ -15,13 +15,14 @@ struct InvitationTests {
             configuration: "{ \"é\" }\n", keys: "0123\n",
             service: try Service(["--", "app", String(systemBytes: [0xff, 0x0a])]))
         invitation = Invitation(
-            name: "web", files: files, histories: [5, 7], age: .init(changed: 100, issued: 200))
+            name: "web", files: files, clusterIDs: [5, 7], version: .init(changed: 100, issued: 200)
+        )
     }
 
     /// A machine that has taken the invitation, as peer 1 of so many.
     private func member(of count: UInt64 = 3, histories: [UInt64] = [5, 7]) -> Traces {
         var record = MembershipRecord(
-            history: histories.last ?? 0, version: .init(Term(1), 1),
+            clusterID: histories.last ?? 0, version: .init(Term(1), 1),
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
         record.ancestors = histories.dropLast()
         var note = SetupNote(taking: invitation)
@@ -110,7 +111,7 @@ struct InvitationTests {
         var traces = member()
         var other = invitation
         traces.record = nil
-        other.histories = [9]
+        other.clusterIDs = [9]
         other.age = .init()
         #expect(traces.objection(to: other)?.contains("another history") == true)
         traces.hasDropIn = false

@@ -18,13 +18,13 @@ struct JoinProgressTests {
         var file = try cluster(of: 3) { "db\($0)" }
         file.fileName = "/etc/raft/web.json"
         let record = MembershipRecord(
-            history: 7, version: .init(Term(1), 1),
+            clusterID: 7, version: .init(Term(1), 1),
             members: members.map {
                 .init(NodeID($0), disk: $0, address: "db\($0):7001", priority: 1)
             })
         let reports = try answering.map { id in
             var digest = try id == outdated ? cluster(of: 4).digest : file.digest
-            digest.standing = Standing(disk: id, history: 7, version: record.version)
+            digest.standing = Standing(disk: id, clusterID: 7, version: record.version)
             return MembersReport(
                 id: NodeID(id), file: digest, waitingFor: id == 1 ? leaderSays : nil,
                 record: members.contains(id) ? record : nil, stranger: nil)

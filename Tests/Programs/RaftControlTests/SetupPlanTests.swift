@@ -38,7 +38,7 @@ struct SetupPlanTests {
     }
 
     private func invitation(to setup: CheckedSetup) -> Invitation {
-        Invitation(name: "web", files: setup.files, histories: [7], age: .init())
+        Invitation(name: "web", files: setup.files, clusterIDs: [7], version: .init())
     }
 
     /// A machine on which the unit is enabled and runs, without a cluster.
@@ -60,7 +60,7 @@ struct SetupPlanTests {
         facts.files[paths.newKey] = .init(text: "secret", permissions: 0o600)
         facts.traces.hasDropIn = true
         facts.traces.record = MembershipRecord(
-            history: 7, version: .init(Term(1), 1),
+            clusterID: 7, version: .init(Term(1), 1),
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
         facts.gatedUnits = [app]
         facts.bootLinks[paths.unit] = [.init(path: "/wants/raftd", target: "/lib/raftd")]

@@ -56,7 +56,7 @@ struct UpdateTests {
         var layout = try Layout(files("").configuration)
         layout.areOneMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
         let record = MembershipRecord(
-            history: 1, version: .init(Term(1), 1),
+            clusterID: 1, version: .init(Term(1), 1),
             members: [.init(NodeID(7), disk: 1, address: "db7:7001", priority: 1)])
         let text = try layout.text(after: arguments("update web 10.0.1.12 db4 db7"), record)
         #expect(try peers(text) == "2=10.0.1.12 8=db4 7=db7")

@@ -205,7 +205,7 @@ extension Stage {
 
     /// How often the command has started, and how many proposals were confirmed.
     var starts: Int { cluster.statistics[.commands] }
-    var confirmedCount: Int { cluster.checker.lineages.reduce(0) { $0 + $1.clients.confirmed } }
+    var confirmedCount: Int { cluster.checker.clusters.reduce(0) { $0 + $1.clients.confirmed } }
 
     /// The machines whose commands run.
     var working: [Host] { machines.filter(\.isWorking) }

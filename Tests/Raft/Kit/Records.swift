@@ -10,7 +10,7 @@ extension MembershipRecord {
 
     /// A settled record of these peers with their first disks.
     static func of(_ ids: [NodeID] = [0, 1, 2], term: Term = 4, number: UInt64 = 1) -> Self {
-        Self(history: 7, version: .init(term, number), members: ids.map(member))
+        Self(clusterID: 7, version: .init(term, number), members: ids.map(member))
     }
 
     /// The joint record from these members to those.
@@ -22,6 +22,6 @@ extension MembershipRecord {
 
     /// What a member that has saved this record says about itself.
     func standing(of id: NodeID) -> Standing {
-        Standing(disk: self[id]?.disk ?? Self.disk(of: id), history: history, version: version)
+        Standing(disk: self[id]?.disk ?? Self.disk(of: id), clusterID: clusterID, version: version)
     }
 }

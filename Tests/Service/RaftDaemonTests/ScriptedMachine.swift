@@ -110,7 +110,7 @@ enum Fixture {
             peers: ids.map { .init(id: NodeID($0), address: "\($0)", endpoint: endpoint($0)) })
         settings.disk = 1
         settings.record = MembershipRecord(
-            history: 77, version: .init(Term(1), 1),
+            clusterID: 77, version: .init(Term(1), 1),
             members: ids.map { .init(NodeID($0), disk: $0, address: "\($0)", priority: 1) })
         return settings
     }
@@ -128,7 +128,7 @@ enum Fixture {
     ) -> ServerInput {
         var file = settings().digest
         file.standing = settings().record.map {
-            Standing(disk: id, history: $0.history, version: $0.version)
+            Standing(disk: id, clusterID: $0.clusterID, version: $0.version)
         }
         let bytes = try? codec.encode(
             .peer(from: NodeID(id), to: NodeID(1), sequence: sequence, message, configuration: file)

@@ -117,9 +117,9 @@ extension RaftServer {
         step(order, &turn)
         guard let record = node.record, record != old else { return }
         members.noteRecord(of: node, after: old)
-        if record.history != old?.history {
+        if record.clusterID != old?.clusterID {
             exchange.strangers = Sightings()
-            historyQuestions = [:]
+            clusterIDQueries = [:]
             if let old, !record.ancestors.isEmpty { turn.note(.recovered(record, after: old)) }
         }
         if record.members != old?.members {

@@ -111,7 +111,7 @@ extension Datagram {
     fileprivate var origin: (from: NodeID, to: NodeID, standing: Standing)? {
         switch self {
         case .peer(let from, let to, _, _, let file?), .record(_, let from, let to, let file):
-            file.standing.flatMap { $0.history == nil ? nil : (from, to, $0) }
+            file.standing.flatMap { $0.clusterID == nil ? nil : (from, to, $0) }
         case .peer, .query, .reply: nil
         }
     }

@@ -16,7 +16,7 @@ struct RecordExchange: Hashable, Sendable {
 
     /// A membership record of which only some pieces have arrived.
     struct Incoming: Hashable {
-        let history: UInt64?
+        let clusterID: UInt64?
         let version: MembershipRecord.Version?
         var pieces: JoinedPieces
     }
@@ -94,7 +94,7 @@ extension RaftServer {
         members.note(message, from: peer, standing, node, turn.now)
         let isAdmitted = node.admits(message, from: peer, standing)
         guard let version = node.record?.version else {
-            guard standing?.history != nil else { return isAdmitted }
+            guard standing?.clusterID != nil else { return isAdmitted }
             if node.isEmpty, let source = members.contacts[peer]?.source {
                 sight(peer, at: source, standing, &turn)
             }
@@ -108,7 +108,7 @@ extension RaftServer {
             return true
         }
         let peerVersion = standing.version ?? version
-        if standing.history != node.record?.history || peerVersion < version {
+        if standing.clusterID != node.record?.clusterID || peerVersion < version {
             offerRecord(to: peer, &turn)
         } else if peerVersion > version {
             askForRecord(of: peer, &turn)
@@ -167,11 +167,11 @@ extension RaftServer {
     {
         guard let standing, exchange.partners[peer] != nil else { return }
         var incoming = exchange.partners[peer]?.incoming.take()
-        if incoming?.history != standing.history || incoming?.version != standing.version
+        if incoming?.clusterID != standing.clusterID || incoming?.version != standing.version
             || incoming?.pieces.wholeBytes != piece.wholeBytes
         {
             incoming = RecordExchange.Incoming(
-                history: standing.history, version: standing.version,
+                clusterID: standing.clusterID, version: standing.version,
                 pieces: JoinedPieces(wholeBytes: piece.wholeBytes, in: MembershipRecord.pieceBytes))
         }
         incoming?.pieces.add(piece)

@@ -12,23 +12,23 @@ extension RaftServer {
     ///
     /// A peer with an empty disk does not sign the query, because the other cluster may have
     /// different keys.
-    mutating func askForHistories(at targets: [Place], _ turn: inout Turn) {
+    mutating func queryClusterIDs(at targets: [Place], _ turn: inout Turn) {
         let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
         let now = turn.now
-        historyQuestions = historyQuestions.filter {
+        clusterIDQueries = clusterIDQueries.filter {
             now < $1.asked + MembersPolicy.observationLifetime
         }
         for (peer, endpoint) in targets {
-            let last = historyQuestions[endpoint]
+            let last = clusterIDQueries[endpoint]
             guard last.map({ now >= $0.asked + interval }) ?? true else { continue }
-            historyQuestions[endpoint] = askForState(at: (peer, endpoint), after: last, &turn)
+            clusterIDQueries[endpoint] = askForState(at: (peer, endpoint), after: last, &turn)
         }
     }
 
     /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
     /// whether it was.
     mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> Bool {
-        guard !historyQuestions.isEmpty, let query = historyQuestions[datagram.source],
+        guard !clusterIDQueries.isEmpty, let query = clusterIDQueries[datagram.source],
             turn.now < query.asked + MembersPolicy.observationLifetime,
             let (peer, report) = query.answer(in: datagram, codec)
         else { return false }
@@ -37,7 +37,7 @@ extension RaftServer {
         // A cluster without a membership record has no cluster id, but a term above zero shows that
         // it exists.
         let isClusterWithoutID = node.isEmpty && hasOtherFile && report.term > .zero
-        guard header?.history != nil || isClusterWithoutID else { return true }
+        guard header?.clusterID != nil || isClusterWithoutID else { return true }
         let isTrusted = !trust.hasKeys || query.isSigned
         if isTrusted || node.isEmpty {
             sight(peer, at: datagram.source, header, isAnswer: isTrusted, &turn)

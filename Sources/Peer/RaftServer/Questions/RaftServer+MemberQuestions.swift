@@ -37,7 +37,7 @@ extension RaftServer {
         for peer in moving {
             for endpoint in peers.everyEndpoint(of: peer) { probe(peer, at: endpoint, &turn) }
         }
-        askForHistories(at: unknownPlaces(at: turn.now), &turn)
+        queryClusterIDs(at: unknownPlaces(at: turn.now), &turn)
     }
 
     private func soughtPeers(at now: Instant) -> [NodeID] {

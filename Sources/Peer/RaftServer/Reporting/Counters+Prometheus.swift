@@ -36,7 +36,7 @@ extension RaftServer {
             "\(mismatches.configurations.count)")
         text.gauge(
             "raft_other_histories", "Peers that have another history.",
-            "\(members.otherHistory(node, at: now).count)")
+            "\(members.peersOfOtherClusters(node, at: now).count)")
         text.gauge(
             "raft_members_waiting", "Whether this leader's change of the members waits.",
             members.waitingFor == nil ? "0" : "1")

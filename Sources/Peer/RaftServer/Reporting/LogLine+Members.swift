@@ -10,7 +10,7 @@ extension LogLine {
             case .awaitsCluster: .awaitsCluster
             case .awaitsRecover: .awaitsRecover
             case .heard(let stranger): .heard(stranger)
-            case .otherHistory(let peer, let yields): .otherHistory(peer, yields: yields)
+            case .otherCluster(let peer, let yields): .clusterIDMismatch(peer, yields: yields)
             }
     }
 
@@ -82,7 +82,7 @@ extension LogLine {
             "the majority was lost, and the cluster goes on with the members \(ids); \(loss)")
     }
 
-    static func otherHistory(_ peer: NodeID, yields: Bool) -> LogLine {
+    static func clusterIDMismatch(_ peer: NodeID, yields: Bool) -> LogLine {
         LogLine(
             .error, "otherHistory", [.other(peer)],
             "peer \(peer) has another history than this peer, so they exchange no entries"

@@ -258,7 +258,7 @@ extension RaftServer {
             reloads.restartKeys.isEmpty ? nil : reloads.restartKeys.joined(separator: ", ")
         report.members = node.record?.ids ?? []
         report.moved = movedPeers(at: now)
-        report.otherHistory = members.otherHistory(node, at: now)
+        report.peersWithOtherClusterID = members.peersOfOtherClusters(node, at: now)
         report.stranger = members.strangers(node, at: now).first
         report.mayBootstrap = settings.mayBootstrap
         report.isDrained = node.isDrained
@@ -327,7 +327,7 @@ extension StateReport {
             $0.priority = nil
             $0.cause = nil
             $0.awaitedPeers = []
-            $0.otherHistory = []
+            $0.peersWithOtherClusterID = []
         },
         {
             $0.mayBootstrap = true

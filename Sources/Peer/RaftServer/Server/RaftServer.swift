@@ -51,7 +51,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var members: MembersPolicy
     var exchange: RecordExchange
     var schedule = QuestionSchedule()
-    var historyQuestions: [SocketAddress: StateQuery] = [:]
+    var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var leaderServiceQuery: LeaderServiceQuery?
     var saving = RecordSaving()
     var promise: SavedPromise

@@ -21,7 +21,7 @@ extension MembershipRecord: WireObject {
 
     init(_ fields: FieldReader) throws(WireError) {
         self.init(
-            history: try fields.number("history"),
+            clusterID: try fields.number("history"),
             version: Version(try fields.number("term"), try fields.number("number")),
             members: try fields.list("members"))
         ancestors = try fields.numbers("ancestors")
@@ -30,7 +30,7 @@ extension MembershipRecord: WireObject {
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
-        try fields.write(history, "history")
+        try fields.write(clusterID, "history")
         fields.write(numbers: ancestors, "ancestors")
         try fields.write(version.term, "term")
         try fields.write(version.number, "number")

@@ -8,7 +8,7 @@ extension FieldReader {
     /// Returns `nil` if the sender runs an earlier release that sends no such header.
     func standing() throws(WireError) -> Standing? {
         guard let disk: UInt64 = try numberIfPresent("disk") else { return nil }
-        var header = Standing(disk: disk, history: try numberIfPresent("history"))
+        var header = Standing(disk: disk, clusterID: try numberIfPresent("history"))
         guard let term: Term = try numberIfPresent("membersTerm") else { return header }
         header.version = MembershipRecord.Version(term, try number("membersNumber"))
         header.isUnsaved = try flagIfPresent("membersUnsaved")
@@ -20,7 +20,7 @@ extension FieldWriter {
     mutating func writeIfPresent(_ header: Standing?) throws(WireError) {
         guard let header else { return }
         try write(header.disk, "disk")
-        try writeIfPresent(header.history, "history")
+        try writeIfPresent(header.clusterID, "history")
         guard let version = header.version else { return }
         try write(version.term, "membersTerm")
         try write(version.number, "membersNumber")

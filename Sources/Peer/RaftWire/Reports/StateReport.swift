@@ -147,7 +147,7 @@ package struct StateReport: Hashable, Sendable {
 
     /// The peers that reply with a different cluster id than the reporting peer's, which means that
     /// they belong to a separate cluster.
-    package var otherHistory: [NodeID] = []
+    package var peersWithOtherClusterID: [NodeID] = []
 
     /// A machine that uses this cluster's name and that the peer hears from, but that the peer does
     /// not accept as a member.
@@ -291,7 +291,7 @@ extension StateReport: Report {
         restartKeys = try fields.textIfPresent("restartKeys")
         members = try fields.numbers("members")
         moved = try fields.movedPeers()
-        otherHistory = try fields.numbers("otherHistory")
+        peersWithOtherClusterID = try fields.numbers("otherHistory")
         stranger = try fields.stranger()
         mayBootstrap = try fields.flagIfPresent("bootstrap", else: true)
         version = try fields.textIfPresent("version")
@@ -328,7 +328,7 @@ extension StateReport: Report {
         fields.writeIfPresent(restartKeys, "restartKeys")
         fields.write(numbers: members, "members")
         fields.write(moved: moved)
-        fields.write(numbers: otherHistory, "otherHistory")
+        fields.write(numbers: peersWithOtherClusterID, "otherHistory")
         try fields.writeIfPresent(stranger)
         if !mayBootstrap { fields.write(false, "bootstrap") }
         try fields.writeIfPresent(configuration)

@@ -55,7 +55,7 @@ extension Installation {
         var note = traces.note ?? SetupNote()
         let age = note.issue(files, at: WallClock.millisecondsSince1970)
         if note != traces.note { try write(note) }
-        return Invitation(name: paths.name, files: files, histories: traces.histories, age: age)
+        return Invitation(name: paths.name, files: files, clusterIDs: traces.clusterIDs, age: age)
     }
 
     /// Returns the service that this machine's `raftd` unit is configured to run.

@@ -76,7 +76,7 @@ struct Invitation: Equatable {
     /// id.
     ///
     /// The list is empty if the inviting machine knows no cluster id.
-    var histories: [UInt64]
+    var clusterIDs: [UInt64]
 
     var age: Age
 
@@ -104,7 +104,7 @@ struct Invitation: Equatable {
         json.write(Self.format, "invitation")
         json.write(name, "name")
         files.write(to: &json)
-        json.write(histories, "histories")
+        json.write(clusterIDs, "histories")
         json.write(age.changed, "changed")
         json.write(age.issued, "issued")
     }
@@ -135,7 +135,7 @@ extension Invitation {
         self.init(
             name: name,
             files: SharedFiles(configuration: file, keys: json["keys"]?.text, service: service),
-            histories: histories, age: Age(changed: changed, issued: issued))
+            clusterIDs: histories, version: Age(changed: changed, issued: issued))
         guard json["sha256"]?.text == checksum else { throw damaged }
     }
 

@@ -98,7 +98,7 @@ struct SetupExecutor {
         case .writeNote(let note): try machine.write(note)
         case .writeNoteIfPossible(let note): try? machine.write(note)
         case .finishInit(let service):
-            try machine.write(SetupNote(histories: machine.traces.histories, service: service))
+            try machine.write(SetupNote(clusterIDs: machine.traces.clusterIDs, service: service))
         case .enablePeer: try systemctl("enable", "--no-reload", paths.unit)
         case .disablePeer:
             try systemctl("disable", "--now", paths.unit)

@@ -22,7 +22,7 @@ struct SetupNote: Equatable {
     ///
     /// They identify this machine's cluster until the peer has heard from the cluster and saved a
     /// membership record.
-    var histories: [UInt64] = []
+    var clusterIDs: [UInt64] = []
 
     /// When this machine's shared files were last changed, and when the last invitation that it
     /// accepted was issued.
@@ -46,7 +46,7 @@ struct SetupNote: Equatable {
     var text: String {
         JSONWriter.line { json in
             json.write(unfinished?.rawValue, "unfinished")
-            json.write(histories, "histories")
+            json.write(clusterIDs, "histories")
             json.write(age.changed, "changed")
             json.write(age.issued, "issued")
             json.write(digest, "sha256")
@@ -74,7 +74,7 @@ extension SetupNote {
     /// Creates the note that marks the start of a `join` with the given invitation.
     init(taking invitation: Invitation) {
         self.init(
-            unfinished: .joining, histories: invitation.histories, age: invitation.age,
+            unfinished: .joining, histories: invitation.clusterIDs, age: invitation.age,
             digest: invitation.files.digest, service: invitation.files.service.words)
     }
 

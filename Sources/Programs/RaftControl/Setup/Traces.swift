@@ -59,10 +59,10 @@ struct Traces {
     ///
     /// They come from the membership record, or else from the invitation that the machine has
     /// joined with. The list is empty if the machine belongs to no cluster yet.
-    var histories: [UInt64] {
-        if let record { return record.ancestors + [record.history] }
+    var clusterIDs: [UInt64] {
+        if let record { return record.ancestors + [record.clusterID] }
         guard hasDropIn, let note else { return [] }
-        return note.histories
+        return note.clusterIDs
     }
 
     /// The reason why `raftctl init` must not run on this machine, or `nil` if it may run.
@@ -88,14 +88,14 @@ struct Traces {
     /// An invitation is rejected if it has another cluster id, or is older than what the machine
     /// already has.
     func objection(to invitation: Invitation) -> String? {
-        if let own = histories.last, !invitation.histories.contains(own) {
+        if let own = clusterIDs.last, !invitation.clusterIDs.contains(own) {
             return
                 "the invitation is from another history of \(name) than this machine; to give up "
                 + "this machine's data, type raftctl leave \(name), remove \(paths.data), and join again"
         }
         guard let note, invitation.age < note.age else { return nil }
         let isSameCluster =
-            !histories.isEmpty || note.histories.contains(where: invitation.histories.contains)
+            !clusterIDs.isEmpty || note.clusterIDs.contains(where: invitation.clusterIDs.contains)
         guard isSameCluster else { return nil }
         return "the invitation is older than what this machine has; invite it again from a machine "
             + "with the latest files"

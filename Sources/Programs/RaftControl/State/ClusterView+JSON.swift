@@ -64,7 +64,9 @@ extension StateReport {
         if let refusal { json.write(refusal, "reloadRefused") }
         if let restartKeys { json.write(restartKeys, "restartKeys") }
         if !members.isEmpty { json.write(members.map(\.number), "members") }
-        if !otherHistory.isEmpty { json.write(otherHistory.map(\.number), "otherHistory") }
+        if !peersWithOtherClusterID.isEmpty {
+            json.write(peersWithOtherClusterID.map(\.number), "otherHistory")
+        }
         if let stranger {
             json.writeObject("stranger") {
                 $0.write(stranger.kind.rawValue, "kind")

@@ -125,7 +125,7 @@ struct MembersStatus {
         let newDisks = reports.filter(hasNewDisk)
         let isCommitted = record.membership().isQuorum { id in
             guard let header = report(of: id)?.file.standing else { return false }
-            return header.history == record.history && !header.isUnsaved
+            return header.clusterID == record.clusterID && !header.isUnsaved
                 && header.version?.number == record.version.number
         }
         let isComplete =
@@ -291,7 +291,7 @@ struct MembersStatus {
                 guard let report = report(of: peer.id) else { return }
                 json.write(hasSameIDs(report), "sameIds")
                 json.write(report.file.standing?.disk, "disk")
-                json.write(report.file.standing?.history, "history")
+                json.write(report.file.standing?.clusterID, "history")
                 if let remark = report.waitingFor { json.write(remark, "remark") }
             }
         }

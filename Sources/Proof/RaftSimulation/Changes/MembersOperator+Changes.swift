@@ -46,14 +46,14 @@ extension MembersOperator {
         let bringsLaterTerm = cluster.machines(of: file).contains {
             cluster.peers[$0].disk.state.term > cluster.peers[leader].node.durable.term
         }
-        let clusterCount = cluster.checker.lineages.count
+        let clusterCount = cluster.checker.clusters.count
         roll(file)
         weather()
         let id = id(of: leader)
         // A leader that either file makes a witness (priority 0) hands over the leadership.
         let staysLeader =
             file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
-        let isSameCluster = cluster.checker.lineages.count == clusterCount
+        let isSameCluster = cluster.checker.clusters.count == clusterCount
         let mustKeepRunning =
             !isRough && isLeaseSecure && !bringsLaterTerm && staysLeader && isSameCluster
             && !cluster.settings.isStandby

@@ -57,7 +57,9 @@ extension MembersOperator {
             let isReplaced = wanted.lists(cluster.peers[index].id)
             if isReplaced || !involved.contains(index) { cluster.powerOff(index) }
         }
-        let diskClusters = members.map { checker.lineage(ofDiskAt: $0, cluster.peers[$0].disk) }
+        let diskClusters = members.map {
+            checker.clusterIndex(ofDiskAt: $0, cluster.peers[$0].disk)
+        }
         // Cluster 0 is the one with which the run began.
         let descendants = diskClusters.compactMap(\.self).filter {
             checker.ancestry(of: $0).contains(0)
@@ -79,7 +81,7 @@ extension MembersOperator {
     /// considered.
     private func hasLostMajority(of clusterIndex: Int) -> Bool {
         let running = involved.filter { cluster.peers[$0].isRunning }
-        let record = running.filter { cluster.checker.lineage(of: $0) == clusterIndex }
+        let record = running.filter { cluster.checker.clusterIndex(of: $0) == clusterIndex }
             .compactMap { cluster.peers[$0].disk.record }.max { $0.version < $1.version }
         guard let record else { return false }
         return !record.membership().isQuorum { id in

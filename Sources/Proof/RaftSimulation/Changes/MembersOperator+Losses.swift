@@ -43,15 +43,15 @@ extension MembersOperator {
     private mutating func awaitYield(of lost: [Int]) {
         let members = members
         let checker = cluster.checker
-        let ancestry = checker.ancestry(of: checker.lineage(of: members[0]))
+        let ancestry = checker.ancestry(of: checker.clusterIndex(of: members[0]))
         // A lost machine that has recovered by itself belongs to a separate cluster, which nothing
         // forces to end.
         let outdated = lost.filter { index in
-            ancestry.contains(checker.lineage(of: index))
+            ancestry.contains(checker.clusterIndex(of: index))
                 && cluster.machines(of: cluster.peers[index].file).contains(where: members.contains)
         }
         func isInOutdatedCluster(_ index: Int, in this: MembersOperator) -> Bool {
-            ancestry.dropFirst().contains(this.cluster.checker.lineage(of: index))
+            ancestry.dropFirst().contains(this.cluster.checker.clusterIndex(of: index))
         }
         pass(upTo: 3_000) { this in !outdated.contains { isInOutdatedCluster($0, in: this) } }
         if isSound,

@@ -14,22 +14,22 @@ extension SimulationChecker {
     private static let foundingPause: Int64 = 2_900_000
 
     /// Returns the index in `clusters` of the cluster that a machine belongs to.
-    func lineage(of index: Int) -> Int { machines[index].lineage }
+    func clusterIndex(of index: Int) -> Int { machines[index].clusterIndex }
 
     /// Returns the service of the cluster that a machine belongs to, as explained in
     /// `TrackedCluster`.
-    func service(of index: Int) -> Int { lineages[lineage(of: index)].service }
+    func service(of index: Int) -> Int { clusters[clusterIndex(of: index)].service }
 
     /// Returns the index of a cluster, followed by the indices of the clusters from which it was
     /// recovered, latest first.
     func ancestry(of cluster: Int) -> [Int] {
-        Array(sequence(first: cluster) { [all = lineages] in all[$0].parent })
+        Array(sequence(first: cluster) { [all = clusters] in all[$0].parent })
     }
 
     /// Returns the index of the cluster that a machine's disk belongs to, or `nil` if the disk is
     /// empty.
-    func lineage(ofDiskAt index: Int, _ disk: SimulatedDisk) -> Int? {
-        if let record = disk.record { return histories[record.history] }
+    func clusterIndex(ofDiskAt index: Int, _ disk: SimulatedDisk) -> Int? {
+        if let record = disk.record { return clusterIndicesByID[record.clusterID] }
         return disk.state.term > .zero ? machines[index].founded : nil
     }
 
@@ -45,20 +45,20 @@ extension SimulationChecker {
         at now: TrueTime
     ) {
         let ids = peers[index].file.ids
-        let inProgress = lineages.indices.last { cluster in
-            guard lineages[cluster].parent == nil else { return false }
-            if let bootstrapIDs = lineages[cluster].founders, bootstrapIDs != ids { return false }
-            guard lineages[cluster].isRecorded else { return true }
+        let inProgress = clusters.indices.last { cluster in
+            guard clusters[cluster].parent == nil else { return false }
+            if let bootstrapIDs = clusters[cluster].founders, bootstrapIDs != ids { return false }
+            guard clusters[cluster].isRecorded else { return true }
             return peers.indices.contains {
-                $0 != index && machines[$0].history == nil && machines[$0].founded == cluster
+                $0 != index && machines[$0].clusterID == nil && machines[$0].founded == cluster
             }
         }
-        let cluster = settings.changesMachines ? (inProgress ?? lineages.count) : 0
-        if cluster == lineages.count { lineages.append(Lineage(service: cluster)) }
-        lineages[cluster].founders = ids
-        machines[index].lineage = cluster
+        let cluster = settings.changesMachines ? (inProgress ?? clusters.count) : 0
+        if cluster == clusters.count { clusters.append(TrackedCluster(service: cluster)) }
+        clusters[cluster].founders = ids
+        machines[index].clusterIndex = cluster
         machines[index].founded = cluster
-        lineages[cluster].entries.noteStart(of: index)
+        clusters[cluster].entries.noteStart(of: index)
         let bootstrapsAnotherCluster = cluster > 0 && node.durable.vote == node.id
         machines[index].objection =
             bootstrapsAnotherCluster
@@ -83,7 +83,7 @@ extension SimulationChecker {
         let member = file.ids.compactMap { addresses.peer($0, in: file) }.first { other in
             peers[other].disk.record != nil && peers[other].isRunning
                 && machines[other].steadySince <= own.started && !own.missed.contains(other)
-                && lineage(of: other) != own.lineage
+                && clusterIndex(of: other) != own.clusterIndex
         }
         return member.map { "peer \(peers[$0].id) of its file has another one, and is in reach" }
     }
@@ -98,25 +98,28 @@ extension SimulationChecker {
         _ record: MembershipRecord, of index: Int, applied: LogIndex, _ peers: [SimulatedPeer],
         at now: TrueTime
     ) -> [String] {
-        guard record.history != machines[index].history else { return [] }
+        guard record.clusterID != machines[index].clusterID else { return [] }
         var violations: [String] = []
-        if histories[record.history] == nil, let parent = record.ancestors.last {
-            var recovered = Lineage(service: service(of: index), parent: histories[parent])
+        if clusterIndicesByID[record.clusterID] == nil, let parent = record.ancestors.last {
+            var recovered = TrackedCluster(
+                service: service(of: index), parent: clusterIndicesByID[parent])
             recovered.isLossless = record.phase == .regrouping
-            histories[record.history] = lineages.count
-            lineages.append(recovered)
+            clusterIndicesByID[record.clusterID] = clusters.count
+            clusters.append(recovered)
             if !isAskedToRecover { violations = checkUnattended(record, by: index, peers, at: now) }
         }
         // A cluster's first record can be seen later in this iteration than the election of the
         // leader that wrote it.
-        guard let cluster = histories[record.history] ?? machines[index].founded else { return [] }
-        histories[record.history] = cluster
-        if cluster != machines[index].lineage {
-            lineages[cluster].entries.noteStart(of: index, after: applied)
+        guard let cluster = clusterIndicesByID[record.clusterID] ?? machines[index].founded else {
+            return []
         }
-        machines[index].lineage = cluster
-        machines[index].history = record.history
-        lineages[cluster].isRecorded = true
+        clusterIndicesByID[record.clusterID] = cluster
+        if cluster != machines[index].clusterIndex {
+            clusters[cluster].entries.noteStart(of: index, after: applied)
+        }
+        machines[index].clusterIndex = cluster
+        machines[index].clusterID = record.clusterID
+        clusters[cluster].isRecorded = true
         return violations
     }
 
@@ -145,20 +148,20 @@ extension SimulationChecker {
     /// If it is the cluster's first leader, this method also checks the bootstrap or recovery that
     /// created the cluster.
     mutating func noteLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedFile) -> [String] {
-        let own = lineage(of: index)
-        var violations = lineages[own].elections.note(
+        let own = clusterIndex(of: index)
+        var violations = clusters[own].elections.note(
             leader: NodeID(at: index), in: node.durable.term)
-        violations += lineages[own].entries.missing(in: node)
-        if lineages[own].beginning == nil {
+        violations += clusters[own].entries.missing(in: node)
+        if clusters[own].beginning == nil {
             violations += begin(own, under: node)
-            if lineages[own].parent == nil,
+            if clusters[own].parent == nil,
                 let reason = file.mayBootstrap
                     ? machines[index].objection : "its file forbids that"
             {
                 violations.append("it founds a cluster, although \(reason)")
             }
         }
-        latestService = lineages[own].service
+        latestService = clusters[own].service
         leases.assign(index, to: latestService)
         commands.services[index] = latestService
         return violations
@@ -170,21 +173,21 @@ extension SimulationChecker {
     /// A cluster that continues the service inherits its guarantees, so the leader must have every
     /// entry that the parent committed.
     private mutating func begin(_ own: Int, under leader: RaftNode) -> [String] {
-        defer { lineages[own].beginning = (leader.durable.term, leader.log.last) }
+        defer { clusters[own].beginning = (leader.durable.term, leader.log.last) }
         let earlier = ancestry(of: own).dropFirst()
-        guard let parent = earlier.first(where: { lineages[$0].beginning != nil }) else {
+        guard let parent = earlier.first(where: { clusters[$0].beginning != nil }) else {
             return []
         }
-        let isAlreadyContinued = lineages.indices.contains {
-            lineages[$0].beginning != nil && ancestry(of: $0).dropFirst().contains(parent)
+        let isAlreadyContinued = clusters.indices.contains {
+            clusters[$0].beginning != nil && ancestry(of: $0).dropFirst().contains(parent)
         }
-        if lineages[own].isLossless, !isAlreadyContinued {
-            lineages[own].service = lineages[parent].service
-            return lineages[parent].entries.missing(in: leader)
+        if clusters[own].isLossless, !isAlreadyContinued {
+            clusters[own].service = clusters[parent].service
+            return clusters[parent].entries.missing(in: leader)
         }
-        lineages[own].service = own
-        if !isAlreadyContinued { commands.inheritToken(of: lineages[parent].service, in: own) }
-        return lineages[own].claimsNoLoss
+        clusters[own].service = own
+        if !isAlreadyContinued { commands.inheritToken(of: clusters[parent].service, in: own) }
+        return clusters[own].claimsNoLoss
             ? ["it says that nothing is lost, but other members have gone on without it"] : []
     }
 
@@ -198,9 +201,9 @@ extension SimulationChecker {
     func checkCopies(
         afterEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {
-        for cluster in lineages {
+        for cluster in clusters {
             guard let parent = cluster.parent, let (term, inherited) = cluster.beginning,
-                let lost = lineages[parent].entries.lastCommitted, lost > inherited
+                let lost = clusters[parent].entries.lastCommitted, lost > inherited
             else { continue }
             func holds(_ last: LogPosition) -> Bool { last >= lost && last.term < term }
             guard holds(old),

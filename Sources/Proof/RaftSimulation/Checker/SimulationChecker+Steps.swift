@@ -45,7 +45,7 @@ extension SimulationChecker {
         }
         if settings.changesMachines { priorities.membership = node.membership }
         violations += priorities.note(node, index, at: instant) + step.falseProposal
-        violations += lineages[lineage(of: index)].entries.noteApplied(
+        violations += clusters[clusterIndex(of: index)].entries.noteApplied(
             promises.committed, by: index, node, after: promises.snapshot?.last)
         return invariants.broken + violations
     }
@@ -74,7 +74,7 @@ extension SimulationChecker {
         violations += drains.check(node, output.log, of: index, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {
-                lineages[lineage(of: index)].claimsNoLoss = true
+                clusters[clusterIndex(of: index)].claimsNoLoss = true
             }
         }
         for record in output.log where record.level == .error {
@@ -103,18 +103,18 @@ extension SimulationChecker {
     mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
         let state = peers[index].disk.state
         let node = peers[index].node
-        let own = lineage(of: index)
+        let own = clusterIndex(of: index)
         let voter = NodeID(at: index)
         var violations =
             state.vote == node.id && state.term == node.durable.term
-            ? lineages[own].elections.note(vote: voter, of: voter, in: state.term) : []
+            ? clusters[own].elections.note(vote: voter, of: voter, in: state.term) : []
         guard node.isLeader else {
             leases.noteFollower(index, at: now)
             return violations
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
             guard let follower = machine(of: other, for: index, node, peers) else { continue }
-            violations += lineages[own].entries.check(
+            violations += clusters[own].entries.check(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
         return violations + noteLease(of: index, peers, at: now)
@@ -132,7 +132,7 @@ extension SimulationChecker {
             !leader.membership.vacancies.contains(id), let disk = record[id]?.disk
         else { return nil }
         return peers.indices.first {
-            peers[$0].disk.id == disk && lineage(of: $0) == lineage(of: index)
+            peers[$0].disk.id == disk && clusterIndex(of: $0) == clusterIndex(of: index)
         }
     }
 
@@ -150,7 +150,7 @@ extension SimulationChecker {
         var violations = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
         case .requestVoteReply(let reply) where envelope.message.grantsVote:
-            violations += lineages[lineage(of: index)].elections.note(
+            violations += clusters[clusterIndex(of: index)].elections.note(
                 vote: envelope.to, of: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
             violations += heartbeats.note(from: index, to: envelope.to.index, at: now)
@@ -172,19 +172,20 @@ extension SimulationChecker {
     mutating func noteDeath(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
-        lineages[lineage(of: index)].elections.noteUnsavedCandidacy(
+        clusters[clusterIndex(of: index)].elections.noteUnsavedCandidacy(
             of: NodeID(at: index), in: node.durable.term)
     }
 
     /// Resets the checkers for a daemon that starts from its disk, and checks that its term has not
     /// decreased.
     mutating func noteStart(of index: Int, _ peer: SimulatedPeer, at now: TrueTime) -> [String] {
-        let known = lineage(ofDiskAt: index, peer.disk)
+        let known = clusterIndex(ofDiskAt: index, peer.disk)
         let own = known ?? 0
         machines[index] = Acquaintance(
-            lineage: own, history: peer.disk.record?.history, version: peer.disk.record?.stamp,
+            clusterIndex: own, clusterID: peer.disk.record?.clusterID,
+            version: peer.disk.record?.stamp,
             founded: peer.disk.record == nil ? known : nil, started: now, steadySince: now)
-        lineages[own].entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
+        clusters[own].entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
         // Peers that keep a membership record accept a cluster file with different ids.
         let usual = settings.file(of: index)
         let hasWrongPeers = !settings.recordsMembers && peer.file.hosts != usual.hosts
@@ -196,7 +197,7 @@ extension SimulationChecker {
         commands.noteIncarnation(of: index)
         hooks[index] = HookChecker(isOn: hooks[index].isOn)
         priorities.isDrained[index] = peer.disk.isDrained
-        return lineages[own].elections.note(term: peer.node.durable.term, of: NodeID(at: index))
+        return clusters[own].elections.note(term: peer.node.durable.term, of: NodeID(at: index))
     }
 
     /// Checks that a dead leader's last will announces the end of its lease only after its service

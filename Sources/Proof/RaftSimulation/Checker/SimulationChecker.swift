@@ -23,10 +23,10 @@ internal import RaftSafetyChecker
 /// reports the violation for. Peers are identified by their index in `SimulatedCluster.peers`.
 struct SimulationChecker: Sendable {
     /// Every cluster that has been bootstrapped or recovered in this run, in order of creation.
-    var lineages = [Lineage(service: 0)]
+    var clusters = [TrackedCluster(service: 0)]
 
     /// The index in `clusters` for each cluster id.
-    var histories: [UInt64: Int] = [:]
+    var clusterIndicesByID: [UInt64: Int] = [:]
 
     /// The state of the daemon process on each machine, by machine index.
     var machines: [Acquaintance] = []
@@ -77,11 +77,11 @@ struct SimulationChecker: Sendable {
     /// Records that a machine's disk has been replaced by an empty disk or by one that it had
     /// earlier.
     mutating func noteOtherDisk(of index: Int, _ id: NodeID, upTo term: Term) {
-        for cluster in lineages.indices {
-            if lineages[cluster].isRecorded {
-                lineages[cluster].elections.noteNewVoter(NodeID(at: index))
+        for cluster in clusters.indices {
+            if clusters[cluster].isRecorded {
+                clusters[cluster].elections.noteNewVoter(NodeID(at: index))
             } else {
-                lineages[cluster].elections.noteWipe(of: NodeID(at: index))
+                clusters[cluster].elections.noteWipe(of: NodeID(at: index))
             }
         }
         machines[index].founded = nil
@@ -91,7 +91,7 @@ struct SimulationChecker: Sendable {
     /// Records that a peer has lost its log, which invalidates the match indices that leaders up to
     /// this term have for the peer.
     mutating func noteLostLog(of id: NodeID, upTo term: Term) {
-        for cluster in lineages.indices { lineages[cluster].entries.noteWipe(of: id, upTo: term) }
+        for cluster in clusters.indices { clusters[cluster].entries.noteWipe(of: id, upTo: term) }
     }
 
     /// Checks a peer's applied commands and its responses against what clients and other peers have
@@ -103,12 +103,12 @@ struct SimulationChecker: Sendable {
     {
         let service = service(of: index)
         switch stateMachine {
-        case .ledger(let ledger): return lineages[service].clients.note(actions, by: ledger)
+        case .ledger(let ledger): return clusters[service].clients.note(actions, by: ledger)
         case .store(let store):
             // A peer that has moved here from another cluster keeps its old store until it receives
             // a snapshot.
-            guard lineages.count == 1 || !actions.peer.applied.isEmpty else { return [] }
-            return lineages[service].store.note(actions.peer.applied, by: store)
+            guard clusters.count == 1 || !actions.peer.applied.isEmpty else { return [] }
+            return clusters[service].store.note(actions.peer.applied, by: store)
         case nil: return ["it has lost its state machine"]
         }
     }

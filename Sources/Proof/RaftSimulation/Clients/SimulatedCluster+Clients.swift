@@ -65,7 +65,7 @@ extension SimulatedCluster {
     /// linearizable.
     mutating func checkOperations() {
         for client in clients.indices { end(.unknown, of: client) }
-        if violations.isEmpty { report(checker.lineages.flatMap { $0.store.contradictions() }) }
+        if violations.isEmpty { report(checker.clusters.flatMap { $0.store.contradictions() }) }
     }
 
     /// Ends a client's current operation, passes the outcome to the checker, and schedules the next
@@ -88,7 +88,7 @@ extension SimulatedCluster {
         case (.unknown, _): statistics[.unansweredOperations] += 1
         default: break
         }
-        report(checker.lineages[operation.service].store.note(outcome, of: operation, at: now))
+        report(checker.clusters[operation.service].store.note(outcome, of: operation, at: now))
         planOperation(of: client)
     }
 }

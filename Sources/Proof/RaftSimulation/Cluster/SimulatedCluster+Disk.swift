@@ -120,8 +120,8 @@ extension SimulatedCluster {
                 state: nil, snapshot: change.snapshot,
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
             let before = peers[index].disk.log.saving(cut)
-            let cluster = checker.lineage(of: index)
-            report(checker.lineages[cluster].entries.note(log, to: before), by: index)
+            let cluster = checker.clusterIndex(of: index)
+            report(checker.clusters[cluster].entries.note(log, to: before), by: index)
         }
         let end = peers[index].disk.log.last
         let overwritesEntries = change.log.map { $0.start <= end.index } == true

@@ -9,7 +9,7 @@ extension SimulatedCluster {
     ///
     /// All peers must have started before, and no other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
-        guard checker.lineages[0].beginning != nil, peers.count > 1, hasSettledMembers else {
+        guard checker.clusters[0].beginning != nil, peers.count > 1, hasSettledMembers else {
             return false
         }
         return peers.indices.allSatisfy { $0 == victim || peers[$0].disk.hasRecovered }

@@ -94,7 +94,7 @@ extension SimulatedCluster {
                 to: steps.last?.new ?? output.steps.first { $0.input > position }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
-                followHistory(through: step, at: index)
+                trackCluster(after: step, at: index)
                 for observation in step.output.observations {
                     statistics.note(observation, at: now)
                     trace.add(observation, by: index, at: now)
@@ -127,15 +127,15 @@ extension SimulatedCluster {
     ///
     /// A run can contain several clusters, because every bootstrap and every recovery creates a new
     /// cluster id. This method also records a new candidacy as an opportunity for a fault.
-    private mutating func followHistory(
-        through step: NodeStep, at index: Int
+    private mutating func trackCluster(
+        after step: NodeStep, at index: Int
     ) {
         if step.event == nil, let record = step.new.record {
             let applied = step.old.commitIndex
             report(checker.follow(record, of: index, applied: applied, peers, at: now), by: index)
         }
         guard step.new.durable.term > step.old.durable.term else { return }
-        if step.old.durable.term == .zero, checker.machines[index].history == nil {
+        if step.old.durable.term == .zero, checker.machines[index].clusterID == nil {
             checker.noteFirstTerm(of: index, step.new, peers, network.addresses, at: now)
         }
         if settings.changesMachines, step.new.durable.vote == step.new.id {

@@ -149,7 +149,7 @@ extension Operator {
         cluster.proposals += 1
         cluster.statistics[.reads] += 1
         let service = cluster.checker.service(of: index)
-        cluster.checker.lineages[service].clients.noteQuestion(cluster.ticket)
+        cluster.checker.clusters[service].clients.noteQuestion(cluster.ticket)
         cluster.take(.read(ticket: cluster.ticket), at: index)
     }
 }

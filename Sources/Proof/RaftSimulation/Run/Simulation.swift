@@ -71,7 +71,7 @@ package struct Simulation: Hashable, Sendable {
         var cluster = runScenario()
         cluster.statistics[.runs] = 1
         cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
-        for tracked in cluster.checker.lineages {
+        for tracked in cluster.checker.clusters {
             cluster.statistics[.committed] += tracked.entries.committed.count
             cluster.statistics[.applied] += tracked.clients.appliedCommands
         }

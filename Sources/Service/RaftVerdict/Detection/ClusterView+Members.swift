@@ -46,9 +46,10 @@ extension ClusterView {
         // A peer that has bootstrapped a cluster of its own and has log entries also lists the
         // older cluster's peer under a different cluster id. `splitClusterFindings` reports that
         // case, so such a peer is skipped here.
-        let heard = reports.filter(\.otherHistory.isEmpty).map { ($0.id, $0.stranger) }
+        let heard = reports.filter(\.peersWithOtherClusterID.isEmpty).map { ($0.id, $0.stranger) }
         var found =
-            Stranger.findings(heard) + twoHistories + find(.waitsToJoin, where: \.waitsToJoin)
+            Stranger.findings(heard) + splitClusterFindings
+            + find(.waitsToJoin, where: \.waitsToJoin)
         if hasOtherMembers { found.append(Finding(.otherMembers, members)) }
         if leaderReport?.isChanging == true { found.append(Finding(.membersChanging)) }
         let earlier = ids(where: \.isEarlierVersion)
@@ -59,14 +60,17 @@ extension ClusterView {
     }
 
     /// A finding if the peers have split into two clusters with different cluster ids.
-    private var twoHistories: [Finding] {
-        guard let reporter = reports.first(where: { !$0.otherHistory.isEmpty }) else { return [] }
-        let clusterID = reporter.configuration?.standing?.history
-        let sameSide = ids { $0.configuration?.standing?.history == clusterID }
-            .filter { !reporter.otherHistory.contains($0) }
-        let otherSide = Set(reporter.otherHistory + ids { $0.lastLog != .zero }).subtracting(
-            sameSide
-        ).sorted()
+    private var splitClusterFindings: [Finding] {
+        guard let reporter = reports.first(where: { !$0.peersWithOtherClusterID.isEmpty }) else {
+            return []
+        }
+        let clusterID = reporter.configuration?.standing?.clusterID
+        let sameSide = ids { $0.configuration?.standing?.clusterID == clusterID }
+            .filter { !reporter.peersWithOtherClusterID.contains($0) }
+        let otherSide = Set(reporter.peersWithOtherClusterID + ids { $0.lastLog != .zero })
+            .subtracting(
+                sameSide
+            ).sorted()
         let sides = "one on \(machines.names(sameSide)) and another on \(machines.names(otherSide))"
         return [Finding(.twoHistories, sameSide + otherSide, detail: sides)]
     }
@@ -74,7 +78,7 @@ extension ClusterView {
 
 extension StateReport {
     /// Whether the peer is completely new, with neither a term nor a membership record.
-    fileprivate var isEmpty: Bool { term == .zero && configuration?.standing?.history == nil }
+    fileprivate var isEmpty: Bool { term == .zero && configuration?.standing?.clusterID == nil }
 
     /// Whether a new peer is waiting to join, because it may not bootstrap a cluster and has not
     /// heard from one.

@@ -60,7 +60,7 @@ extension ClusterView {
     /// The peers whose release is too old to use membership records, in a cluster that already has
     /// such a record.
     var outdatedPeers: [NodeID] {
-        let hasRecord = reports.contains { $0.configuration?.standing?.history != nil }
+        let hasRecord = reports.contains { $0.configuration?.standing?.clusterID != nil }
         return hasRecord ? ids(where: \.isEarlierVersion) : []
     }
 

@@ -121,7 +121,7 @@ extension StoryTests {
         world.run(for: .seconds(5))
         #expect(world.starts == starts)
         #expect(world.leader?.isWorking == true)
-        #expect(state(world.leader?.host ?? 1)?.otherHistory == [NodeID(4)])
+        #expect(state(world.leader?.host ?? 1)?.peersWithOtherClusterID == [NodeID(4)])
     }
 
     @Test("a replaced machine that returns does not take the place of its silent successor")

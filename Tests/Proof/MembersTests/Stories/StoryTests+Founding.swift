@@ -66,7 +66,7 @@ extension StoryTests {
         world.run(for: .seconds(5))
         #expect(world.running.filter(\.isLeader).map(\.id) == [1])
         #expect(world[2].directory.log == log)
-        #expect(state(2)?.otherHistory == [NodeID(1)])
+        #expect(state(2)?.peersWithOtherClusterID == [NodeID(1)])
         for id in [2, 3] { world.wipe(world[id]) }
         change(to: three)
         try settle(on: three)

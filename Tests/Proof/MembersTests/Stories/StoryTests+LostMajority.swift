@@ -98,8 +98,8 @@ extension StoryTests {
         }
         for id in [1, 2] { world.start(world[id]) }
         world.run(for: .seconds(5))
-        #expect(state(1)?.otherHistory == [NodeID(2)])
-        #expect(state(2)?.otherHistory == [NodeID(1)])
+        #expect(state(1)?.peersWithOtherClusterID == [NodeID(2)])
+        #expect(state(2)?.peersWithOtherClusterID == [NodeID(1)])
         #expect(world[1].record?.ids == [NodeID(1)])
         #expect(world[2].record?.ids == [NodeID(2)])
     }

@@ -56,8 +56,8 @@ extension StoryTests {
         world.run(for: .milliseconds(1_500))
         world.start(1...3, with: green)
         world.run(for: .seconds(6))
-        let history = world[1].record?.history
-        #expect(world.working.map { $0.record?.history } == [history], "\(world.story)")
+        let clusterID = world[1].record?.clusterID
+        #expect(world.working.map { $0.record?.clusterID } == [clusterID], "\(world.story)")
     }
 
     @Test("the old leader logs an error if the new machines of its file have founded a cluster")
@@ -149,7 +149,7 @@ extension StoryTests {
         for id in [2, 3] { world.start(world[id]) }
         world.run(for: .seconds(3))
         #expect(world.working.map(\.host) == [1], "\(world.story)")
-        #expect(world[2].record?.history == world[1].record?.history)
+        #expect(world[2].record?.clusterID == world[1].record?.clusterID)
     }
 
     @Test(

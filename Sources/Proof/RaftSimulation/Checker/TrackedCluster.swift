@@ -15,7 +15,7 @@ internal import RaftWire
 /// client's write that is missing from cluster 1 is then no violation. If the recovery is lossless
 /// instead, cluster 1 stays in service 0, and its first leader must have every entry that cluster 0
 /// committed.
-struct Lineage: Sendable {
+struct TrackedCluster: Sendable {
     var elections = ElectionChecker()
     var entries: EntryChecker
 
@@ -68,10 +68,10 @@ struct Lineage: Sendable {
 /// from or failed to reach.
 struct Acquaintance: Sendable {
     /// The index in `SimulationChecker.clusters` of the cluster that the process belongs to.
-    var lineage = 0
+    var clusterIndex = 0
 
     /// The cluster id in the process's membership record, or `nil` if the process has no record.
-    var history: UInt64?
+    var clusterID: UInt64?
 
     /// The `stamp` of the process's membership record, or `nil` if the process has no record.
     var version: SIMD3<UInt64>?
@@ -107,5 +107,5 @@ struct Acquaintance: Sendable {
 extension MembershipRecord {
     /// A value that identifies this membership record uniquely, made of its cluster id and its
     /// version.
-    var stamp: SIMD3<UInt64> { SIMD3(history, version.term.number, version.number) }
+    var stamp: SIMD3<UInt64> { SIMD3(clusterID, version.term.number, version.number) }
 }
