@@ -80,13 +80,13 @@ package struct PeerFiles: ~Copyable {
     }
 
     /// Combines the data directory and the bound sockets into the I/O layer of a running peer.
-    package consuming func open(with binding: consuming Binding) throws(HostFailure) -> PeerDoors {
+    package consuming func open(with binding: consuming Binding) throws(HostFailure) -> PeerIO {
         let addresses = AddressWatch(
             id: id, configuration: configuration, listening: binding.listening,
             place: binding.place,
             recorded: recorded, mistakes: configuration.objections + binding.problems
         )
-        return try PeerDoors(binding.sockets, storage, watching: addresses)
+        return try PeerIO(binding.sockets, storage, watching: addresses)
     }
 
     /// Loads the key file at the given path, or returns `nil` if there is no path.

@@ -14,7 +14,7 @@ struct PeerThread: Host, ~Copyable {
     typealias Composition = LibraryServer
     typealias Log = @Sendable (String) -> Void
 
-    private var doors: PeerDoors
+    private var peerIO: PeerIO
     private let mailbox: Mailbox
     private let machine: MachineThread
     private let id: NodeID
@@ -70,13 +70,13 @@ struct PeerThread: Host, ~Copyable {
         let id = files.id
         let level = files.configuration.logLevel ?? .info
         var thread = PeerThread(
-            doors: try files.open(with: binding), mailbox: mailbox, machine: machine, id: id,
+            peerIO: try files.open(with: binding), mailbox: mailbox, machine: machine, id: id,
             log: log, logLevel: level, wantedLogLevel: level)
         defer {
             thread.callers.cancelWork()
             thread.flushJobs()
             callers = thread.callers
-            thread.doors.closeDisk()
+            thread.peerIO.closeDisk()
         }
         _ = try thread.turn(&loop, using: &generator)
     }
@@ -85,9 +85,9 @@ struct PeerThread: Host, ~Copyable {
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
         flushJobs()
-        doors.beginWait()
-        doors.watch(mailbox.descriptor)
-        try doors.wait(until: deadline)
+        peerIO.beginWait()
+        peerIO.watch(mailbox.descriptor)
+        try peerIO.wait(until: deadline)
     }
 
     /// Passes the collected jobs to the state machine's thread.
@@ -100,19 +100,19 @@ struct PeerThread: Host, ~Copyable {
     }
 
     mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
-        try doors.nextFromNetwork()
+        try peerIO.nextFromNetwork()
     }
 
     mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [Composition
         .Input]
     {
-        defer { write(doors.takeLines()) }
-        var inputs = doors.takeResults().map(Composition.input)
+        defer { write(peerIO.takeLines()) }
+        var inputs = peerIO.takeResults().map(Composition.input)
         if now >= nextSample {
             nextSample = now + .milliseconds(50)
             inputs.append(.sampled(machine.activity))
         }
-        guard doors.isReady(mailbox.descriptor) else { return inputs }
+        guard peerIO.isReady(mailbox.descriptor) else { return inputs }
         callers.hasLeft = server.peer.hasLeft
         for var request in mailbox.takeRequests() {
             if case .reload(let files) = request { request = .reload(follow(files)) }
@@ -127,7 +127,7 @@ struct PeerThread: Host, ~Copyable {
     /// A less verbose level takes effect only when the server asks for it, so that the change
     /// itself is still logged.
     private mutating func follow(_ files: consuming ReloadedFiles) -> ReloadedFiles {
-        doors.follow(files.configuration)
+        peerIO.follow(files.configuration)
         let level = files.configuration.logLevel ?? .info
         files.change.logLevel = level == wantedLogLevel ? nil : level
         wantedLogLevel = level
@@ -135,16 +135,16 @@ struct PeerThread: Host, ~Copyable {
         return files
     }
 
-    mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] { doors.send(datagrams) }
+    mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] { peerIO.send(datagrams) }
 
-    mutating func save(_ change: DurableChange) throws(HostFailure) { try doors.save(change) }
+    mutating func save(_ change: DurableChange) throws(HostFailure) { try peerIO.save(change) }
 
-    mutating func takeSaved() throws(HostFailure) -> WriteOutcome? { try doors.takeSaved() }
+    mutating func takeSaved() throws(HostFailure) -> WriteOutcome? { try peerIO.takeSaved() }
 
     mutating func perform(
         _ actions: Composition.Actions, of server: Composition
     ) -> [Composition.Input] {
-        let results = doors.perform(actions.peer).map(Composition.input)
+        let results = peerIO.perform(actions.peer).map(Composition.input)
         if let level = actions.peer.logLevel { logLevel = level }
         let node = server.peer.node
         mailbox.publish(

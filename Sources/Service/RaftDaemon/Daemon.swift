@@ -106,7 +106,8 @@ package struct Daemon: ~Copyable {
         guard cleanup != .stopped else { return 0 }
         let socketDescriptor = binding.sockets.descriptors[0]
         let lock = files.storage.lockDescriptor
-        let storeDriver = StoreDoor(for: options.guarding, lock: lock, in: options.directory)
+        let storeDriver = StoreSocketDriver(
+            for: options.guarding, lock: lock, in: options.directory)
         var settings = files.settings
         var generator = SystemGenerator()
         settings.version = options.version
@@ -127,12 +128,12 @@ package struct Daemon: ~Copyable {
         loop.add(network.look())
         let guardEnvironment = storeDriver.announced(in: environment)
         let guardDriver = try HostFailure.calling { () throws(SystemError) in
-            try GuardDoor(
+            try GuardDriver(
                 options.guarding, environment: guardEnvironment, socket: socketDescriptor,
                 lock: lock, resources: resources)
         }
         var host = LocalMachine(
-            doors: try files.open(with: binding), signals: signals, guardDoor: guardDriver,
+            peerIO: try files.open(with: binding), signals: signals, guardDriver: guardDriver,
             hook: Hook(
                 command: options.onChange, environment: environment,
                 dropsNetworkRights: !options.guarding.addresses.isEmpty),
@@ -140,7 +141,7 @@ package struct Daemon: ~Copyable {
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
-            storeDoor: storeDriver, network: network)
+            storeDriver: storeDriver, network: network)
         host.service = ServiceWatch(
             program: options.guarding.command.first, units: options.guarding.units.map(\.name),
             cluster: configuration.cluster)

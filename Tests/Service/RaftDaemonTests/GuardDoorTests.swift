@@ -12,7 +12,7 @@ import Testing
 /// A door whose guard is a script that says that it is ready; a process may create only one.
 private final class ScriptedGuard {
     let directory: DaemonDirectory
-    var door: GuardDoor
+    var door: GuardDriver
 
     /// Waits for an order, and appends it to the file `orders`.
     static let takeOrder = "until read order <&3; do sleep 0.01; done; echo $order >>orders; "
@@ -26,7 +26,7 @@ private final class ScriptedGuard {
         let program = try directory.write(
             "#!/bin/sh\ncd \(directory.path); \(before)\(Self.say(.ready))\(after)\n", to: "guard")
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        door = try GuardDoor(
+        door = try GuardDriver(
             GuardOptions(command: ["true"]), environment: .inherited, socket: socket.descriptor,
             lock: socket.descriptor, program: program)
         self.directory = directory

@@ -81,7 +81,7 @@ extension LocalMachineTests {
             defer { Self.clear() }
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
-            let door = StoreDoor(
+            let door = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: directory.path)
             let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
             var machine = try Self.machine(
@@ -105,7 +105,7 @@ extension LocalMachineTests {
             let directory = try DaemonDirectory()
             let program = try directory.write("#!/bin/sh\nexec sleep 1000\n", to: "guard")
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            var door = try GuardDoor(
+            var door = try GuardDriver(
                 GuardOptions(), environment: .inherited, socket: socket.descriptor,
                 lock: socket.descriptor, program: program)
             let listener = try LocalListener(at: directory.file("socket"))

@@ -18,7 +18,8 @@ struct LocalMachineTests {
     static func machine(
         in directory: DaemonDirectory, guardedBy script: String, cleanup: String? = nil,
         onChange: String? = nil, configurationPath: String? = nil,
-        storeDoor: StoreDoor = StoreDoor(for: .defaults, lock: STDERR_FILENO, in: "/no/such")
+        storeDoor: StoreSocketDriver = StoreSocketDriver(
+            for: .defaults, lock: STDERR_FILENO, in: "/no/such")
     ) throws -> LocalMachine {
         let program = try directory.write("#!/bin/sh\n\(script)\n", to: "guard")
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -27,20 +28,20 @@ struct LocalMachineTests {
         let storage = try Storage.open(directory.file("data"), of: owner, in: LocalFiles())
         let lock = storage.lockDescriptor
         let signals = try SignalPipe([.terminate, .user1, .childChanged])
-        let door = try GuardDoor(
+        let door = try GuardDriver(
             GuardOptions(command: ["true"], cleanup: cleanup, grace: .zero),
             environment: .inherited, socket: socket.descriptor, lock: lock,
             program: program)
         return LocalMachine(
-            doors: try PeerDoors(PeerSockets(socket), storage), signals: signals,
-            guardDoor: door,
+            peerIO: try PeerIO(PeerSockets(socket), storage), signals: signals,
+            guardDriver: door,
             hook: Hook(command: onChange, environment: .inherited),
-            files: SettingsFiles(
+            settingsFiles: SettingsFiles(
                 id: NodeID(1), configuration: configuration,
                 options: DaemonOptions(
                     directory: directory.path, configurationPath: configurationPath)),
             log: LogWriter(cluster: "demo", peer: NodeID(1), level: .error, format: .text),
-            storeDoor: storeDoor)
+            storeDriver: storeDoor)
     }
 
     /// Runs the machine until this input arrives, and returns all inputs.

@@ -44,7 +44,7 @@ struct StoreDoorTests {
         await #expect(processExitsWith: .success) {
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", "\(directory.path):/no/such", 1)
-            var door = StoreDoor(
+            var door = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
             let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
             #expect(path.hasPrefix("\(directory.path)/"))
@@ -84,7 +84,7 @@ struct StoreDoorTests {
             SignalPipe.ignoreBrokenPipes()
             let directory = try DaemonDirectory()
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
-            var door = StoreDoor(
+            var door = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
             let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
             func look(at second: Int) -> [ServiceInput] {
@@ -113,7 +113,7 @@ struct StoreDoorTests {
 
     @Test("The command learns which RAFT_CONFIG was passed on, and keeps its own runtime directory")
     func environment() {
-        let door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
+        let door = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         let given = ["RAFT_CONFIG": "/a.json", "RUNTIME_DIRECTORY": "/run/app:/run/raft/a"]
         #expect(door.announced(in: Environment(given))["RAFT_SOCKET_CONFIG"] == "/a.json")
         #expect(door.announced(in: Environment(given))["RUNTIME_DIRECTORY"] == "/run/app")
@@ -122,7 +122,7 @@ struct StoreDoorTests {
 
     @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
     func withoutCommand() {
-        var door = StoreDoor(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
+        var door = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         #expect(door.announced(in: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
         #expect(door.open(for: Self.start(Term(1)), at: .now) == [])
         #expect(door.descriptor == nil)

@@ -73,7 +73,7 @@ struct StoreQuestionTests {
         #expect(ask(put(), &leader) == done(1))
         #expect(leader.server.node.log.last.index == LogIndex(1))
         // The leader has forgotten the question and treats it as new, but the store remembers it.
-        leader.leadOn(for: StoreDesk.retention)
+        leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(ask(put(), &leader) == nil)
         leader.oblige([2])
         #expect(told(leader) == [done(1)])
@@ -168,8 +168,8 @@ struct StoreQuestionTests {
             if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
         }
         #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
-        leader.leadOn(for: StoreDesk.retention)
-        #expect(leader.server.front.desk.deadline == nil)
+        leader.leadOn(for: StoreDatagramHandler.retention)
+        #expect(leader.server.storeHandler.datagramHandler.deadline == nil)
         #expect(leader.server.peer.requests.bytes == 0)
         guard case .answer? = ask(.position, &leader, 1 << 40) else {
             return #expect(Bool(false), "the leader answers")
@@ -272,14 +272,14 @@ struct StoreQuestionTests {
     func room() {
         var leader = peer()
         let long = put([UInt8](repeating: 0, count: 1_000))
-        for number in 1...UInt64(StoreDesk.count) {
+        for number in 1...UInt64(StoreDatagramHandler.count) {
             #expect(ask(.position, &leader, number) == answer(.position(.zero)))
         }
-        for number in 1...UInt64(StoreDesk.count) {
+        for number in 1...UInt64(StoreDatagramHandler.count) {
             #expect(ask(long, &leader, 1_000 + number) == .incomplete)
         }
         #expect(ask(.position, &leader, 2_000) == .busy)
-        leader.leadOn(for: StoreDesk.retention)
+        leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(ask(.position, &leader, 2_000) == answer(.position(.zero)))
         #expect(ask(.answer(from: 0), &leader, 1_001) == .unknownQuestion)
     }

@@ -61,13 +61,13 @@ extension DaemonHost where Self: ~Copyable {
 struct LocalMachine: DaemonHost, ~Copyable {
     typealias Composition = ServiceServer<Store>
 
-    var doors: PeerDoors
+    var peerIO: PeerIO
     let signals: SignalPipe
-    var guardDoor: GuardDoor
+    var guardDriver: GuardDriver
     var hook: Hook
     let files: SettingsFiles
     var log: LogWriter
-    var storeDoor: StoreDoor
+    var storeDriver: StoreSocketDriver
     var lister = Jobs<ListingJob, ServiceInput> { $0.run() }
     var reader = SettingsReader()
     var network = NetworkWatch()
@@ -83,20 +83,20 @@ struct LocalMachine: DaemonHost, ~Copyable {
     var now: Instant { .now }
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
-        due = deadline.orEarlier(guardDoor.deadline).orEarlier(storeDoor.deadline)
+        due = deadline.orEarlier(guardDriver.deadline).orEarlier(storeDriver.deadline)
             .orEarlier(reader.deadline).orEarlier(watchdog.deadline)
-        doors.beginWait()
-        doors.watch(signals.descriptor)
-        doors.watch(guardDoor.descriptor)
-        doors.watch(storeDoor.descriptor)
-        doors.watch(lister.descriptor)
-        doors.watch(reader.descriptor)
-        doors.watch(network.descriptor)
-        try doors.wait(until: due)
+        peerIO.beginWait()
+        peerIO.watch(signals.descriptor)
+        peerIO.watch(guardDriver.descriptor)
+        peerIO.watch(storeDriver.descriptor)
+        peerIO.watch(lister.descriptor)
+        peerIO.watch(reader.descriptor)
+        peerIO.watch(network.descriptor)
+        try peerIO.wait(until: due)
     }
 
     mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
-        try doors.nextFromNetwork()
+        try peerIO.nextFromNetwork()
     }
 
     mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [ServiceInput] {
@@ -104,36 +104,36 @@ struct LocalMachine: DaemonHost, ~Copyable {
     }
 
     mutating func takeFromElsewhere() throws(HostFailure) -> [ServiceInput] {
-        defer { write(doors.takeLines()) }
-        let results = doors.takeResults().map(ServiceInput.peer)
-        var inputs = doors.isReady(signals.descriptor) ? takeSignals() : []
+        defer { write(peerIO.takeLines()) }
+        let results = peerIO.takeResults().map(ServiceInput.peer)
+        var inputs = peerIO.isReady(signals.descriptor) ? takeSignals() : []
         let now = now
         if let change = systemState.advance(at: now, isUrgent: !inputs.isEmpty) {
             inputs.insert(change, at: 0)
         }
         if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
-        if doors.isReady(network.descriptor) { inputs += network.look() }
+        if peerIO.isReady(network.descriptor) { inputs += network.look() }
         if let inspection = service.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
-        let isGuardDue = guardDoor.deadline.map { now >= $0 } ?? false
-        if isGuardDue || doors.isReady(guardDoor.descriptor) {
-            inputs += guardDoor.advance(sparing: hook.process)
+        let isGuardDue = guardDriver.deadline.map { now >= $0 } ?? false
+        if isGuardDue || peerIO.isReady(guardDriver.descriptor) {
+            inputs += guardDriver.advance(sparing: hook.process)
         }
         if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
         inputs += results
-        if now >= due || doors.isReady(storeDoor.descriptor) {
-            inputs += storeDoor.receive(
-                from: { $0.isPrivileged || guardDoor.hasStarted($0) },
-                isCommand: { guardDoor.hasStarted($0) && $0.isKillable })
+        if now >= due || peerIO.isReady(storeDriver.descriptor) {
+            inputs += storeDriver.receive(
+                from: { $0.isPrivileged || guardDriver.hasStarted($0) },
+                isCommand: { guardDriver.hasStarted($0) && $0.isKillable })
         }
-        if doors.isReady(lister.descriptor), let result = lister.next() { inputs.append(result) }
+        if peerIO.isReady(lister.descriptor), let result = lister.next() { inputs.append(result) }
         return inputs
     }
 
     /// Converts reloaded settings files into inputs for the server, and passes the new cluster file
     /// to the I/O layer.
     private mutating func reload(_ contents: SettingsFiles.Contents) -> [ServiceInput] {
-        if case .usable(let file)? = contents.configuration { doors.follow(file) }
+        if case .usable(let file)? = contents.configuration { peerIO.follow(file) }
         let read = files.inputs(of: contents, at: log.level)
         // Until the server applies the new level, use the more verbose one, so that the change
         // itself is logged.
@@ -146,7 +146,7 @@ struct LocalMachine: DaemonHost, ~Copyable {
         while let signal = signals.next() {
             if signal == .childChanged {
                 if hook.reap() { inputs.append(.hookEnded) }
-                guardDoor.reapOrphans(sparing: hook.process)
+                guardDriver.reapOrphans(sparing: hook.process)
             } else if let known = ServerSignal(signal) {
                 inputs.append(.signal(known))
             }
@@ -154,26 +154,26 @@ struct LocalMachine: DaemonHost, ~Copyable {
         return inputs
     }
 
-    mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] { doors.send(datagrams) }
+    mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] { peerIO.send(datagrams) }
 
-    mutating func save(_ change: DurableChange) throws(HostFailure) { try doors.save(change) }
+    mutating func save(_ change: DurableChange) throws(HostFailure) { try peerIO.save(change) }
 
     mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
-        defer { write(doors.takeLines()) }
-        return try doors.takeSaved()
+        defer { write(peerIO.takeLines()) }
+        return try peerIO.takeSaved()
     }
 
     mutating func perform(_ actions: ServiceActions, of server: Composition) -> [ServiceInput] {
-        perform(actions) + storeDoor.serve(actions, by: server)
+        perform(actions) + storeDriver.serve(actions, by: server)
     }
 
     /// Performs all of the server's actions, except for responding to the clients of the store's
     /// socket.
     mutating func perform(_ actions: ServiceActions) -> [ServiceInput] {
         // The store's socket must exist before the guard starts the service.
-        var inputs = storeDoor.open(for: actions.guardOrders, at: now)
-        inputs += guardDoor.give(actions.guardOrders, sparing: hook.process)
-        inputs += doors.perform(actions.peer).map(ServiceInput.peer)
+        var inputs = storeDriver.open(for: actions.guardOrders, at: now)
+        inputs += guardDriver.give(actions.guardOrders, sparing: hook.process)
+        inputs += peerIO.perform(actions.peer).map(ServiceInput.peer)
         if let job = actions.listingJob, let result = lister.start(job) { inputs.append(result) }
         for action in actions.hook {
             switch action {
@@ -194,8 +194,8 @@ struct LocalMachine: DaemonHost, ~Copyable {
     }
 
     mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
-        defer { storeDoor.close() }
-        return guardDoor.leave(by: leaseEnd)
+        defer { storeDriver.close() }
+        return guardDriver.leave(by: leaseEnd)
     }
 }
 

@@ -57,7 +57,7 @@ struct GuardTasks {
         // In the guard's own environment, `RAFT_SOCKET` is the directory of the store's sockets. A
         // cleanup gets no socket, because the cleanup may outlast the socket.
         let directory = task == .cleanup ? nil : launch.environment["RAFT_SOCKET"]
-        let owner = standby.map { StoreDoor.Owner.standby(run: $0) } ?? .leadership(term)
+        let owner = standby.map { StoreSocketDriver.Owner.standby(run: $0) } ?? .leadership(term)
         launch.environment["RAFT_SOCKET"] = directory.map { "\($0)/\(owner.name)" }
         if task == .command, standby != nil { launch.environment["RAFT_STANDBY"] = "1" }
         do throws(SystemError) {

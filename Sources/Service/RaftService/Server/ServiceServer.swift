@@ -28,7 +28,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     package var peer: RaftServer<Machine>
     /// The state of the user's service, or `nil` if this peer has no service configured.
     var command: LeaderCommand?
-    var front = StoreFront()
+    var storeHandler = StoreRequestHandler()
     private var will = WillWriter()
 
     /// The scheduler of the `--on-change` hook, or `nil` if no hook is configured.
@@ -66,7 +66,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     package var node: RaftNode { peer.node }
 
     package var deadline: Instant {
-        peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(front.deadline)
+        peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(storeHandler.deadline)
             .orEarlier(notifier?.deadline).orEarlier(command?.networkDoubt?.until)
             .orEarlier(shutdown?.wait?.deadline)
     }
@@ -127,7 +127,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     private mutating func end(_ turn: inout ServiceTurn) -> ServiceOutput {
         align(&turn)
         advanceShutdown(&turn)
-        front.serve(by: &peer, &turn)
+        storeHandler.serve(by: &peer, &turn)
         if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
         will.update(for: &peer, &turn)
         return turn.peer.end(adding: turn.actions)
@@ -148,16 +148,16 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             if command == nil { turn.note(.cleanupFailed(cleanupProblem)) }
             command?.failCleanup(cleanupProblem, &turn)
         case .command(let command, let ticket):
-            peer.propose(command, ticket: front.room.admit(.socket(ticket)), &turn.peer)
+            peer.propose(command, ticket: storeHandler.room.admit(.socket(ticket)), &turn.peer)
         case .read(let ticket):
-            peer.read(ticket: front.room.admitReader(.socket(ticket)), &turn.peer)
+            peer.read(ticket: storeHandler.room.admitReader(.socket(ticket)), &turn.peer)
         case .readStale(let ticket):
             turn.actions.answers.append(
                 ClientAnswer(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
         case .asksToLead(let isAsking, let run): command?.note(isAsking: isAsking, run: run, &turn)
-        case .list(let request): front.room.queue(.socket(request))
-        case .withdrawn(let request): front.room.withdraw(.socket(request))
-        case .listed(let listing): front.finish(listing, by: &peer, &turn)
+        case .list(let request): storeHandler.room.queue(.socket(request))
+        case .withdrawn(let request): storeHandler.room.withdraw(.socket(request))
+        case .listed(let listing): storeHandler.finish(listing, by: &peer, &turn)
         case .guardReport(let report):
             remember(report, at: turn.now)
             accept(command?.take(report, &turn), &turn)
@@ -265,7 +265,8 @@ extension ServiceServer {
             peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)
         case .metrics(let line, let client):
             peer.reply(prometheus(at: turn.now), afterLine: line, to: client, &turn.peer)
-        case .store(let datagram, let client): front.take(datagram, of: client, by: &peer, &turn)
+        case .store(let datagram, let client):
+            storeHandler.take(datagram, of: client, by: &peer, &turn)
         }
     }
 
@@ -281,7 +282,7 @@ extension ServiceServer {
     /// Returns the metrics of the peer, its store and its service in the text format of Prometheus.
     func prometheus(at now: Instant) -> PrometheusText {
         var text = peer.prometheus(at: now)
-        front.addMetrics(of: peer.machine?.store, to: &text)
+        storeHandler.addMetrics(of: peer.machine?.store, to: &text)
         if let command {
             let report = command.report(on: peer, at: now)
             command.addMetrics(report, to: &text)

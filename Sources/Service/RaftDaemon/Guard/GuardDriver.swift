@@ -17,7 +17,7 @@ internal import RaftService
 ///
 /// Several methods take a process to spare. That is the `--on-change` hook, a child of `raftd` that
 /// must not be mistaken for an orphan of the service.
-struct GuardDoor: ~Copyable {
+struct GuardDriver: ~Copyable {
     private let program: String
     private var options: GuardOptions
     private let resources: HeldResources

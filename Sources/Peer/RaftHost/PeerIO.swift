@@ -14,7 +14,7 @@ internal import RaftWire
 /// A ``Host`` waits for its own descriptors in the same `poll` call. In each iteration, it calls
 /// ``beginWait()``, adds its descriptors with ``watch(_:)``, and calls ``wait(until:)``.
 /// Afterwards, it collects the peer's inputs, and asks ``isReady(_:)`` about its own descriptors.
-package struct PeerDoors: ~Copyable {
+package struct PeerIO: ~Copyable {
     package var sockets: PeerSockets
     private var disk: Disk
     private var lookups = NameLookups()

@@ -18,7 +18,7 @@ internal import RaftStoreHTTP
 ///
 /// This type decides when a socket has to exist, and recreates it if its file is deleted.
 /// `StoreSocket` serves the clients.
-struct StoreDoor {
+struct StoreSocketDriver {
     /// The period for which a store socket exists: one term as leader, or one run of a standby
     /// command.
     enum Owner: Hashable {
@@ -204,7 +204,7 @@ extension GuardOrder {
     /// order.
     ///
     /// The value is `nil` if the order needs no new socket.
-    fileprivate var socketOwner: StoreDoor.Owner? {
+    fileprivate var socketOwner: StoreSocketDriver.Owner? {
         switch self {
         case .start(let term, _): .leadership(term)
         case .standBy(let run): .standby(run: run)

@@ -35,12 +35,12 @@ extension Store: StoreKeeper {
 ///
 /// `ServiceServer` calls `deliverResults` at the end of every step. Listing the keys of a large
 /// store is slow, so that work goes to another thread as a `ListingJob`.
-struct StoreFront: Hashable, Sendable {
+struct StoreRequestHandler: Hashable, Sendable {
     var room = WaitingRoom()
-    var desk = StoreDesk()
+    var datagramHandler = StoreDatagramHandler()
     private var alarm = StoreAlarm()
 
-    var deadline: Instant? { desk.deadline }
+    var deadline: Instant? { datagramHandler.deadline }
 
     /// Handles a datagram from a client of the store, and either replies at once or passes the
     /// completed request to the Raft peer.
@@ -56,7 +56,7 @@ struct StoreFront: Hashable, Sendable {
             } else {
                 .notLeader(peer.node.leader)
             }
-        switch desk.take(datagram, from: client, unless: refusal, at: turn.now) {
+        switch datagramHandler.take(datagram, from: client, unless: refusal, at: turn.now) {
         case .reply(let report): peer.reply(report, to: client, &turn.peer)
         case .ask(.change(let request), let ticket):
             peer.propose(request.encoded, ticket: room.admit(.datagram(ticket)), &turn.peer)
@@ -75,7 +75,7 @@ struct StoreFront: Hashable, Sendable {
             turn.note(.storeFull(keys: store.entries.count, bytes: store.size))
         }
         if peer.machine != nil { turn.note(alarm.watch(peer.node, at: turn.now)) }
-        desk.forget(at: turn.now)
+        datagramHandler.forget(at: turn.now)
         for answer in turn.peer.answers {
             switch room.call(answer) {
             case .socket(let ticket):
@@ -87,7 +87,7 @@ struct StoreFront: Hashable, Sendable {
             }
         }
         guard room.hasListingDue, let store = peer.machine?.store else { return }
-        let handler = desk
+        let handler = datagramHandler
         let listing = room.beginListing { listing in
             switch listing {
             case .socket(let request) where request.isStale: true
@@ -106,7 +106,9 @@ struct StoreFront: Hashable, Sendable {
         case .socket(let request):
             turn.actions.listings.append(FinishedListing(request: request, json: listing))
         case .datagram(let ticket, _):
-            guard let reply = desk.answer(listing, to: ticket, at: turn.now) else { return }
+            guard let reply = datagramHandler.answer(listing, to: ticket, at: turn.now) else {
+                return
+            }
             peer.reply(reply.report, to: reply.client, &turn.peer)
         case nil: break
         }
@@ -122,20 +124,22 @@ struct StoreFront: Hashable, Sendable {
         switch outcome {
         case .applied(_, let response):
             let answer = StoreOutcome(response).map { StoreAnswer.outcome($0) } ?? .notUnderstood
-            return desk.answer(answer.encoded, to: ticket, at: now)
+            return datagramHandler.answer(answer.encoded, to: ticket, at: now)
         case .readable:
-            guard let request = desk.question(with: ticket), let store else {
-                return desk.end(ticket, with: .noStore)
+            guard let request = datagramHandler.question(with: ticket), let store else {
+                return datagramHandler.end(ticket, with: .noStore)
             }
             guard case .keys = request else {
-                return desk.answer(store.answer(to: request).encoded, to: ticket, at: now)
+                return datagramHandler.answer(
+                    store.answer(to: request).encoded, to: ticket, at: now)
             }
             room.queue(.datagram(ticket: ticket, request))
             return nil
-        case .refused(.notLeader(let leader)): return desk.end(ticket, with: .notLeader(leader))
+        case .refused(.notLeader(let leader)):
+            return datagramHandler.end(ticket, with: .notLeader(leader))
         case .refused(.transferUnderWay), .refused(.tooLong), .busy:
-            return desk.end(ticket, with: .busy)
-        case .unknown: return desk.end(ticket, with: .undecided)
+            return datagramHandler.end(ticket, with: .busy)
+        case .unknown: return datagramHandler.end(ticket, with: .undecided)
         }
     }
 

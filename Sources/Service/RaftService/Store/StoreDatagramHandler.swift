@@ -14,7 +14,7 @@ internal import RaftWire
 /// request again. A request is forgotten 5 s after its last datagram, or earlier if its space is
 /// needed. If the client then starts over, the store itself recognizes a transaction that it has
 /// already applied.
-struct StoreDesk: Hashable, Sendable {
+struct StoreDatagramHandler: Hashable, Sendable {
     /// The maximum number of requests that are tracked at the same time.
     static let count = 256
     /// The maximum total size of all tracked requests and responses, in bytes.
@@ -188,7 +188,7 @@ struct StoreDesk: Hashable, Sendable {
     }
 }
 
-extension StoreDesk.Question {
+extension StoreDatagramHandler.Question {
     /// The number of bytes that this request counts against the handler's memory limit.
     fileprivate var bytes: Int {
         switch state {
@@ -204,7 +204,7 @@ extension StoreDesk.Question {
         switch state {
         case .incomplete, .asked: false
         case .answered(let answer):
-            answer.count <= Limits.pieceBytes || askedAt + StoreDesk.pause <= now
+            answer.count <= Limits.pieceBytes || askedAt + StoreDatagramHandler.pause <= now
         case .undecided: true
         }
     }
