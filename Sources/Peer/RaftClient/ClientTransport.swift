@@ -183,7 +183,7 @@ package struct ClientTransport: ~Copyable {
 
 extension ClientTransport {
     /// The maximum number of datagrams to read from one socket before checking the time again.
-    private static let datagramsPerTurn = 256
+    private static let maximumDatagramsPerRead = 256
 
     var descriptors: [CInt] { sockets.map { $0.socket.descriptor } + peerAddresses.descriptors }
 
@@ -212,7 +212,7 @@ extension ClientTransport {
     }
 
     private mutating func empty(_ owner: UDPSocketOwner) throws(SystemError) {
-        for _ in 0..<Self.datagramsPerTurn {
+        for _ in 0..<Self.maximumDatagramsPerRead {
             guard let datagram = try owner.socket.receive(maximumBytes: Limits.datagramBytes)
             else { break }
             take(datagram)

@@ -65,7 +65,7 @@ extension Host where Self: ~Copyable {
     ///
     /// - Throws: The host's error if the disk or a system call fails permanently.
     @inlinable
-    package mutating func turn(
+    package mutating func runLoop(
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
     ) throws(Failure) -> Composition.Actions {
         while true {
@@ -78,7 +78,7 @@ extension Host where Self: ~Copyable {
     @inlinable
     mutating func gather(into loop: inout EventLoop<Composition>) throws(Failure) {
         if let outcome = try takeSaved() { loop.endWrite(outcome, at: now) }
-        for _ in 0..<ServerInput.datagramsPerTurn {
+        for _ in 0..<ServerInput.datagramsPerIteration {
             guard let input = try nextFromNetwork() else { break }
             loop.add(input)
         }

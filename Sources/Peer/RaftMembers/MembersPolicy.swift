@@ -72,7 +72,7 @@ package struct MembersPolicy: Hashable, Sendable {
         var listeningSince: Instant
 
         /// When the event loop last ran.
-        var lastTurn: Instant
+        var lastIterationTime: Instant
 
         /// Whether the peer sends no probes, because neither its membership record nor its cluster
         /// file lists it.
@@ -84,7 +84,7 @@ package struct MembersPolicy: Hashable, Sendable {
         /// The longest interval between two iterations of the event loop during a search.
         ///
         /// If twice this interval passes, the process is assumed to have been suspended.
-        static let turn = Duration.milliseconds(250)
+        static let maximumIterationInterval = Duration.milliseconds(250)
     }
 
     struct Wait: Hashable {
@@ -135,10 +135,10 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Call this before handling the iteration's inputs. A long gap since the previous iteration
     /// means that the process was suspended. It has heard nothing in the meantime and its queued
     /// datagrams are stale, so the time for which it has listened for other members starts again.
-    package mutating func beginTurn(at now: Instant) {
-        guard let last = search?.lastTurn else { return }
-        if now > last + Search.turn * 2 { search?.listeningSince = now }
-        search?.lastTurn = now
+    package mutating func beginIteration(at now: Instant) {
+        guard let last = search?.lastIterationTime else { return }
+        if now > last + Search.maximumIterationInterval * 2 { search?.listeningSince = now }
+        search?.lastIterationTime = now
     }
 
     /// Starts, continues or ends the search for a leader, depending on whether the node has one.
@@ -149,7 +149,7 @@ package struct MembersPolicy: Hashable, Sendable {
             hasReportedRestraint = false
             return
         }
-        var current = search ?? Search(since: now, listeningSince: now, lastTurn: now)
+        var current = search ?? Search(since: now, listeningSince: now, lastIterationTime: now)
         current.isLong = now >= current.since + node.contactTimeout * 3
         search = current
     }
@@ -283,7 +283,7 @@ package struct MembersPolicy: Hashable, Sendable {
         guard let search else { return deadline }
         consider(search.since + node.contactTimeout * 3)
         let isListening = isSearching(node, file) || !hasListened(node, at: now)
-        if isListening { consider(search.lastTurn + Search.turn) }
+        if isListening { consider(search.lastIterationTime + Search.maximumIterationInterval) }
         consider(search.listeningSince + node.contactTimeout)
         return deadline
     }

@@ -78,7 +78,7 @@ struct PeerThread: Host, ~Copyable {
             callers = thread.callers
             thread.peerIO.closeDisk()
         }
-        _ = try thread.turn(&loop, using: &generator)
+        _ = try thread.runLoop(&loop, using: &generator)
     }
 
     var now: Instant { .now }

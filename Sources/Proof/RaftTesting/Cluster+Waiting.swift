@@ -32,7 +32,7 @@ extension Cluster {
         queries = [query]
         defer { queries = [] }
         while Instant.now < end {
-            try turn(until: min(end, Instant.now + interval))
+            try processEvents(until: min(end, Instant.now + interval))
             if let found = try condition(reports) { return found }
         }
         return nil
@@ -135,7 +135,7 @@ extension Cluster {
         let start = Instant.now
         while Instant.now < start + limit {
             if let exit = try self[id].reap() { return exit }
-            try turn(until: Instant.now + .milliseconds(1))
+            try processEvents(until: Instant.now + .milliseconds(1))
         }
         throw Timeout("peer \(id) still runs after \(limit)")
     }
@@ -144,7 +144,7 @@ extension Cluster {
     /// forwards the proxy's datagrams.
     ///
     /// It blocks until there is something to do, or until the deadline.
-    func turn(until deadline: Instant) throws {
+    func processEvents(until deadline: Instant) throws {
         let logs = peers.filter { $0.logDescriptor != nil }
         let descriptors = logs.compactMap(\.logDescriptor) + (proxy?.descriptors ?? [])
         try client.advance(

@@ -83,7 +83,7 @@ struct Lab: ~Copyable {
                 buffer += bytes
                 if hasLine { try takeLines(&buffer) }
             }
-            try turn()
+            try runUntilIdle()
         }
     }
 
@@ -135,7 +135,7 @@ struct Lab: ~Copyable {
             $0.write(node.durable.term.number, "term")
         }
         if let step { try carryOut(step) }
-        try turn()
+        try runUntilIdle()
     }
 
     /// The total number of commands in the snapshot and the log, including those that are not
@@ -168,12 +168,12 @@ struct Lab: ~Copyable {
     /// Passes an input to the server, and runs the event loop until it is idle.
     private mutating func take(_ input: ServerInput) throws {
         loop.add(input)
-        try turn()
+        try runUntilIdle()
     }
 
     /// Runs the event loop until it has nothing left to do, and then reports the installed
     /// snapshots and applied commands.
-    private mutating func turn() throws {
+    private mutating func runUntilIdle() throws {
         while let effect = loop.next(at: .now, using: &generator) { try carryOut(effect) }
         for actions in unreportedActions {
             if let snapshot = actions.installed { reportInstalled(snapshot) }

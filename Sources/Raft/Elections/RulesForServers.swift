@@ -27,7 +27,7 @@ extension RaftNode {
     mutating func becomeFollower(_ step: inout Step) {
         var follower = Follower(electionDeadline: step.now)
         if let timer = role.follower?.timer {
-            follower.timer = ElectionTimer(deadline: timer.deadline, turn: timer.turn)
+            follower.timer = ElectionTimer(deadline: timer.deadline, slot: timer.slot)
         } else {
             follower.resetTimer(timing, &step)
         }
@@ -150,7 +150,7 @@ extension RaftNode {
         let backoff = electionBackoff(for: candidate, at: step.now)
         failedElections += 1
         becomeFollower(&step)
-        role.follower?.timer.turn = step.now + step.draw(from: backoff)
+        role.follower?.timer.slot = step.now + step.draw(from: backoff)
     }
 }
 

@@ -93,7 +93,7 @@ extension Follower {
         lastContact?.date(.lastContact, mapping)
         timer.deadline.date(.stand, mapping)
         failureDetector.date(mapping)
-        timer.turn?.date(.stand, mapping)
+        timer.slot?.date(.stand, mapping)
         timer.yieldedUntil?.date(.stand, mapping)
         preVote?.date(mapping)
         inquiry?.requests.date(mapping)

@@ -33,7 +33,7 @@ extension RaftNode {
         }
         // The former leader confirms that it has stepped down. This peer learned of the later term
         // from another peer, which may be a witness that will never start an election.
-        if !reply.isLeader, follower.lost.unheard == peer, follower.timer.turn == nil {
+        if !reply.isLeader, follower.lost.unheard == peer, follower.timer.slot == nil {
             return stand(after: peer, &step)
         }
         hearReply(of: peer, isLeader: reply.isLeader, asked: sendTime, &step)
@@ -116,8 +116,8 @@ extension RaftNode {
         guard timing.isProbing, let follower = role.follower,
             let leader = follower.leader, follower.failureDetector.suspicion == nil
         else { return }
-        let slot = turn(after: leader, &step)
-        role.follower?.timer.turn = slot
+        let slot = electionSlot(after: leader, &step)
+        role.follower?.timer.slot = slot
         role.follower?.failureDetector =
             cause == .refused ? follower.refusal(at: step.now) : .suspecting(cause)
         step.observe(.leaderSuspected(leader, cause))

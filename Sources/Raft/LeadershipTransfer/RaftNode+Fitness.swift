@@ -57,7 +57,7 @@ extension RaftNode {
 
     /// The extra delay that moves this peer's election slot behind all others while its service is
     /// warming up or failing.
-    var turnDelay: Duration {
+    var electionSlotDelay: Duration {
         fitness.rank > .sound(.cold) ? Timing.stagger * membership.members.count : .zero
     }
 
@@ -82,7 +82,7 @@ extension RaftNode {
         guard claim.rank < request.fitness.rank, let follower = role.follower else { return false }
         // Without probing, a follower usually has no slot and only waits for its election timeout.
         let isWaitingForTimeout = !timing.isProbing && follower.preVote == nil
-        let hasSlot = follower.timer.turn != nil || isWaitingForTimeout
+        let hasSlot = follower.timer.slot != nil || isWaitingForTimeout
         return hasSlot && follower.timer.yieldedUntil == nil && request.lastLog == log.last
             && isWilling(at: now)
     }

@@ -188,7 +188,7 @@ extension RaftNode {
         guard let next = untried ?? candidates.first(where: { $0 != transfer.target }) else {
             return
         }
-        role.leader?.transfer?.turn(to: next, at: step.now)
+        role.leader?.transfer?.changeTarget(to: next, at: step.now)
         if untried != nil { step.observe(.transferStarted(to: next, durable.term)) }
     }
 
@@ -283,7 +283,7 @@ extension LeadershipTransfer {
     func hasTried(_ peer: NodeID) -> Bool { peer == target || passedOver.contains(peer) }
 
     /// Makes `next` the target of the transfer, because the current target did not take over.
-    mutating func turn(to next: NodeID, at now: Instant) {
+    mutating func changeTarget(to next: NodeID, at now: Instant) {
         if !passedOver.contains(target) { passedOver.append(target) }
         target = next
         since = now

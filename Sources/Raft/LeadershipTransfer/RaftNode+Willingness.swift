@@ -144,7 +144,7 @@ extension RaftNode {
         switch role {
         case .follower:
             role.follower?.preVote = nil
-            role.follower?.timer.turn = nil
+            role.follower?.timer.slot = nil
         case .candidate: loseElection(&step)
         case .leader: break
         }

@@ -116,8 +116,8 @@ extension RaftNode {
             // A sole member has no leader to wait for, but its election timer may have just been
             // reset. Schedule the election now.
             if isBarred, !mustQuarantine, others.isEmpty {
-                let slot = turn(after: nil, &step)
-                role.follower?.timer.turn = slot
+                let slot = electionSlot(after: nil, &step)
+                role.follower?.timer.slot = slot
             }
             isBarred = mustQuarantine
             if mustQuarantine { withdraw(&step) }
@@ -205,9 +205,9 @@ extension RaftNode {
     mutating func restartCampaign(_ step: inout Step) {
         loseElection(&step)
         guard role.follower?.preVote != nil else { return }
-        let slot = turn(after: nil, &step)
+        let slot = electionSlot(after: nil, &step)
         role.follower?.preVote = nil
-        role.follower?.timer.turn = slot
+        role.follower?.timer.slot = slot
     }
 
     private mutating func setProbing(_ isProbing: Bool, _ step: inout Step) {

@@ -204,8 +204,8 @@ extension RaftNode {
         enter(term, &step)
         lastAcknowledged = step.now
         failedElections = 0
-        let slot = turn(after: nil, &step)
-        role.follower?.timer.turn = slot
+        let slot = electionSlot(after: nil, &step)
+        role.follower?.timer.slot = slot
     }
 }
 

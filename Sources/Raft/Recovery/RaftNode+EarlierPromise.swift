@@ -100,8 +100,8 @@ extension RaftNode {
     /// Lets this peer vote again, and schedules an election if there is no leader.
     private mutating func endEarlierPromise(_ step: inout Step) {
         earlierPromise = nil
-        guard !isLeaderAlive(at: step.now), role.follower?.timer.turn == nil else { return }
-        let slot = turn(after: nil, &step)
-        role.follower?.timer.turn = slot
+        guard !isLeaderAlive(at: step.now), role.follower?.timer.slot == nil else { return }
+        let slot = electionSlot(after: nil, &step)
+        role.follower?.timer.slot = slot
     }
 }

@@ -192,8 +192,8 @@ extension RaftNode {
             // the first election, it would need replies from *all* other peers.
             if !others.contains(where: isAsking) {
                 recovery = nil
-                let slot = turn(after: nil, &step)
-                role.follower?.timer.turn = slot
+                let slot = electionSlot(after: nil, &step)
+                role.follower?.timer.slot = slot
             }
         } else if let votingRights {
             recovery = nil

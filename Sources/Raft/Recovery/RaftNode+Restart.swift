@@ -53,10 +53,10 @@ extension RaftNode {
         // Other peers that have restarted are probing at the same time, so the election slots are
         // spaced by an additional round trip.
         let roundTrip = follower.roundTrip ?? .zero
-        let slot = turn(after: nil, &step) + roundTrip * membership.rank(of: id, after: nil)
+        let slot = electionSlot(after: nil, &step) + roundTrip * membership.rank(of: id, after: nil)
         role.follower?.inquiry = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
-        role.follower?.timer.turn = slot
+        role.follower?.timer.slot = slot
     }
 
     /// Returns whether this peer is not the leader and has no contact with a live leader.

@@ -177,14 +177,14 @@ struct ElectionTimer: Hashable, Sendable {
     /// gone or the cluster is new.
     ///
     /// It is `nil` if the peer waits for the full timeout.
-    var turn: Instant?
+    var slot: Instant?
 
     /// The time until which this peer lets another candidate go first, or `nil` if it has not
     /// yielded to one.
     var yieldedUntil: Instant?
 
     /// The time at which the timer expires, taking the election slot and any yielding into account.
-    var standsAt: Instant { max(deadline.orEarlier(turn), yieldedUntil ?? .zero) }
+    var standsAt: Instant { max(deadline.orEarlier(slot), yieldedUntil ?? .zero) }
 }
 
 /// The state of a candidate, which is a peer that has started an election (Figure 2, Candidates).

@@ -132,7 +132,7 @@ extension Timing {
     /// The random delay that is added to an election slot.
     ///
     /// Even the first slot is delayed a little, because the leader may still reply.
-    package static let turnJitter = stagger / 8...stagger / 4
+    package static let electionSlotJitter = stagger / 8...stagger / 4
 
     /// The minimum time that a candidate gives the remaining voters to save their votes, once one
     /// voter has refused.

@@ -72,7 +72,7 @@ package struct StoreService: Sendable {
     /// JSON parser does not delay heartbeats.
     ///
     /// A single larger request is still parsed as a whole.
-    private static let bytesPerTurn = 1 << 17
+    private static let maximumBytesPerIteration = 1 << 17
 
     /// The number of unsent response bytes above which further key listings are rejected as busy.
     private static let unsentBytes = 1 << 24
@@ -131,7 +131,8 @@ package struct StoreService: Sendable {
         lastTicket = readTicket
         for number in server.waitingNumbers where requests[number]?.isRetry ?? true {
             guard let request = server.request(of: number) else { continue }
-            guard bytes == 0 || bytes + request.content.count <= Self.bytesPerTurn else { break }
+            guard bytes == 0 || bytes + request.content.count <= Self.maximumBytesPerIteration
+            else { break }
             bytes += request.content.count
             if case .retry(let write, let until)? = requests[number] {
                 inputs.append(propose(write, for: number, until: until))

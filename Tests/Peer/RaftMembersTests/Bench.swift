@@ -52,7 +52,7 @@ struct Bench {
 
     mutating func pass(_ duration: Duration) {
         now = now + duration
-        policy.beginTurn(at: now)
+        policy.beginIteration(at: now)
     }
 
     mutating func decide() -> [Decision] {

@@ -10,10 +10,10 @@ struct GroupCommitTests {
     private func step(_ number: UInt64, saving change: DurableChange? = nil) -> ServerOutput<
         RigActions
     > {
-        var turn = Turn(at: .zero, seed: 0)
-        if let change { turn.save(change) }
-        turn.output.actions.lookups = [NodeID(number)]
-        return turn.end(adding: RigActions())
+        var step = ServerStep(at: .zero, seed: 0)
+        if let change { step.save(change) }
+        step.output.actions.lookups = [NodeID(number)]
+        return step.end(adding: RigActions())
     }
 
     private func vote(in term: UInt64) -> DurableChange {

@@ -5,9 +5,9 @@ import Testing
 @testable import RaftServer
 
 extension Rig {
-    fileprivate init(appliedBytesPerTurn: Int) {
+    fileprivate init(appliedBytesPerTurn appliedBytesPerStep: Int) {
         var settings = Rig.settings()
-        settings.appliedBytesPerTurn = appliedBytesPerTurn
+        settings.appliedBytesPerStep = appliedBytesPerStep
         self.init(settings, machine: Tape())
     }
 

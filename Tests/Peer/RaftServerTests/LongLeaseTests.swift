@@ -21,10 +21,10 @@ struct LongLeaseTests {
     @Test("work in the peer's own process has a sixth of the timeout to return")
     mutating func notice() {
         var work = LeaderWork()
-        var turn = Turn(at: rig.now, seed: 1)
+        var step = ServerStep(at: rig.now, seed: 1)
         work.wait()
         #expect(
-            work.follow(rig.server.node, isWanted: true, mayStart: true, &turn)
+            work.follow(rig.server.node, isWanted: true, mayStart: true, &step)
                 == .start(Term(5), cancelAt: rig.now + .milliseconds(2_470)))
     }
 }

@@ -75,7 +75,7 @@ struct LoadTests {
         var settings = Settings(peers: 3, seed: 1)
         settings.leastLogBytes = .max
         settings.longestCommand = 8_192
-        settings.appliedBytesPerTurn = bytesPerTurn
+        settings.appliedBytesPerIteration = bytesPerTurn
         // Sizes are an eighth of the real ones, so the processor is slower by as much.
         settings.stepCost = StepCost(step: 100, item: 10, kibibyte: 500)
         var cluster = SimulatedCluster(settings)

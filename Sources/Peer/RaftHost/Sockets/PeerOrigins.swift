@@ -12,7 +12,7 @@ internal import RaftPOSIX
 struct PeerOrigins {
     private let addresses: [SocketAddress]
     private var proven: [SocketAddress: SocketAddress] = [:]
-    private var turns: [SocketAddress: Int] = [:]
+    private var attemptCounts: [SocketAddress: Int] = [:]
 
     /// Creates a selector that chooses among the peer's listen addresses, which are tried in the
     /// given order.
@@ -26,7 +26,8 @@ struct PeerOrigins {
     func origin(for peer: SocketAddress) -> SocketAddress? {
         if let known = proven[peer] { return known }
         let candidates = candidates(for: peer)
-        return candidates.isEmpty ? nil : candidates[turns[peer, default: 0] % candidates.count]
+        return candidates.isEmpty
+            ? nil : candidates[attemptCounts[peer, default: 0] % candidates.count]
     }
 
     /// Returns whether the source address for a peer is settled, because it was confirmed or
@@ -41,7 +42,7 @@ struct PeerOrigins {
     /// other candidate to try.
     mutating func tryNext(for peer: SocketAddress) -> Bool {
         guard !isCertain(for: peer), candidates(for: peer).count > 1 else { return false }
-        turns[peer, default: 0] += 1
+        attemptCounts[peer, default: 0] += 1
         return true
     }
 

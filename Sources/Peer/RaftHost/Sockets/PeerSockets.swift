@@ -17,7 +17,7 @@ package struct PeerSockets: ~Copyable {
     private var listeners: Listeners
     private var connections: Connections
     private var lines: [LogLine] = []
-    private var turn = 0
+    private var roundRobinIndex = 0
 
     /// Takes over a bound socket, and opens additional listeners on the same port.
     ///
@@ -143,11 +143,12 @@ package struct PeerSockets: ~Copyable {
     mutating func next(_ ready: inout PollList) throws(HostFailure) -> ServerInput? {
         let count = listeners.all.count + connections.all.count
         for _ in 0..<count {
-            turn = (turn + 1) % count
+            roundRobinIndex = (roundRobinIndex + 1) % count
             let input =
-                turn < listeners.all.count
-                ? try next(of: listeners.all[turn], &ready)
-                : connections.next(of: connections.all[turn - listeners.all.count], &ready)
+                roundRobinIndex < listeners.all.count
+                ? try next(of: listeners.all[roundRobinIndex], &ready)
+                : connections.next(
+                    of: connections.all[roundRobinIndex - listeners.all.count], &ready)
             if let input { return input }
         }
         return nil

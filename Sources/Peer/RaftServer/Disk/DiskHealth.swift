@@ -110,7 +110,7 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
-    mutating func take(_ event: DiskEvent, _ turn: inout Turn) {
+    mutating func take(_ event: DiskEvent, _ turn: inout ServerStep) {
         if case .room(let room) = event { snapshots.room = room }
         turn.note(disk.note(event, at: turn.now))
         reportStorage(&turn)
@@ -119,7 +119,7 @@ extension RaftServer {
     /// Tells the Raft node whether its storage is writable, unwritable or damaged.
     ///
     /// The node needs to know this to save what its membership record requires.
-    mutating func reportStorage(_ turn: inout Turn) {
+    mutating func reportStorage(_ turn: inout ServerStep) {
         if repair != nil {
             step(.storage(.damaged), &turn)
         } else {

@@ -135,7 +135,7 @@ struct SnapshotSchedule: Hashable, Sendable {
 
 extension RaftServer {
     /// Starts taking a snapshot of the state machine if the log is long or the disk is nearly full.
-    mutating func planSnapshot(_ turn: inout Turn) {
+    mutating func planSnapshot(_ turn: inout ServerStep) {
         guard snapshots.room != nil || turn.appliedBytes > 0, replica?.mayTakeSnapshot == true,
             var cursor = replica?.cursor,
             snapshots.begins(
@@ -154,7 +154,7 @@ extension RaftServer {
     /// The log is kept if the snapshot was a trial that failed, or if another peer could never use
     /// it: because it is too large to send, or because the state machine cannot restore it
     /// (`isRefused`).
-    mutating func take(_ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout Turn) {
+    mutating func take(_ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout ServerStep) {
         snapshots.isRefused = isRefused
         if isRefused { turn.note(.snapshotEmpty) }
         if replica?.queue?.endSnapshot(with: snapshot.data) == .wholeState { return }

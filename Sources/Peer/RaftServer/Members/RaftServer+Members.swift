@@ -46,7 +46,7 @@ extension RaftServer {
 
     /// Runs the membership policy, carries out its decisions, and saves the membership record if it
     /// has changed.
-    mutating func advanceMembers(_ turn: inout Turn) {
+    mutating func advanceMembers(_ turn: inout ServerStep) {
         guard node.disk != nil else { return }
         members.watch(node, at: turn.now)
         followOrders(&turn)
@@ -59,11 +59,11 @@ extension RaftServer {
     }
 
     /// Passes the Raft node the reconfigurations that bring it in line with the membership policy.
-    mutating func followOrders(_ turn: inout Turn) {
+    mutating func followOrders(_ turn: inout ServerStep) {
         for order in members.orders(for: node, settings.file, at: turn.now) { step(order, &turn) }
     }
 
-    mutating func carryOut(_ decision: Decision, _ turn: inout Turn) {
+    mutating func carryOut(_ decision: Decision, _ turn: inout ServerStep) {
         switch decision {
         case .write(let record):
             use(.write(record), &turn)
@@ -82,7 +82,7 @@ extension RaftServer {
     /// will not return.
     ///
     /// Returns the reason if the request is refused, and otherwise `nil`.
-    mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout Turn) -> String? {
+    mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout ServerStep) -> String? {
         switch members.recover(
             gone: gone, request: request, node, circumstances(at: turn.now), using: &turn.generator)
         {
@@ -98,7 +98,7 @@ extension RaftServer {
     /// That snapshot then supersedes whatever log a lost peer may still have.
     ///
     /// - Returns: `false` while the state machine is still taking the snapshot.
-    private mutating func skipAhead(_ turn: inout Turn) -> Bool {
+    private mutating func skipAhead(_ turn: inout ServerStep) -> Bool {
         step(.commitWholeLog, &turn)
         guard let data = wholeState(&turn) else { return !isDetached }
         guard data.count <= Limits.snapshotBytes, !snapshots.isRefused else { return true }
@@ -112,7 +112,7 @@ extension RaftServer {
 
     /// Applies a reconfiguration to the Raft node, and updates the rest of the server if the
     /// membership record has changed as a result.
-    mutating func use(_ order: Reconfiguration, _ turn: inout Turn) {
+    mutating func use(_ order: Reconfiguration, _ turn: inout ServerStep) {
         let old = node.record
         step(order, &turn)
         guard let record = node.record, record != old else { return }
@@ -137,7 +137,7 @@ extension RaftServer {
         followOrders(&turn)
     }
 
-    private mutating func saveRecord(_ turn: inout Turn) {
+    private mutating func saveRecord(_ turn: inout ServerStep) {
         let retryTime = saving.retry ?? turn.now
         guard !node.isRecordSaved, saving.current == nil, repair == nil, turn.now >= retryTime
         else { return }
@@ -150,7 +150,7 @@ extension RaftServer {
     ///
     /// After a success, a probe lets the leader know. After a failure, the save is retried in one
     /// second.
-    mutating func noteRecordSaved(failure: String?, _ turn: inout Turn) {
+    mutating func noteRecordSaved(failure: String?, _ turn: inout ServerStep) {
         guard let record = saving.current.take() else { return }
         if let failure {
             if saving.retry == nil { turn.note(.membersUnsaved(failure)) }
@@ -163,7 +163,7 @@ extension RaftServer {
 
     /// Rebuilds the peer directory from the cluster file and the membership record, and drops the
     /// state of peers that are in neither.
-    mutating func updateDirectory(_ turn: inout Turn) {
+    mutating func updateDirectory(_ turn: inout ServerStep) {
         peers.update(listed: settings.peers, node.record, without: node.id, at: turn.now)
         let ids = peers.ids
         members.keepContacts(with: ids)

@@ -14,7 +14,9 @@ extension RaftServer {
     ///
     /// A peer with an empty disk trusts any such datagram. A member that has keys requires a valid
     /// signature.
-    mutating func overhear(_ datagram: ArrivedDatagram, _ reason: DropReason, _ turn: inout Turn) {
+    mutating func overhear(
+        _ datagram: ArrivedDatagram, _ reason: DropReason, _ turn: inout ServerStep
+    ) {
         let hasPassedSession = [.stranger, .otherConfiguration].contains(reason)
         let isWrongPeerOrKey = [.misaddressed, .unauthenticated].contains(reason)
         let isAcceptableReplay = node.isEmpty && [.challenged, .replayed].contains(reason)
@@ -57,7 +59,7 @@ extension RaftServer {
     /// file.
     mutating func sight(
         _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         let event = members.sight(id, at: source, header, isAnswer: isAnswer, node, turn.now)
         turn.note(event.map(LogLine.init))
@@ -67,7 +69,7 @@ extension RaftServer {
     ///
     /// If the datagram could be a replay, its sender is sent a challenge.
     private mutating func confirm(
-        _ datagram: ArrivedDatagram, over link: inout RecordExchange.Link, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, over link: inout RecordExchange.Link, _ turn: inout ServerStep
     ) -> Bool {
         let reception = link.session?.receive(
             datagram.bytes, at: turn.now - .zero, using: &turn.secrets)
@@ -84,7 +86,7 @@ extension RaftServer {
     /// received from it.
     private mutating func offerRecord(
         to id: NodeID, at source: SocketAddress, over link: inout RecordExchange.Link,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         guard turn.now >= link.nextOffer else { return }
         let pieces = recordDatagrams(to: id)

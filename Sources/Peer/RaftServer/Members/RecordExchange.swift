@@ -56,7 +56,7 @@ extension RaftServer {
     ///   that still answers at another address, but has a different disk.
     mutating func meet(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) throws(DropReason) {
         guard node.disk != nil else { return }
         switch members.meet(peer, with: file, at: source, node, turn.now) {
@@ -76,7 +76,7 @@ extension RaftServer {
     ///
     /// The cluster needs a cluster id before it meets new peers, which may have bootstrapped a
     /// cluster of their own.
-    mutating func recordSoleMembership(_ turn: inout Turn) {
+    mutating func recordSoleMembership(_ turn: inout ServerStep) {
         guard members.needsSoleRecord(node, remembered: memory.memory.members) else { return }
         let record = members.soleRecord(
             of: node, circumstances(at: turn.now), using: &turn.generator)
@@ -88,7 +88,7 @@ extension RaftServer {
     /// If either peer has an outdated membership record, this also starts the exchange that updates
     /// it.
     mutating func admits(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn
+        _ message: Message, from peer: NodeID, _ standing: Standing?, _ turn: inout ServerStep
     ) throws(DropReason) -> Bool {
         guard node.disk != nil else { return true }
         members.note(message, from: peer, standing, node, turn.now)
@@ -118,7 +118,7 @@ extension RaftServer {
 
     /// Sends this peer's membership record to another peer, at most once every 20 ms.
     private mutating func offerRecord(
-        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn
+        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
     ) {
         if mayOffer(to: peer, at: turn.now) { sendRecord(to: peer, at: endpoint, &turn) }
     }
@@ -127,7 +127,7 @@ extension RaftServer {
     ///
     /// The probe shows this peer's version of the record, and a peer with a newer version responds
     /// by sending its record.
-    private mutating func askForRecord(of peer: NodeID, _ turn: inout Turn) {
+    private mutating func askForRecord(of peer: NodeID, _ turn: inout ServerStep) {
         if mayOffer(to: peer, at: turn.now) { probe(peer, &turn) }
     }
 
@@ -139,8 +139,9 @@ extension RaftServer {
         return true
     }
 
-    mutating func sendRecord(to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn)
-    {
+    mutating func sendRecord(
+        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+    ) {
         guard let endpoint = endpoint ?? peers.endpoint(of: peer, at: turn.now) else { return }
         for plain in recordDatagrams(to: peer) {
             postAtOnce(trust.sign(plain, to: peer, at: turn.now), to: endpoint, &turn)
@@ -163,8 +164,9 @@ extension RaftServer {
 
     /// Adds a piece of another peer's membership record, and processes the record once all pieces
     /// have arrived.
-    mutating func take(_ piece: Piece, from peer: NodeID, _ standing: Standing?, _ turn: inout Turn)
-    {
+    mutating func take(
+        _ piece: Piece, from peer: NodeID, _ standing: Standing?, _ turn: inout ServerStep
+    ) {
         guard let standing, exchange.partners[peer] != nil else { return }
         var incoming = exchange.partners[peer]?.incoming.take()
         if incoming?.clusterID != standing.clusterID || incoming?.version != standing.version
@@ -184,8 +186,9 @@ extension RaftServer {
 
     /// Compares another peer's membership record with this peer's record, and adopts or spreads the
     /// one that takes precedence.
-    private mutating func consider(_ theirs: MembershipRecord, of peer: NodeID, _ turn: inout Turn)
-    {
+    private mutating func consider(
+        _ theirs: MembershipRecord, of peer: NodeID, _ turn: inout ServerStep
+    ) {
         switch node.precedence(of: theirs, at: peer) {
         case .theirs: use(.take(theirs), &turn)
         case .own: offerRecord(to: peer, &turn)

@@ -62,7 +62,7 @@ struct Reloads: Hashable, Sendable {
 extension RaftServer {
     /// Handles a reloaded configuration by applying it, postponing it, or refusing it if the
     /// cluster file cannot be right.
-    mutating func reload(_ change: ConfigurationChange, _ turn: inout Turn) {
+    mutating func reload(_ change: ConfigurationChange, _ turn: inout ServerStep) {
         turn.output.actions.logLevel = change.logLevel
         guard let file = change.file else { return accept(change, &turn) }
         reloads.nextFile = nil
@@ -83,7 +83,7 @@ extension RaftServer {
 
     /// Applies or refuses a reload that gives a member's address to another id, once probes have
     /// had time to show whether that member is still running.
-    mutating func endHeldReload(_ turn: inout Turn) {
+    mutating func endHeldReload(_ turn: inout ServerStep) {
         guard let held = reloads.held, let file = held.change.file, turn.now >= held.until
         else { return }
         reloads.held = nil
@@ -91,7 +91,7 @@ extension RaftServer {
     }
 
     private mutating func apply(
-        _ file: ClusterFile, of change: ConfigurationChange, _ turn: inout Turn
+        _ file: ClusterFile, of change: ConfigurationChange, _ turn: inout ServerStep
     ) {
         var change = change
         guard file != settings.file else {
@@ -126,13 +126,13 @@ extension RaftServer {
         id == node.id ? settings.address(of: id) : peers.address(of: id)
     }
 
-    private mutating func accept(_ change: ConfigurationChange, _ turn: inout Turn) {
+    private mutating func accept(_ change: ConfigurationChange, _ turn: inout ServerStep) {
         reloads.fileRefusal = nil
         reloads.restartKeys = change.restartKeys
         turn.note(.configurationRead(change))
     }
 
-    mutating func refuseReload(because reason: String, _ turn: inout Turn) {
+    mutating func refuseReload(because reason: String, _ turn: inout ServerStep) {
         reloads.fileRefusal = reason
         turn.note(.configurationRefused(reason))
     }
@@ -141,7 +141,7 @@ extension RaftServer {
     ///
     /// The changed list of peers then no longer requires a restart, unless this peer's own address
     /// has changed.
-    mutating func useNextFile(_ turn: inout Turn) {
+    mutating func useNextFile(_ turn: inout ServerStep) {
         guard let file = reloads.nextFile.take() else { return }
         let own = file.peers.first { $0.id == node.id }?.address
         if own == nil || own == settings.address(of: node.id) {
@@ -150,7 +150,7 @@ extension RaftServer {
         use(file, &turn)
     }
 
-    private mutating func use(_ file: ClusterFile, _ turn: inout Turn) {
+    private mutating func use(_ file: ClusterFile, _ turn: inout ServerStep) {
         if file.isProbing != settings.timing.isProbing { step(.probing(file.isProbing), &turn) }
         settings.file = file
         digest = settings.digest

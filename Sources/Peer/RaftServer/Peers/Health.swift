@@ -42,7 +42,8 @@ struct ClusterHealth: Hashable, Sendable {
 
     /// Logs any changes in the health of the cluster, and returns whether it has just logged that
     /// there is no leader.
-    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ turn: inout Turn) -> Bool {
+    mutating func update(_ node: RaftNode, _ peers: PeerDirectory, _ turn: inout ServerStep) -> Bool
+    {
         let silenceTimeout = max(Self.leastSilence, node.timing.electionTimeout.upperBound)
         updateFollowers(of: node, peers, silenceTimeout, &turn)
         let isDue = deadline.map { turn.now >= $0 } ?? false
@@ -55,7 +56,8 @@ struct ClusterHealth: Hashable, Sendable {
     }
 
     private mutating func updateFollowers(
-        of node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration, _ turn: inout Turn
+        of node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration,
+        _ turn: inout ServerStep
     ) {
         guard node.isLeader else {
             leads = nil
@@ -79,7 +81,8 @@ struct ClusterHealth: Hashable, Sendable {
     }
 
     private mutating func updateLeaderless(
-        _ node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration, _ turn: inout Turn
+        _ node: RaftNode, _ peers: PeerDirectory, _ silenceTimeout: Duration,
+        _ turn: inout ServerStep
     ) {
         guard !node.hearsLeader(at: turn.now), !node.isRemoved else {
             leaderless = nil

@@ -20,7 +20,7 @@ extension PeerDirectory {
     }
 
     /// Asks the host process to start the DNS lookups that are due.
-    mutating func startLookups(isLed: Bool, _ turn: inout Turn) {
+    mutating func startLookups(isLed: Bool, _ turn: inout ServerStep) {
         let now = turn.now
         let due = entries.filter { $0.dueAt(isLed: isLed).map { now >= $0 } ?? false }.map(\.id)
         for id in due {

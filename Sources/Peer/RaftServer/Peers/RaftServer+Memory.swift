@@ -7,7 +7,7 @@ extension RaftServer {
     /// peer.
     ///
     /// Nothing is sent if the Raft node is going to probe them anyway.
-    mutating func requestMemory(_ turn: inout Turn) {
+    mutating func requestMemory(_ turn: inout ServerStep) {
         guard !node.timing.isProbing, node.mayVote else { return }
         for peer in node.others { probe(peer, &turn) }
     }
@@ -18,7 +18,7 @@ extension RaftServer {
     /// A leader hands over first, so that the next fencing token is a new one.
     ///
     /// - Returns: Whether this call has made the node start over.
-    mutating func forgetPromises(_ turn: inout Turn) -> Bool {
+    mutating func forgetPromises(_ turn: inout ServerStep) -> Bool {
         guard memory.isUnsettled else { return false }
         guard !node.isLeader else {
             guard lifecycle == .running, canHandOver(at: turn.now) else { return false }

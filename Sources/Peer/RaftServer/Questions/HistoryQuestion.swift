@@ -12,7 +12,7 @@ extension RaftServer {
     ///
     /// A peer with an empty disk does not sign the query, because the other cluster may have
     /// different keys.
-    mutating func queryClusterIDs(at targets: [Place], _ turn: inout Turn) {
+    mutating func queryClusterIDs(at targets: [Place], _ turn: inout ServerStep) {
         let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
         let now = turn.now
         clusterIDQueries = clusterIDQueries.filter {
@@ -27,7 +27,7 @@ extension RaftServer {
 
     /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
     /// whether it was.
-    mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> Bool {
+    mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout ServerStep) -> Bool {
         guard !clusterIDQueries.isEmpty, let query = clusterIDQueries[datagram.source],
             turn.now < query.asked + MembersPolicy.observationLifetime,
             let (peer, report) = query.answer(in: datagram, codec)

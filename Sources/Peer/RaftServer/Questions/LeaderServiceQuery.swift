@@ -37,7 +37,7 @@ extension RaftServer {
     ///
     /// The query is sent as a client's GetState request, so a leader that runs an earlier release
     /// answers it too.
-    package mutating func askForLeaderService(_ turn: inout Turn) {
+    package mutating func askForLeaderService(_ turn: inout ServerStep) {
         guard let leader = node.leader, leader != node.id,
             let endpoint = peers.endpoint(of: leader, at: turn.now)
         else { return }

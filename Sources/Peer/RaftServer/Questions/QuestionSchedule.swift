@@ -58,7 +58,7 @@ struct QuestionSchedule: Hashable, Sendable {
 }
 
 extension RaftServer {
-    mutating func ask(_ turn: inout Turn) {
+    mutating func ask(_ turn: inout ServerStep) {
         for topic in schedule.takeDue(of: openQuestions(at: turn.now), at: turn.now) {
             switch topic {
             case .logs: askForLogs(&turn)
@@ -90,7 +90,8 @@ extension RaftServer {
         return open
     }
 
-    mutating func probe(_ peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout Turn) {
+    mutating func probe(_ peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep)
+    {
         let probe = Message.probe(Probe(term: node.durable.term))
         let envelope = Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe)
         send(envelope, to: endpoint, &turn)

@@ -29,7 +29,7 @@ extension RaftServer {
     }
 
     /// Probes or queries every machine that may have a newer membership record or a different disk.
-    mutating func askForRecords(_ turn: inout Turn) {
+    mutating func askForRecords(_ turn: inout ServerStep) {
         let moving = peers.moving
         for peer in Set(soughtPeers(at: turn.now) + lostPeers).subtracting(moving).sorted() {
             probe(peer, &turn)
@@ -96,7 +96,7 @@ extension RaftServer {
         return .milliseconds(now < reloads.hurriesUntil ? 20 : 100)
     }
 
-    mutating func greetFounders(_ turn: inout Turn) {
+    mutating func greetFounders(_ turn: inout ServerStep) {
         for peer in members.possibleFounders(node, settings.file) { probe(peer, &turn) }
         for target in placesToGreet(at: turn.now) { greet(target, &turn) }
     }
@@ -109,7 +109,7 @@ extension RaftServer {
     ///
     /// The probe is signed outside the regular session for that id, because another machine may be
     /// using the same id.
-    private mutating func greet(_ target: Place, _ turn: inout Turn) {
+    private mutating func greet(_ target: Place, _ turn: inout ServerStep) {
         let probe = Datagram.peer(
             from: node.id, to: target.id, sequence: node.sequence(at: turn.now),
             complete(.probe(Probe(term: node.durable.term)), to: target.id, at: turn.now),

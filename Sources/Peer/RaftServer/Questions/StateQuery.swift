@@ -35,7 +35,7 @@ extension RaftServer {
     ///
     /// If `last` is an earlier query to the same machine, its session and sequence number are
     /// reused.
-    mutating func askForState(at target: Place, after last: StateQuery?, _ turn: inout Turn)
+    mutating func askForState(at target: Place, after last: StateQuery?, _ turn: inout ServerStep)
         -> StateQuery?
     {
         let sequence = last?.sequence ?? node.sequence(at: turn.now)

@@ -89,16 +89,16 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     package mutating func handle(
         _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput<Actions> {
-        var turn = peer.beginTurn(at: now, using: &generator)
-        let order = begin(with: inputs, &turn)
-        peer.finish(&turn, using: &generator)
-        return end(&turn, with: order)
+        var step = peer.beginStep(at: now, using: &generator)
+        let order = begin(with: inputs, &step)
+        peer.finish(&step, using: &generator)
+        return end(&step, with: order)
     }
 
     /// Handles the inputs of a step, and returns the order for the leader's work that follows from
     /// them, if any.
     @_specialize(where Machine == DetachedMachine)
-    private mutating func begin(with inputs: [Input], _ turn: inout Turn) -> LeaseOrder? {
+    private mutating func begin(with inputs: [Input], _ turn: inout ServerStep) -> LeaseOrder? {
         let now = turn.now
         for input in inputs {
             take(input, &turn)
@@ -117,7 +117,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     }
 
     @_specialize(where Machine == DetachedMachine)
-    private func end(_ turn: inout Turn, with order: LeaseOrder?) -> ServerOutput<Actions> {
+    private func end(_ turn: inout ServerStep, with order: LeaseOrder?) -> ServerOutput<Actions> {
         var actions = Actions()
         if let order { actions.orders = [order] }
         actions.jobs = turn.machineJobs
@@ -146,7 +146,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         return isSlow || isCatchingUp
     }
 
-    private mutating func finishWork(error: String?, _ turn: inout Turn) {
+    private mutating func finishWork(error: String?, _ turn: inout ServerStep) {
         // Ignore an error from work that was about to be cancelled. A proposal can fail because the
         // leadership was lost, before the cancellation has reached the work.
         let isWorkStillWanted = work.runs(at: turn.now) && peer.wantsWork
@@ -155,7 +155,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         if error != nil { peer.resign() }
     }
 
-    private mutating func take(_ input: Input, _ turn: inout Turn) {
+    private mutating func take(_ input: Input, _ turn: inout ServerStep) {
         switch input {
         case .peer(let input): if let query = peer.take(input, &turn) { answer(query, &turn) }
         case .command(let command, let ticket): peer.propose(command, ticket: ticket, &turn)
@@ -171,7 +171,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         }
     }
 
-    private mutating func answer(_ query: ClientQuery, _ turn: inout Turn) {
+    private mutating func answer(_ query: ClientQuery, _ turn: inout ServerStep) {
         switch query {
         case .state(let asksForLease, let client):
             var state = peer.state(at: turn.now)

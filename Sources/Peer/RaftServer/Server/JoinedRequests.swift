@@ -93,7 +93,7 @@ extension RaftServer {
     mutating func deliver(
         _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
         in datagram: ArrivedDatagram,
-        _ proof: Proof, _ turn: inout Turn
+        _ proof: Proof, _ turn: inout ServerStep
     ) {
         let input = turn.input
         guard case .appendEntries(let request) = message, !request.entries.isEmpty,
@@ -112,7 +112,7 @@ extension RaftServer {
     ///
     /// This happens before the node handles anything else, and at the latest after the last input
     /// of the server step.
-    mutating func deliverJoinedRequests(_ turn: inout Turn) {
+    mutating func deliverJoinedRequests(_ turn: inout ServerStep) {
         guard let joined = turn.joined.take() else { return }
         let input = turn.input
         turn.input = joined.input

@@ -75,7 +75,7 @@ struct LeaderWork: Hashable, Sendable {
 
     /// Brings the work in line with the lease, and returns the order to start it, cancel it or
     /// postpone its cancellation, if one is needed.
-    mutating func follow(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout Turn)
+    mutating func follow(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout ServerStep)
         -> LeaseOrder?
     {
         let now = turn.now

@@ -75,7 +75,7 @@ extension RaftServer {
     /// lead or no other peer can take over.
     package var hasLeft: Bool { lifecycle == .stopping(.nothing) }
 
-    mutating func start(_ startup: Startup, _ turn: inout Turn) {
+    mutating func start(_ startup: Startup, _ turn: inout ServerStep) {
         turn.note(startup.repairs.map { .repaired($0) })
         turn.note(.listening(startup, settings, saved: node.durable))
         turn.note(settings.logDamage.map { .logDamaged($0) })
@@ -106,7 +106,7 @@ extension RaftServer {
     /// Begins a shutdown.
     ///
     /// A leader keeps leading until its work has ended, and then hands over.
-    package mutating func leave(_ turn: inout Turn) {
+    package mutating func leave(_ turn: inout ServerStep) {
         lifecycle = .stopping(.work)
         step(.electionCooldown(for: Lifecycle.longestShutdown), &turn)
     }
@@ -119,7 +119,7 @@ extension RaftServer {
     /// Plans a hand-over if another peer would be a better leader.
     ///
     /// The hand-over takes place once the leader's work has ended.
-    mutating func planHandOver(_ turn: inout Turn) {
+    mutating func planHandOver(_ turn: inout ServerStep) {
         guard lifecycle == .running else { return }
         guard let succession = preferredSuccession(at: turn.now) else {
             return handOverToFitter(&turn)
@@ -140,7 +140,7 @@ extension RaftServer {
     }
 
     /// Carries a planned hand-over or shutdown forward, unless the leader's work is still running.
-    mutating func advanceLifecycle(_ turn: inout Turn) {
+    mutating func advanceLifecycle(_ turn: inout ServerStep) {
         guard work != .running else { return }
         switch lifecycle {
         case .running: break
@@ -169,7 +169,7 @@ extension RaftServer {
     /// Starts the hand-over that precedes an exit.
     ///
     /// Returns `false` if this peer does not lead, or if no other peer can take over.
-    private mutating func beginTransfer(_ turn: inout Turn) -> Bool {
+    private mutating func beginTransfer(_ turn: inout ServerStep) -> Bool {
         guard node.isLeader else { return false }
         switch node.transferRefusal(to: nil, at: turn.now) {
         case .noLiveFollower, .unwilling: return false
@@ -183,7 +183,7 @@ extension RaftServer {
     ///
     /// This peer's failure is the most recent and so ranks last, which means that the peers take
     /// turns if the work fails everywhere.
-    private mutating func resign(_ turn: inout Turn) {
+    private mutating func resign(_ turn: inout ServerStep) {
         let successor = node.fittestSuccessor(at: turn.now) { $1.rank < fitness.rank }
         guard successor != nil || !node.awaitsFirstReplies(at: turn.now) else { return }
         lifecycle = .running

@@ -9,7 +9,7 @@ extension RaftServer {
     /// `nil` if the datagram needs no further handling, because it was a challenge or an expected
     /// replay.
     mutating func prove(
-        _ datagram: ArrivedDatagram, from peer: NodeID?, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, from peer: NodeID?, _ turn: inout ServerStep
     ) throws(DropReason) -> Proof? {
         let claimed = ClaimedSignature(endOf: datagram.bytes)
         guard trust.hasKeys else {
@@ -31,7 +31,7 @@ extension RaftServer {
     ///
     /// That way, both peers notice the mismatch.
     private mutating func proveNothing(
-        _ claimed: ClaimedSignature?, from peer: NodeID?, _ turn: inout Turn
+        _ claimed: ClaimedSignature?, from peer: NodeID?, _ turn: inout ServerStep
     ) throws(DropReason) {
         guard let peer, claimed?.refusesUnsigned == true else { return }
         turn.note(trust.complain(.noKeysHere(peer), at: turn.now))
@@ -40,7 +40,7 @@ extension RaftServer {
 
     private mutating func provePeer(
         _ datagram: ArrivedDatagram, _ claimed: ClaimedSignature, from peer: NodeID,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) throws(DropReason) -> Proof? {
         guard
             let reception = trust.authenticator?.receive(
@@ -73,7 +73,7 @@ extension RaftServer {
     /// Counts a replayed datagram that suggests that the sender's machine was reverted to a
     /// snapshot, and logs a warning after several of them.
     private mutating func checkForRevert(
-        _ datagram: ArrivedDatagram, from peer: NodeID, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, from peer: NodeID, _ turn: inout ServerStep
     ) {
         guard peers.isSilent(peer, for: RepeatedCounters.silence, at: turn.now),
             trust.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
@@ -99,7 +99,7 @@ extension RaftServer {
     /// Returns `nil` if the client has to answer a challenge first.
     mutating func admit(
         _ query: Query, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) throws(DropReason) -> Correspondent? {
         let signer: Asker?
         switch proof {
@@ -132,7 +132,7 @@ extension RaftServer {
     /// recorded request and read the current data.
     mutating func admit(
         _ request: StoreDatagram, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
         guard let client = try admit(.store(request), sequence, in: datagram, proof, &turn) else {
             return nil

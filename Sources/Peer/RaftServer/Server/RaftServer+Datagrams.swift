@@ -8,7 +8,7 @@ extension RaftServer {
     /// A datagram that fails a check is dropped and counted.
     ///
     /// - Returns: The client's query, if the caller has to answer it.
-    mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout Turn) -> ClientQuery? {
+    mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout ServerStep) -> ClientQuery? {
         counters.datagramsReceived += 1
         do throws(DropReason) {
             return try take(datagram, &turn)
@@ -34,7 +34,7 @@ extension RaftServer {
     ///
     /// The cheap checks come first, and the signature is verified before the message is decoded.
     private mutating func take(
-        _ datagram: ArrivedDatagram, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, _ turn: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
         // A query counts as a client's even if it comes from a peer's address, because peers ask
@@ -125,7 +125,7 @@ extension RaftServer {
     /// Records that a peer is alive, along with its source address, disk id and configuration.
     private mutating func hear(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) throws(DropReason) {
         try meet(peer, with: file, at: source, &turn)
         let isMember = node.record?.counts(peer, disk: file?.standing?.disk) ?? true
@@ -144,7 +144,7 @@ extension RaftServer {
     /// Without keys, any process on that host could claim to be the peer, so the change is only
     /// logged and the result is also `nil`.
     private mutating func speakerBehindRouter(
-        _ datagram: ArrivedDatagram, _ turn: inout Turn
+        _ datagram: ArrivedDatagram, _ turn: inout ServerStep
     ) -> NodeID? {
         let silent = peers.silentPeers(onHostOf: datagram.source, at: turn.now)
         guard !silent.isEmpty,
@@ -172,7 +172,7 @@ extension RaftServer {
     /// membership record to settle who the members are. `other` is `nil` for a peer that runs an
     /// earlier release, which does not send its configuration.
     private mutating func compare(
-        _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout Turn
+        _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout ServerStep
     ) throws(DropReason) {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
         if let difference = digest.difference(of: other) {
@@ -196,7 +196,8 @@ extension RaftServer {
     /// Logs, once for each peer, that a dropped datagram carries a different cluster name.
     ///
     /// The name is part of the signature, so such a peer fails authentication too.
-    private mutating func suspectOtherCluster(_ datagram: ArrivedDatagram, _ turn: inout Turn) {
+    private mutating func suspectOtherCluster(_ datagram: ArrivedDatagram, _ turn: inout ServerStep)
+    {
         guard let peer = peers.peer(at: datagram.source), !mismatches.clusters.contains(peer),
             let name = codec.otherCluster(claimedBy: datagram.bytes)
         else { return }
@@ -211,7 +212,7 @@ extension RaftServer {
     ///
     /// If a peer has exactly this address, the Raft node takes the report as a hint that the peer
     /// has died.
-    mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout Turn) {
+    mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout ServerStep) {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
         // A peer that is moving may still answer at its other address.

@@ -25,7 +25,7 @@ extension RaftServer {
     ///
     /// Call this just before collecting the responses of a step, so that a command and its response
     /// leave in the same step.
-    mutating func queueBacklog(_ turn: inout Turn) {
+    mutating func queueBacklog(_ turn: inout ServerStep) {
         noteCatchUp()
         if !isSealed { replica?.queue?.unseal() }
         let isEarly = awaitsEarlierLease(at: turn.now)
@@ -83,7 +83,8 @@ extension Replica {
     ///
     /// If `term` is given, queuing stops at the first entry of that term. Returns the commands that
     /// were queued.
-    fileprivate mutating func fillQueue(before term: Term?, _ turn: inout Turn) -> [AppliedCommand]
+    fileprivate mutating func fillQueue(before term: Term?, _ turn: inout ServerStep)
+        -> [AppliedCommand]
     {
         guard var queue else { return [] }
         defer { self.queue = queue }

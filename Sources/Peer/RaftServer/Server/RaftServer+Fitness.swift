@@ -59,7 +59,7 @@ extension RaftServer {
     }
 
     /// Plans a hand-over if this leader cannot run its work and a follower may be able to.
-    mutating func handOverToFitter(_ turn: inout Turn) {
+    mutating func handOverToFitter(_ turn: inout ServerStep) {
         guard turn.now >= nextFitnessHandOver, let (successor, line) = fitterPeer(at: turn.now)
         else { return }
         nextFitnessHandOver = turn.now + RaftNode.warmingPause

@@ -9,7 +9,7 @@ extension RaftServer {
     /// refused.
     ///
     /// The reply to the client is sent only after the change has been saved.
-    mutating func pause(_ isPaused: Bool, _ turn: inout Turn) -> String? {
+    mutating func pause(_ isPaused: Bool, _ turn: inout ServerStep) -> String? {
         let isResumingWithoutLeader = !isPaused && node.leader == nil
         guard node.isLeader || isResumingWithoutLeader else { return "it does not lead" }
         var isLeaving = !wantsWork
@@ -25,14 +25,14 @@ extension RaftServer {
     ///
     /// The pause continues if the new leader is a witness (a peer with priority 0), which leads
     /// only to pass on its entries.
-    mutating func endPauseIfReplaced(_ turn: inout Turn) {
+    mutating func endPauseIfReplaced(_ turn: inout ServerStep) {
         guard isPaused, let leader = node.leader, leader != node.id,
             !node.membership.contains(leader) || node.membership.priority(of: leader) > 0
         else { return }
         save(isPaused: false, &turn)
     }
 
-    private mutating func save(isPaused: Bool, _ turn: inout Turn) {
+    private mutating func save(isPaused: Bool, _ turn: inout ServerStep) {
         settings.isPaused = isPaused
         turn.save(DurableChange(isPaused: isPaused))
         turn.note(isPaused ? .paused : .resumed)

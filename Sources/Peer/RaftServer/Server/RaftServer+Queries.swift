@@ -33,7 +33,7 @@ extension RaftServer {
     ///
     /// `isAllowed` says whether the client may make changes.
     mutating func answer(
-        _ query: Query, of client: Correspondent, isAllowed: Bool, _ turn: inout Turn
+        _ query: Query, of client: Correspondent, isAllowed: Bool, _ turn: inout ServerStep
     ) -> ClientQuery? {
         let bytes: [UInt8]?
         switch query {
@@ -84,7 +84,7 @@ extension RaftServer {
     /// are left out.
     package mutating func reply(
         _ report: consuming StateReport, withLease: Bool, to client: Correspondent,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         if withLease, let lease = node.leaseForClient(at: turn.now) {
             report.lease = lease
@@ -105,7 +105,7 @@ extension RaftServer {
     /// Sends a client the page of the metrics that begins after the given line number.
     package mutating func reply(
         _ metrics: PrometheusText, afterLine line: UInt64, to client: Correspondent,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         let bytes = try? codec.encode(
             metrics: metrics.lines, after: line, from: node.id, sequence: client.sequence,
@@ -113,8 +113,9 @@ extension RaftServer {
         post(bytes, to: client, promisesNothing: true, &turn)
     }
 
-    package mutating func reply(_ report: StoreReply, to client: Correspondent, _ turn: inout Turn)
-    {
+    package mutating func reply(
+        _ report: StoreReply, to client: Correspondent, _ turn: inout ServerStep
+    ) {
         post(encode(.store(report), for: client), to: client, &turn)
     }
 
@@ -123,7 +124,7 @@ extension RaftServer {
     /// A `reply` of `nil` means that the reply was too long, and counts the query as dropped.
     private mutating func post(
         _ reply: [UInt8]?, to client: Correspondent, promisesNothing: Bool = false,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         guard let reply else { return noteDrop(.shortQuery, from: client.endpoint, at: turn.now) }
         let signed = client.asker.flatMap { trust.authenticator?.sign(reply: reply, to: $0) }
@@ -143,7 +144,7 @@ extension RaftServer {
     /// the client would never learn the outcome.
     private mutating func execute(
         _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: Correspondent,
-        _ turn: inout Turn, _ change: (inout RaftServer, inout Turn) -> String?
+        _ turn: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
     ) -> [UInt8]? {
         var changed = self
         var changedStep = turn
@@ -164,7 +165,7 @@ extension RaftServer {
 
     /// Plans a hand-over that a client has requested, and returns the reason if the request is
     /// refused.
-    private mutating func transfer(to target: NodeID?, _ turn: inout Turn) -> String? {
+    private mutating func transfer(to target: NodeID?, _ turn: inout ServerStep) -> String? {
         switch lifecycle {
         case .transferring(target): return nil
         case .givingWay(let successor) where successor == target: return nil
@@ -206,7 +207,7 @@ extension RaftServer {
     ///
     /// A drained peer does not lead. The reply to the client is sent only after the change has been
     /// saved.
-    private mutating func drain(_ isDrained: Bool, _ turn: inout Turn) -> String? {
+    private mutating func drain(_ isDrained: Bool, _ turn: inout ServerStep) -> String? {
         guard isDrained != node.isDrained else {
             // The client takes this reply to mean that the drain has succeeded, so the peer may no
             // longer lead even as a last resort.
@@ -224,7 +225,8 @@ extension RaftServer {
     ///
     /// With that command, the operator asserts that no process has run under this id before, or
     /// that the cluster file is current (`isForFile`).
-    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout Turn) -> String?
+    private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout ServerStep)
+        -> String?
     {
         switch members.vouching(isForFile: isForFile, node, settings.file, at: turn.now) {
         case .refused(let reason): return reason

@@ -13,7 +13,7 @@ extension RaftServer {
     ///
     /// In a burst of AppendEntries requests that differ only in their entries, only the first is
     /// fully encoded, and the rest reuse its `BurstFrame`.
-    mutating func send(_ requests: [Envelope], _ turn: inout Turn) {
+    mutating func send(_ requests: [Envelope], _ turn: inout ServerStep) {
         guard !requests.isEmpty else { return }
         turn.output.requests.reserveCapacity(turn.output.requests.count + requests.count)
         var next = 0
@@ -41,7 +41,9 @@ extension RaftServer {
     ///
     /// Returns the unsigned bytes and their destination, or `nil` if the message could not be sent.
     @discardableResult
-    mutating func send(_ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout Turn)
+    mutating func send(
+        _ envelope: Envelope, to endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+    )
         -> (bytes: [UInt8], endpoint: SocketAddress)?
     {
         let envelope = Envelope(
@@ -126,7 +128,7 @@ extension RaftServer {
     /// would split the vote.
     mutating func post(
         _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         let datagram = OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: envelope)
         counters.datagramsSent += 1
@@ -138,7 +140,8 @@ extension RaftServer {
     }
 
     /// Queues a datagram that makes no promise, and therefore leaves without waiting for the disk.
-    mutating func postAtOnce(_ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout Turn) {
+    mutating func postAtOnce(_ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout ServerStep)
+    {
         counters.datagramsSent += 1
         turn.output.requests.append(
             OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))

@@ -15,7 +15,7 @@ extension RaftServer {
     /// Proposes a client's command.
     ///
     /// The outcome appears under `ticket` in ``ServerStep/responses``, in this step or a later one.
-    package func propose(_ command: [UInt8], ticket: UInt64, _ turn: inout Turn) {
+    package func propose(_ command: [UInt8], ticket: UInt64, _ turn: inout ServerStep) {
         turn.commands.append((command, ticket))
     }
 
@@ -23,7 +23,7 @@ extension RaftServer {
     ///
     /// The caller may read the state machine once `ticket` appears as readable in
     /// ``ServerStep/responses``, in this step or a later one.
-    package mutating func read(ticket: UInt64, _ turn: inout Turn) {
+    package mutating func read(ticket: UInt64, _ turn: inout ServerStep) {
         requests.addRead(ticket, at: turn.now, after: committedInTerm)
     }
 
@@ -44,7 +44,7 @@ extension RaftServer {
 
     /// Proposes all commands that clients have submitted in this step, splitting long commands over
     /// several log entries.
-    mutating func proposeCommands(_ turn: inout Turn) {
+    mutating func proposeCommands(_ turn: inout ServerStep) {
         guard !turn.commands.isEmpty else { return }
         var entries: [[UInt8]] = []
         var ends: [(ticket: UInt64, count: Int, bytes: Int)] = []
@@ -73,7 +73,7 @@ extension RaftServer {
     }
 
     private func refuse(
-        _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ turn: inout Turn
+        _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ turn: inout ServerStep
     ) {
         turn.answers.append(ClientAnswer(ticket: ticket, outcome: outcome))
     }
@@ -82,7 +82,7 @@ extension RaftServer {
     /// snapshot if one is due.
     ///
     /// A new leader first appends an empty entry if it needs one to commit earlier entries (§8).
-    mutating func serveClients(_ turn: inout Turn) {
+    mutating func serveClients(_ turn: inout ServerStep) {
         if node.lacksOwnEntry, replica != nil, !isSealed {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
@@ -92,7 +92,7 @@ extension RaftServer {
     }
 
     /// Hands a snapshot and newly committed entries from the Raft node to the state machine.
-    mutating func apply(_ promises: Output.Promises, _ turn: inout Turn) {
+    mutating func apply(_ promises: Output.Promises, _ turn: inout ServerStep) {
         if let snapshot = promises.snapshot { install(snapshot, &turn) }
         guard !promises.committed.isEmpty else { return }
         turn.output.actions.committed += promises.committed
@@ -101,9 +101,9 @@ extension RaftServer {
         applyBacklog(&turn)
     }
 
-    private mutating func applyBacklog(_ turn: inout Turn) {
+    private mutating func applyBacklog(_ turn: inout ServerStep) {
         guard replica?.deadline != nil else { return }
-        let limit = settings.appliedBytesPerTurn
+        let limit = settings.appliedBytesPerStep
         let applied = replica?.apply(to: &machines[0], upTo: limit, &turn) ?? []
         for command in applied { requests.note(command) }
         turn.output.actions.applied += applied
@@ -112,7 +112,7 @@ extension RaftServer {
     /// Replaces the state of the state machine with a snapshot.
     ///
     /// A large snapshot is decoded on another thread.
-    private mutating func install(_ snapshot: Snapshot, _ turn: inout Turn) {
+    private mutating func install(_ snapshot: Snapshot, _ turn: inout ServerStep) {
         snapshots.noteInstalled()
         guard let current = machine, let cursor = replica?.cursor else {
             return turn.output.actions.installed = snapshot
@@ -121,7 +121,7 @@ extension RaftServer {
         replica?.restoring = snapshot
         replica?.queue?.waitingBytes = 0
         guard !isDetached else { return }
-        guard snapshot.data.count > settings.appliedBytesPerTurn else { return restoreNow(&turn) }
+        guard snapshot.data.count > settings.appliedBytesPerStep else { return restoreNow(&turn) }
         turn.output.actions.snapshotJobs.append(
             .restore(snapshot, like: Applier(current, at: cursor)))
     }
@@ -131,7 +131,7 @@ extension RaftServer {
     ///
     /// A state machine on its own thread takes a while to produce the snapshot. Until it has, the
     /// result is `nil`, and the caller should try again in a later step.
-    mutating func wholeState(_ turn: inout Turn) -> [UInt8]? {
+    mutating func wholeState(_ turn: inout ServerStep) -> [UInt8]? {
         guard !isDetached else { return replica?.queue?.takeWholeState(in: node.durable.term) }
         restoreNow(&turn)
         while replica?.backlog.isEmpty == false {
@@ -143,7 +143,7 @@ extension RaftServer {
 
     /// Decodes the snapshot that is waiting to be restored, if there is one, without leaving the
     /// current thread.
-    private mutating func restoreNow(_ turn: inout Turn) {
+    private mutating func restoreNow(_ turn: inout ServerStep) {
         guard let snapshot = replica?.restoring else { return }
         endRestoring(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
     }
@@ -153,7 +153,9 @@ extension RaftServer {
     ///
     /// If the snapshot was unreadable, the argument is `nil`, and the server continues without a
     /// state machine.
-    mutating func endRestoring(_ last: LogPosition, with machine: Machine?, _ turn: inout Turn) {
+    mutating func endRestoring(
+        _ last: LogPosition, with machine: Machine?, _ turn: inout ServerStep
+    ) {
         guard let snapshot = replica?.restoring, snapshot.last == last else { return }
         turn.output.actions.installed = snapshot
         turn.output.actions.applied = []

@@ -163,20 +163,20 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// `now` must not be earlier than in the previous step.
     ///
     /// If the peer has keys, `generator` must be the system's secure random number generator.
-    package mutating func beginTurn(
+    package mutating func beginStep(
         at now: Instant, using generator: inout some RandomNumberGenerator
-    ) -> Turn {
-        var turn = Turn(at: now, seed: generator.next())
+    ) -> ServerStep {
+        var turn = ServerStep(at: now, seed: generator.next())
         if trust.hasKeys { turn.secrets.source = generator }
         turn.note(disk.advance(to: now))
-        members.beginTurn(at: now)
+        members.beginIteration(at: now)
         return turn
     }
 
     /// Handles one input of a step.
     ///
     /// Returns a client's query if the caller has to answer it, and otherwise `nil`.
-    package mutating func take(_ input: ServerInput, _ turn: inout Turn) -> ClientQuery? {
+    package mutating func take(_ input: ServerInput, _ turn: inout ServerStep) -> ClientQuery? {
         switch input {
         case .started(let startup): start(startup, &turn)
         case .datagram(let datagram): return receive(datagram, &turn)
@@ -229,7 +229,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// commands and planning a hand-over.
     ///
     /// Afterwards, ``wantsWork`` tells the caller whether the leader's work has to end.
-    package mutating func plan(_ turn: inout Turn) {
+    package mutating func plan(_ turn: inout ServerStep) {
         deliverJoinedRequests(&turn)
         advanceRepair(&turn)
         endHeldReload(&turn)
@@ -249,7 +249,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// `generator` must be the one that was passed to ``beginStep(at:using:)``. The step has used a
     /// copy of it, whose state is written back here.
     package mutating func finish<Generator: RandomNumberGenerator>(
-        _ turn: inout Turn, using generator: inout Generator
+        _ turn: inout ServerStep, using generator: inout Generator
     ) {
         if let lent = turn.secrets.source.take() { Self.takeBack(&generator, from: lent) }
         advanceLifecycle(&turn)
@@ -277,12 +277,12 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ///
     /// If the event proposes a command, the result is the outcome of that proposal.
     @discardableResult
-    mutating func step(_ event: Event, _ turn: inout Turn) -> ProposalOutcome? {
+    mutating func step(_ event: Event, _ turn: inout ServerStep) -> ProposalOutcome? {
         step(for: event, &turn) { $0.handle(event, at: $1, using: &$2) }
     }
 
     /// Passes a reconfiguration to the Raft node, and processes the node's output.
-    mutating func step(_ order: Reconfiguration, _ turn: inout Turn) {
+    mutating func step(_ order: Reconfiguration, _ turn: inout ServerStep) {
         let wasWaiting = node.awaitsRecordSave
         step(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
@@ -294,7 +294,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Passes a peer's message to the Raft node, and processes the node's output.
     mutating func step(
         _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
-        _ turn: inout Turn
+        _ turn: inout ServerStep
     ) {
         distances.note(message, from: peer, sequence: sequence, node, at: turn.now)
         step(for: .received(message, from: peer, sequence: sequence), &turn) {
@@ -309,7 +309,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// AppendEntries requests so that the node sees its inputs in order.
     @discardableResult
     private mutating func step(
-        for event: Event?, _ turn: inout Turn,
+        for event: Event?, _ turn: inout ServerStep,
         _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
         deliverJoinedRequests(&turn)
@@ -336,7 +336,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 extension RaftServer {
     /// Counts and logs the observations of the Raft node, and announces any change of leader.
     private mutating func observe(
-        _ observations: [Observation], after event: Event?, _ turn: inout Turn
+        _ observations: [Observation], after event: Event?, _ turn: inout ServerStep
     ) {
         for observation in observations {
             counters.note(observation)
@@ -354,7 +354,7 @@ extension RaftServer {
     /// Logs changes in the cluster's health, and announces when the leader is lost or comes back.
     ///
     /// The Raft node does not report these two events if the term stays the same.
-    private mutating func updateHealth(_ turn: inout Turn) {
+    private mutating func updateHealth(_ turn: inout ServerStep) {
         if health.update(node, peers, &turn), health.hasNamedLeader {
             announce(nil, because: leaders.loss ?? ElectionCause.timeout.rawValue, &turn)
         } else if !health.hasNamedLeader, node.hearsLeader(at: turn.now) {
@@ -362,7 +362,9 @@ extension RaftServer {
         }
     }
 
-    private mutating func announce(_ leader: NodeID?, because reason: String?, _ turn: inout Turn) {
+    private mutating func announce(
+        _ leader: NodeID?, because reason: String?, _ turn: inout ServerStep
+    ) {
         health.hasNamedLeader = leader != nil
         let address = leader.flatMap { settings.address(of: $0) ?? node.record?[$0]?.address }
         turn.changes.append(

@@ -57,7 +57,7 @@ struct Replica: Hashable, Sendable {
     /// Applies entries from the backlog until the current step has applied `limit` bytes, and
     /// returns the applied commands.
     mutating func apply(
-        to stateMachine: inout some StateMachine, upTo limit: Int, _ turn: inout Turn
+        to stateMachine: inout some StateMachine, upTo limit: Int, _ turn: inout ServerStep
     )
         -> [AppliedCommand]
     {

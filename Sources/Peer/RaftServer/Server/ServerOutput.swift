@@ -154,7 +154,7 @@ package struct ChangeNotice: Hashable, Sendable {
 ///
 /// A step handles all inputs that have arrived together. It is passed `inout` through the server's
 /// methods, which add their results to it, and ``end(adding:)`` turns it into a ``ServerOutput``.
-package struct Turn {
+package struct ServerStep {
     /// The time on the peer's monotonic clock, which is read once for the whole step.
     package let now: Instant
 

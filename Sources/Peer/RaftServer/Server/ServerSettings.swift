@@ -83,7 +83,7 @@ package struct ServerSettings: Hashable, Sendable {
 
     /// The maximum number of bytes of entries to apply in one step, so that applying a long log
     /// does not delay heartbeats.
-    package var appliedBytesPerTurn = 1 << 16
+    package var appliedBytesPerStep = 1 << 16
 
     package var datagramBytes = Limits.datagramBytes
 

@@ -35,7 +35,8 @@ struct StateMachineHealth: Hashable, Sendable {
     /// Updates the health with a new sample of the state machine's thread.
     ///
     /// `activity` is `nil` if the thread is idle.
-    mutating func note(_ activity: MachineActivity?, committed: LogIndex, _ turn: inout Turn) {
+    mutating func note(_ activity: MachineActivity?, committed: LogIndex, _ turn: inout ServerStep)
+    {
         if activity?.call != call {
             call = activity?.call
             callSince = turn.now

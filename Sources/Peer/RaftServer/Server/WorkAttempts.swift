@@ -18,7 +18,7 @@ struct WorkAttempts: Hashable, Sendable {
     /// Records that the work has ended without being cancelled.
     ///
     /// `error` is `nil` if the work succeeded.
-    mutating func finish(in term: Term, error: String?, _ turn: inout Turn) {
+    mutating func finish(in term: Term, error: String?, _ turn: inout ServerStep) {
         guard let error else { return finishedTerm = term }
         enter(.backingOff, at: turn.now)
         failures.pause(after: .init(.run, in: term), handsOver: true, at: turn.now)

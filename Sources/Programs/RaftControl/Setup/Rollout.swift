@@ -75,7 +75,7 @@ struct Rollout {
         let staying = running.filter(listed.contains)
         let steps =
             if !running.contains(where: hasOldTiming) {
-                members + restartsInTurn(staying.filter(outdated.contains))
+                members + rollingRestarts(staying.filter(outdated.contains))
             } else if listed.allSatisfy(view.members.contains) {
                 members + restartsForTiming(staying, of: listed.count)
             } else {
@@ -93,7 +93,7 @@ struct Rollout {
     }
 
     /// Returns the commands that restart the given peers one at a time, with the leader last.
-    private func restartsInTurn(_ ids: [NodeID]) -> [String] {
+    private func rollingRestarts(_ ids: [NodeID]) -> [String] {
         let followers = ids.filter { !isLeader($0) }.map { "\(restart($0)) && \(wait)" }
         guard let leader = ids.first(where: isLeader) else { return followers }
         let successors = temporarySuccessors(of: leader)

@@ -22,7 +22,7 @@ extension MembersOperator {
         case .renumbering: renumber()
         case .recovery: loseMajority()
         case .volumes: missVolumes()
-        case .halves: goOnInTurn()
+        case .halves: continueWithSuccessiveSurvivors()
         case .damage: damageLog()
         }
     }

@@ -93,7 +93,7 @@ extension MembersOperator {
 
     /// Lets one member continue alone after all others are lost, then loses that member too and
     /// continues with a different one.
-    mutating func goOnInTurn() {
+    mutating func continueWithSuccessiveSurvivors() {
         let old = wanted
         let all = shuffled(members)
         for index in all.dropFirst() { cluster.powerOff(index) }

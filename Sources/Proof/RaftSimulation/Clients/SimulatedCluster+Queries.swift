@@ -59,7 +59,7 @@ extension SimulatedCluster {
             let command = newProposal() + randomPadding()
             peers[index].loop.add([.command(command, ticket: ticket)])
         }
-        takeTurn(at: index)
+        runEventLoop(at: index)
     }
 
     /// Makes a leader append an entry to its log, with a command that suits the state machine of

@@ -107,7 +107,7 @@ extension SimulatedCluster {
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
         server.keepsSteps = true
         server.leastLogBytes = settings.leastLogBytes
-        server.appliedBytesPerTurn = settings.appliedBytesPerTurn
+        server.appliedBytesPerStep = settings.appliedBytesPerIteration
         return ServiceServer(
             server, command: settings.command(of: index)?.adapted(to: file.timing),
             hasHook: settings.mix[.hook] > 0,

@@ -43,15 +43,15 @@ extension SimulatedCluster {
     /// Lets a daemon's guard supervisor and event loop act on any deadlines that have passed.
     private mutating func lookAtClock(_ index: Int) {
         supervise(.clockAdvanced, at: index)
-        takeTurn(at: index)
+        runEventLoop(at: index)
     }
 
     /// Makes a daemon handle its new inputs, either at once or after a random delay that simulates
     /// a busy machine.
     mutating func alert(_ index: Int) {
-        guard isFaulty, settings.wakeDelay > 0 else { return takeTurn(at: index) }
+        guard isFaulty, settings.wakeDelay > 0 else { return runEventLoop(at: index) }
         let delay = generators.processes.number(in: 0...settings.wakeDelay)
-        plan(inIncarnationOf: index, after: delay) { $0.takeTurn(at: index) }
+        plan(inIncarnationOf: index, after: delay) { $0.runEventLoop(at: index) }
     }
 
     /// Suspends a running daemon for this many microseconds.
@@ -86,7 +86,7 @@ extension SimulatedCluster {
         checker.noteDeath(of: index, peers[index])
         peers[index].inbox = []
         peers[index].reading = []
-        peers[index].isInTurn = false
+        peers[index].isInEventLoop = false
         peers[index].written = nil
         peers[index].writeOutcome = nil
         peers[index].unwrittenMemory = nil
@@ -195,7 +195,7 @@ extension SimulatedCluster {
         if let problem {
             peers[index].loop.add([.prepared(commandProblem: nil, cleanupProblem: problem)])
         }
-        takeTurn(at: index)
+        runEventLoop(at: index)
         if peers[index].isRunning { lookAtClock(index) }
     }
 

@@ -8,7 +8,7 @@ extension SimulatedCluster {
     /// Adds an input to a daemon's event loop, and runs the loop on all pending inputs.
     mutating func take(_ input: ServiceInput, at index: Int) {
         peers[index].loop.add([input])
-        takeTurn(at: index)
+        runEventLoop(at: index)
     }
 
     mutating func take(_ input: ServerInput, at index: Int) { take(.peer(input), at: index) }
@@ -17,12 +17,12 @@ extension SimulatedCluster {
     ///
     /// If the run simulates processor time (`Settings.stepCost`), the loop stops after one
     /// iteration and continues when that time has passed.
-    mutating func takeTurn(at index: Int) {
+    mutating func runEventLoop(at index: Int) {
         let incarnation = peers[index].incarnation
-        guard !peers[index].isInTurn, isGoing(index, in: incarnation),
+        guard !peers[index].isInEventLoop, isGoing(index, in: incarnation),
             now >= peers[index].computingUntil
         else { return }
-        peers[index].isInTurn = true
+        peers[index].isInEventLoop = true
         var cost: Int64 = 0
         repeat {
             gather(at: index)
@@ -37,11 +37,11 @@ extension SimulatedCluster {
             }
         } while isGoing(index, in: incarnation) && look(at: index, { $0.hasPendingInput })
             && cost == 0
-        peers[index].isInTurn = false
+        peers[index].isInEventLoop = false
         guard isGoing(index, in: incarnation) else { return }
         guard cost > 0 else { return planWake(of: index) }
         peers[index].computingUntil = now + cost
-        plan(at: now + cost) { $0.takeTurn(at: index) }
+        plan(at: now + cost) { $0.runEventLoop(at: index) }
     }
 
     /// Hands the event loop the outcome of a finished disk write, and as many waiting datagrams as
@@ -50,7 +50,7 @@ extension SimulatedCluster {
         if let outcome = peers[index].writeOutcome.take() {
             peers[index].loop.endWrite(outcome, at: clock(index))
         }
-        let packets = peers[index].inbox.prefix(ServerInput.datagramsPerTurn)
+        let packets = peers[index].inbox.prefix(ServerInput.datagramsPerIteration)
         peers[index].inbox.removeFirst(packets.count)
         peers[index].reading += packets
         peers[index].loop.add(packets.map { .peer($0.input) })

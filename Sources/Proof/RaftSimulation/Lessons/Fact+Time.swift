@@ -50,7 +50,7 @@ extension Fact {
 
     /// Returns a fact that holds if a peer's election timer expires in the given number of
     /// milliseconds, with a tolerance of 20 percent.
-    static func turn(of peer: Int, isIn duration: Int64) -> Fact {
+    static func electionSlot(of peer: Int, isIn duration: Int64) -> Fact {
         figure("the turn of peer \(peer) is in about \(duration) ms") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
             return abs(end - scene.time - duration * 1_000) <= duration * 200

@@ -78,7 +78,7 @@ extension Lesson {
             [.said(2, "suspects leader 1"), .said(5, "suspects leader 1")])
         lesson.say(
             .says(2, .preVoteStarted), "They stand in turn, 10 ms apart: peer 2 is the first.",
-            [.votes(for: 2, by: [2]), .turn(of: 3, isIn: 10)],
+            [.votes(for: 2, by: [2]), .electionSlot(of: 3, isIn: 10)],
             notes: [3: .timer, 4: .timer, 5: .timer])
         lesson.say(
             .says(2, .leadershipWon), "Peer 2 leads term 2 before the next peer's turn has come.",

@@ -106,7 +106,7 @@ extension Operator {
     mutating func strangerWrites(to victim: Int) {
         let input = ServerInput.datagram(strangersDatagram(for: victim))
         cluster.peers[victim].inbox.append(Flight(sender: -1, receiver: victim, input: input))
-        cluster.takeTurn(at: victim)
+        cluster.runEventLoop(at: victim)
     }
 
     private mutating func strangersDatagram(for victim: Int) -> ArrivedDatagram {

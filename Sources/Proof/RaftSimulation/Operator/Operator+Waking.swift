@@ -120,7 +120,7 @@ extension Operator {
         let heartbeat = settings.timing.heartbeatInterval.microseconds * 103 / 100
         let leaseLimit = max(cut, Self.wakeJitter) + heartbeat + settings.longestRoundTrip
         // The woken peer then asks for pre-votes, and removes the address when they are refused.
-        let refusal = Timing.turnJitter.upperBound.microseconds + settings.longestRoundTrip
+        let refusal = Timing.electionSlotJitter.upperBound.microseconds + settings.longestRoundTrip
         let addressLimit = leaseLimit + refusal + Self.reactionTime
         let notice = cluster.guardPlan.notice.microseconds * 101 / 100
         let serviceLimit = addressLimit + notice + Self.reactionTime

@@ -59,7 +59,7 @@ struct SimulatedPeer: Sendable {
 
     /// Whether the daemon's event loop is currently being run, in which case a new input is only
     /// queued for that run.
-    var isInTurn = false
+    var isInEventLoop = false
 
     /// The packets that have been handed to the event loop for its next step.
     var reading: [Flight] = []

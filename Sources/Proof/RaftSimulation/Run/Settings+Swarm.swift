@@ -49,7 +49,7 @@ extension Settings {
         }
         // A ledger's snapshot has 16 bytes, so this limit makes the peers decode it in the
         // background.
-        if logGenerator.oneIn(3) { settings.appliedBytesPerTurn = 15 }
+        if logGenerator.oneIn(3) { settings.appliedBytesPerIteration = 15 }
         if logGenerator.oneIn(8) { settings.useTimeout(Timing.recommendedTimeout) }
         return settings
     }

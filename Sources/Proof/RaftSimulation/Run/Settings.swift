@@ -93,7 +93,7 @@ package struct Settings: Hashable, Sendable {
     /// The maximum number of bytes that a peer applies in one iteration of its event loop.
     ///
     /// A larger snapshot is decoded in the background.
-    var appliedBytesPerTurn = 1 << 16
+    var appliedBytesPerIteration = 1 << 16
 
     /// Whether the peers have a state machine, in which case a leader begins its term by appending
     /// an entry.

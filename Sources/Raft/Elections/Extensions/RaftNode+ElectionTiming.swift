@@ -6,9 +6,10 @@ extension RaftNode {
     /// All followers notice a dead leader at nearly the same moment, and would split the vote if
     /// they all started at once. Each follower therefore gets its own slot. For example, if peer 1
     /// of three equal peers dies, peer 2 starts after about 2 ms and peer 3 after about 12 ms.
-    func turn(after leader: NodeID?, _ step: inout Step) -> Instant {
+    func electionSlot(after leader: NodeID?, _ step: inout Step) -> Instant {
         let rank = membership.rank(of: id, after: leader)
-        return step.now + Timing.stagger * rank + step.draw(from: Timing.turnJitter) + turnDelay
+        return step.now + Timing.stagger * rank + step.draw(from: Timing.electionSlotJitter)
+            + electionSlotDelay
     }
 
     /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
@@ -36,7 +37,7 @@ extension RaftNode {
         let staysFirst = request.lastLog == log.last && isPreferred
         guard follower.preVote == nil || !staysFirst else { return }
         role.follower?.timer.yieldedUntil = until
-        role.follower?.timer.turn = max(until, follower.timer.turn ?? until)
+        role.follower?.timer.slot = max(until, follower.timer.slot ?? until)
         role.follower?.preVote = nil
     }
 
@@ -67,9 +68,9 @@ extension RaftNode {
         role.follower?.isNeeded = true
         // After a lost election, keep the random backoff, because fixed slots would split the vote
         // again.
-        guard mayVoteForItself, failedElections == 0 || follower.timer.turn == nil else { return }
-        let slot = turn(after: request.candidate, &step)
-        role.follower?.timer.turn = min(follower.timer.turn ?? slot, slot)
+        guard mayVoteForItself, failedElections == 0 || follower.timer.slot == nil else { return }
+        let slot = electionSlot(after: request.candidate, &step)
+        role.follower?.timer.slot = min(follower.timer.slot ?? slot, slot)
     }
 
     /// Returns the leader that has lost its leadership without a known successor, as shown by a
@@ -97,11 +98,12 @@ extension RaftNode {
     mutating func stand(after leader: NodeID, _ step: inout Step) {
         let slot =
             leader == id
-            ? step.now + step.draw(from: Timing.turnJitter)
-            : turn(after: leader, &step) + Timing.stagger + (role.follower?.roundTrip ?? .zero)
+            ? step.now + step.draw(from: Timing.electionSlotJitter)
+            : electionSlot(after: leader, &step) + Timing.stagger
+                + (role.follower?.roundTrip ?? .zero)
         role.follower?.failureDetector = .suspecting(.deposed)
         role.follower?.lost.unheard = nil
-        role.follower?.timer.turn = slot
+        role.follower?.timer.slot = slot
     }
 
     /// Whether a follower whose election timer has expired should wait for its disk instead of

@@ -13,7 +13,7 @@ extension RaftNode {
             preconditionFailure("only a follower asks for pre-votes")
         }
         role.follower?.timer.deadline = step.now + step.draw(from: timing.electionTimeout)
-        role.follower?.timer.turn = nil
+        role.follower?.timer.slot = nil
         guard isWilling(at: step.now) else { return }
         let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
         var campaign = Campaign(

@@ -30,7 +30,7 @@ extension DaemonHost where Self: ~Copyable {
         _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
     ) throws(HostFailure) -> Int32 {
         do {
-            let last = try turn(&loop, using: &generator)
+            let last = try runLoop(&loop, using: &generator)
             // The server has already waited for the service, and has logged any process that
             // survived.
             _ = leave(by: loop.server.commandUntil)

@@ -73,7 +73,7 @@ struct CommandAttempts: Hashable, Sendable {
     /// the stop, or if the lease was renewed too late for the first time.
     mutating func finish(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
-        _ turn: inout ServiceTurn
+        _ turn: inout ServiceStep
     ) -> Consequence? {
         let length = turn.now - run.ordered
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
@@ -107,7 +107,7 @@ struct CommandAttempts: Hashable, Sendable {
     ///
     /// The service stays on this peer, but after two such crashes in a row it is reported as one
     /// that "keeps failing".
-    mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ turn: inout ServiceTurn) {
+    mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ turn: inout ServiceStep) {
         failures.countCrash(after: uptime(of: run, at: turn.now), at: turn.now)
         lastCrash = turn.now
         exits += 1
@@ -142,7 +142,7 @@ struct CommandAttempts: Hashable, Sendable {
     /// A failed start is handled like an exit with status 127. Returns `nil` if `raftd` had already
     /// ordered the run to stop.
     mutating func fail(
-        _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceTurn
+        _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceStep
     ) -> Consequence? {
         if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure

@@ -116,7 +116,7 @@ extension LeaderCommand {
     /// Records a failed clean-up, and schedules a retry unless one is already scheduled.
     ///
     /// A problem is logged only when it changes, because the retries may go on for days.
-    mutating func failCleanup(_ problem: String, _ turn: inout ServiceTurn) {
+    mutating func failCleanup(_ problem: String, _ turn: inout ServiceStep) {
         if problem != failedCleanup?.problem { turn.note(.cleanupFailed(problem)) }
         failedCleanup =
             failedCleanup ?? FailedCleanup(after: run?.term ?? .zero, problem, at: turn.now)
@@ -124,7 +124,7 @@ extension LeaderCommand {
     }
 
     /// Records the end of a retry of the clean-up, and forgets the failure if the retry succeeded.
-    mutating func endRepeat(hasSucceeded: Bool, _ turn: inout ServiceTurn) {
+    mutating func endRepeat(hasSucceeded: Bool, _ turn: inout ServiceStep) {
         failedCleanup?.end(at: turn.now)
         if hasSucceeded, failedCleanup.take() != nil { turn.note(.cleanupSucceeded) }
     }
@@ -133,7 +133,7 @@ extension LeaderCommand {
     ///
     /// `term` is the term in which this peer wants to start the service, or `nil` if it does not
     /// want to.
-    mutating func repeatCleanup(before term: Term?, _ turn: inout ServiceTurn) {
+    mutating func repeatCleanup(before term: Term?, _ turn: inout ServiceStep) {
         guard canRepeatCleanup, var failed = failedCleanup else { return }
         let trigger: FailedCleanup.Occasion? =
             departure == nil ? term.map { .leading($0) } : .leaving

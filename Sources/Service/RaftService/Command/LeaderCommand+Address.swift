@@ -23,7 +23,7 @@ extension LeaderCommand {
     ///
     /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
     /// effect only if it persists, because a link may lose its carrier for just a moment.
-    mutating func noteNetwork(problem: String?, _ turn: inout ServiceTurn) {
+    mutating func noteNetwork(problem: String?, _ turn: inout ServiceStep) {
         let until = networkDoubt.take()?.until ?? turn.now + settings.plan.networkLossTimeout
         if let problem, holdsAddress, networkProblem == nil, turn.now < until {
             networkDoubt = NetworkDoubt(problem: problem, until: until)
@@ -37,7 +37,7 @@ extension LeaderCommand {
     /// Records whether the guard process holds the floating addresses, and logs any change.
     ///
     /// The guard also reports each renewal of the addresses, which is ignored.
-    mutating func noteAddress(isHeld: Bool, _ turn: inout ServiceTurn) {
+    mutating func noteAddress(isHeld: Bool, _ turn: inout ServiceStep) {
         guard isHeld != holdsAddress else { return }
         holdsAddress = isHeld
         if addressSeen != nil { addressSeen = turn.now }

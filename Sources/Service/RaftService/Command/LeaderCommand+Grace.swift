@@ -11,7 +11,7 @@ extension LeaderCommand {
     /// the grace period on the next leader too, the server would never finish loading anywhere. So
     /// the grace period lasts its full time whenever the service has failed on this peer or on a
     /// follower.
-    mutating func updateGracePolicy(_ node: RaftNode, _ turn: inout ServiceTurn) {
+    mutating func updateGracePolicy(_ node: RaftNode, _ turn: inout ServiceStep) {
         guard settings.plan.check != nil, settings.checkScope == .leader, guarding == .ready else {
             return
         }

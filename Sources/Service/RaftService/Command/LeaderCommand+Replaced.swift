@@ -23,7 +23,7 @@ extension LeaderCommand {
     /// An ordinary hand-over never triggers this rule, because the next term begins only after the
     /// run has ended or is stuck.
     mutating func abandonLeaseIfReplaced<Machine>(
-        on peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
+        on peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
         guard let run, !run.isStandby, !run.isLeaseAbandoned, !run.isStuck else { return }
         // A later term alone proves nothing, because a failed candidate can cause one, and this
@@ -57,7 +57,7 @@ extension LeaderCommand {
     /// later term, its guard may have announced the addresses, or its kernel may have answered a
     /// client that looked them up.
     mutating func announceIfPeerReturned<Machine>(
-        to peer: RaftServer<Machine>, _ turn: inout ServiceTurn
+        to peer: RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
         guard holdsAddress, peer.node.isLeader else {
             silentPeers = []

@@ -8,7 +8,7 @@ extension LeaderCommand {
     /// peer should do next.
     ///
     /// Returns `nil` if the peer does not have to react.
-    mutating func take(_ report: GuardReport, _ turn: inout ServiceTurn) -> CommandAttempts
+    mutating func take(_ report: GuardReport, _ turn: inout ServiceStep) -> CommandAttempts
         .Consequence?
     {
         withdrawLease(after: report)
@@ -54,7 +54,7 @@ extension LeaderCommand {
     ///
     /// If a clean-up is configured, the run counts as ended only when the next guard is ready,
     /// because that guard runs the clean-up first.
-    mutating func loseGuard(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
+    mutating func loseGuard(_ turn: inout ServiceStep) -> CommandAttempts.Consequence? {
         guarding = .awaited
         machineCheck = nil
         isGuardPaused = false
@@ -71,7 +71,7 @@ extension LeaderCommand {
 
     /// Records that no new guard process can be started, and ends the current run without waiting
     /// for its clean-up.
-    mutating func failGuard(_ reason: String, _ turn: inout ServiceTurn) -> CommandAttempts
+    mutating func failGuard(_ reason: String, _ turn: inout ServiceStep) -> CommandAttempts
         .Consequence?
     {
         guarding = .impossible(.unguarded(reason))
@@ -83,7 +83,7 @@ extension LeaderCommand {
     ///
     /// `problem` says why the socket cannot be created, and is `nil` if the socket has been
     /// restored.
-    mutating func noteSocket(problem: String?, _ turn: inout ServiceTurn) {
+    mutating func noteSocket(problem: String?, _ turn: inout ServiceStep) {
         socketProblem = problem
         turn.note(problem.map { .socketFailed($0) } ?? .socketRestored)
     }
@@ -91,14 +91,14 @@ extension LeaderCommand {
     /// Ends the current run, if there is one, after its guard process has died.
     ///
     /// The service is not at fault, so it is restarted regardless of the exit policy.
-    private mutating func finishLost(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
+    private mutating func finishLost(_ turn: inout ServiceStep) -> CommandAttempts.Consequence? {
         finish(CommandEnd(.signal(9), because: .itself), .restart, &turn)
     }
 
     /// Handles the guard's report that the service is running.
     ///
     /// `process` is the id of its main process, or 0 if it has none.
-    private mutating func noteStart(_ process: UInt32, _ turn: inout ServiceTurn) {
+    private mutating func noteStart(_ process: UInt32, _ turn: inout ServiceStep) {
         guard let run else { return }
         switch run.stage {
         case .starting:
@@ -124,7 +124,7 @@ extension LeaderCommand {
     /// Records and logs that a signal has suspended a process of the service.
     ///
     /// `process` is `nil` if no process is suspended any longer.
-    private mutating func noteStop(of process: UInt32?, _ turn: inout ServiceTurn) {
+    private mutating func noteStop(of process: UInt32?, _ turn: inout ServiceStep) {
         guard let run, run.stopped != process else { return }
         self.run?.stopped = process
         turn.note(
@@ -135,7 +135,7 @@ extension LeaderCommand {
     ///
     /// When the failures reach the limit, the guard process stops the service by itself, so this
     /// method only marks the run.
-    private mutating func check(_ result: CheckResult, _ turn: inout ServiceTurn) {
+    private mutating func check(_ result: CheckResult, _ turn: inout ServiceStep) {
         guard case .running = run?.stage else { return }
         apply(result, at: turn.now)
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
@@ -159,7 +159,7 @@ extension LeaderCommand {
 
     /// Ends the current run, if any, because the service could not be started, and returns what the
     /// peer should do next.
-    mutating func fail(_ failure: StartFailure, in term: Term, _ turn: inout ServiceTurn)
+    mutating func fail(_ failure: StartFailure, in term: Term, _ turn: inout ServiceStep)
         -> CommandAttempts
         .Consequence?
     {
@@ -172,7 +172,7 @@ extension LeaderCommand {
     ///
     /// A standby that ends is always restarted.
     private mutating func finish(
-        _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceTurn
+        _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceStep
     ) -> CommandAttempts.Consequence? {
         guard let run else { return nil }
         if isLapse(end, at: turn.now) { interruptions.add(run) }

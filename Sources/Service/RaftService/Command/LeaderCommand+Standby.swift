@@ -27,7 +27,7 @@ extension LeaderCommand {
     ///
     /// Returns `false`, and does nothing, if `--standby` is off or the service already has a lease.
     /// The caller must then call `followLease` instead.
-    mutating func standBy<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceTurn) -> Bool
+    mutating func standBy<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceStep) -> Bool
     {
         guard settings.isStandby, run?.isStandby != false else { return false }
         lookedAt = turn.now
@@ -46,7 +46,7 @@ extension LeaderCommand {
 
     /// Orders the guard process to start the service without a lease, unless a backoff or a
     /// clean-up is still in progress.
-    private mutating func startStandby(_ turn: inout ServiceTurn) {
+    private mutating func startStandby(_ turn: inout ServiceStep) {
         guard turn.now >= attempts.failures.pauseEnd, failedCleanup?.isUnderWay != true else {
             return
         }
@@ -64,7 +64,7 @@ extension LeaderCommand {
     /// long enough lease.
     ///
     /// The standby gets its response only after the guard has confirmed the lease.
-    private mutating func lead(_ run: CommandRun, _ node: RaftNode, _ turn: inout ServiceTurn) {
+    private mutating func lead(_ run: CommandRun, _ node: RaftNode, _ turn: inout ServiceStep) {
         let term = node.durable.term
         guard run.isWaiting, let lease = leaseForStart(of: node, at: turn.now),
             failedCleanup?.hasTried(on: .leading(term)) != false
@@ -77,7 +77,7 @@ extension LeaderCommand {
 
     /// Logs a warning, once per run, if the standby has not asked to lead within
     /// `slowWarmUpThreshold`.
-    private mutating func noteSlowWarming(_ turn: inout ServiceTurn) {
+    private mutating func noteSlowWarming(_ turn: inout ServiceStep) {
         guard let run, !run.hasAsked, !run.isCalledSlow, turn.now >= run.ordered + Self.longWarming
         else { return }
         self.run?.isCalledSlow = true
@@ -86,7 +86,7 @@ extension LeaderCommand {
 
     /// Records whether the standby with this run number has a request to lead that is waiting for
     /// its response.
-    mutating func note(isAsking isPending: Bool, run number: UInt64, _ turn: inout ServiceTurn) {
+    mutating func note(isAsking isPending: Bool, run number: UInt64, _ turn: inout ServiceStep) {
         guard let run, run.number == number else { return }
         guard run.isStandby else {
             // The request was withdrawn after the lease went to the guard. The service would hold

@@ -221,7 +221,7 @@ extension LeaderCommand {
     /// The service starts only if `isWanted` is true. The result says what the peer should do if
     /// the service cannot be started, and is `nil` otherwise.
     mutating func follow(
-        _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceTurn
+        _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceStep
     ) -> CommandAttempts.Consequence? {
         lookedAt = turn.now
         guard let run else {
@@ -254,7 +254,7 @@ extension LeaderCommand {
     /// If no guard can be started, the start fails, and the result says what the peer should do.
     /// The result is `nil` otherwise.
     private mutating func start(
-        _ node: RaftNode, _ turn: inout ServiceTurn
+        _ node: RaftNode, _ turn: inout ServiceStep
     ) -> CommandAttempts.Consequence? {
         guard turn.now >= attempts.failures.pauseEnd,
             let lease = leaseForStart(of: node, at: turn.now)
@@ -275,13 +275,13 @@ extension LeaderCommand {
 
     /// Orders the guard process to stop the service, allowing the full grace period of a planned
     /// stop.
-    mutating func stop(_ turn: inout ServiceTurn) {
+    mutating func stop(_ turn: inout ServiceStep) {
         stop(by: turn.now + settings.plan.plannedGrace, &turn)
     }
 
     /// Orders the guard process to stop the service, and to kill it if it is still running at
     /// `limit`.
-    mutating func stop(by limit: Instant, _ turn: inout ServiceTurn) {
+    mutating func stop(by limit: Instant, _ turn: inout ServiceStep) {
         guard let run else { return }
         if !run.isStopping { enter(.stopping, at: turn.now) }
         let end = max(turn.now, limit) + settings.plan.longestEnd
@@ -291,7 +291,7 @@ extension LeaderCommand {
 
     /// Tells the guard process when `raftctl pause` begins or ends, and discards the earlier
     /// results of the health check.
-    mutating func pause(_ isPaused: Bool, _ turn: inout ServiceTurn) {
+    mutating func pause(_ isPaused: Bool, _ turn: inout ServiceStep) {
         if isPaused != self.isPaused {
             self.isPaused = isPaused
             if run?.state == .failingCheck { enter(.running(isFailingCheck: false), at: turn.now) }
@@ -308,7 +308,7 @@ extension LeaderCommand {
     ///
     /// Returns `nil` if the socket works, if no service runs under a lease, or if this peer has
     /// recently resigned for the same reason.
-    mutating func resignWithoutSocket(_ turn: inout ServiceTurn) -> CommandAttempts.Consequence? {
+    mutating func resignWithoutSocket(_ turn: inout ServiceStep) -> CommandAttempts.Consequence? {
         guard socketProblem != nil, let run, !run.isStandby, turn.now >= nextSocketResignation
         else {
             return nil
@@ -320,7 +320,7 @@ extension LeaderCommand {
     }
 
     /// Marks the run or the retry of the clean-up as stuck if it has not ended by its deadline.
-    mutating func giveUpWaiting(_ turn: inout ServiceTurn) {
+    mutating func giveUpWaiting(_ turn: inout ServiceStep) {
         if let limit = run?.limit, turn.now >= limit {
             giveUp(
                 because: settings.plan.service == .units ? "systemd has not stopped it yet" : "",
@@ -332,7 +332,7 @@ extension LeaderCommand {
     }
 
     /// Marks the run as stuck and logs that, so that a hand-over no longer waits for it.
-    mutating func giveUp(because reason: String, _ turn: inout ServiceTurn) {
+    mutating func giveUp(because reason: String, _ turn: inout ServiceStep) {
         guard !isStuck else { return }
         run?.giveUp(because: reason)
         turn.note(.commandLingers(settings.name, reason))

@@ -48,7 +48,7 @@ extension LeaderCommand {
 
     /// Stores the findings of a new inspection, and logs when a reason that blocks the service's
     /// start appears or disappears.
-    mutating func update(_ new: ServiceInspection, _ turn: inout ServiceTurn) {
+    mutating func update(_ new: ServiceInspection, _ turn: inout ServiceStep) {
         let hasChanged = new.obstacle != inspection.obstacle
         inspection = new
         guard hasChanged else { return }

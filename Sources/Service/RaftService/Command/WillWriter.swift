@@ -68,7 +68,7 @@ struct WillWriter: Hashable, Sendable {
     /// Sends the guard process a new last will if the previous one is out of date.
     ///
     /// The last will is empty if this peer does not lead.
-    mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn) {
+    mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceStep) {
         guard peer.node.isLeader || written.term != nil else { return }
         let inputs = subject(of: peer, peer.node, at: turn.now)
         guard inputs != written else { return }

@@ -83,8 +83,8 @@ package enum ServiceNotification: Hashable, Sendable {
 
 /// The context of one step of `ServiceServer`: the step of its Raft peer, and the actions that have
 /// been collected so far.
-struct ServiceTurn {
-    var peer: Turn
+struct ServiceStep {
+    var peer: ServerStep
     var actions = ServiceActions()
 
     var now: Instant { peer.now }

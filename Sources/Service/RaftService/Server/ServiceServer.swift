@@ -81,16 +81,16 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     package mutating func handle(
         _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServiceOutput {
-        var turn = ServiceTurn(peer: peer.beginTurn(at: now, using: &generator))
-        begin(with: inputs, &turn)
-        peer.finish(&turn.peer, using: &generator)
-        return end(&turn)
+        var step = ServiceStep(peer: peer.beginStep(at: now, using: &generator))
+        begin(with: inputs, &step)
+        peer.finish(&step.peer, using: &generator)
+        return end(&step)
     }
 
     /// Runs the first half of a step, which handles the inputs and then starts, extends or stops
     /// the service as needed.
     @_specialize(where Machine == Store)
-    private mutating func begin(with inputs: [ServiceInput], _ turn: inout ServiceTurn) {
+    private mutating func begin(with inputs: [ServiceInput], _ turn: inout ServiceStep) {
         for input in inputs {
             take(input, &turn)
             align(&turn)
@@ -124,7 +124,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     /// Runs the second half of a step, which advances the shutdown, replies to the store's clients
     /// and updates the last will.
     @_specialize(where Machine == Store)
-    private mutating func end(_ turn: inout ServiceTurn) -> ServiceOutput {
+    private mutating func end(_ turn: inout ServiceStep) -> ServiceOutput {
         align(&turn)
         advanceShutdown(&turn)
         storeHandler.serve(by: &peer, &turn)
@@ -134,7 +134,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 
     /// Passes one input to the part of the server that is responsible for it.
-    private mutating func take(_ input: ServiceInput, _ turn: inout ServiceTurn) {
+    private mutating func take(_ input: ServiceInput, _ turn: inout ServiceStep) {
         switch input {
         case .peer(let input):
             if case .started = input {
@@ -186,7 +186,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     /// This stops the service if the peer is about to hand over, and tells the peer whether the
     /// service is still running and how fit this machine is to lead. It also passes changes of
     /// leader on to systemd and to the `--on-change` hook.
-    private mutating func align(_ turn: inout ServiceTurn) {
+    private mutating func align(_ turn: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&turn)
         }
@@ -217,7 +217,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     ///
     /// Does nothing if the peer is already handing over or stopping.
     private mutating func accept(
-        _ consequence: CommandAttempts.Consequence?, _ turn: inout ServiceTurn
+        _ consequence: CommandAttempts.Consequence?, _ turn: inout ServiceStep
     ) {
         guard peer.wantsWork else { return }
         switch consequence {
@@ -259,7 +259,7 @@ extension ServiceServer {
 // Queries that clients such as `raftctl` send in datagrams.
 extension ServiceServer {
     /// Handles a client's query for the peer's state, its metrics or its store.
-    private mutating func answer(_ query: ClientQuery, _ turn: inout ServiceTurn) {
+    private mutating func answer(_ query: ClientQuery, _ turn: inout ServiceStep) {
         switch query {
         case .state(let asksForLease, let client):
             peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)

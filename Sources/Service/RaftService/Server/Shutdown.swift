@@ -28,7 +28,7 @@ struct Shutdown: Hashable, Sendable {
 
 extension ServiceServer {
     /// Logs a signal, and shuts down or reloads the configuration if the signal asks for that.
-    mutating func take(_ signal: ServerSignal, _ turn: inout ServiceTurn) {
+    mutating func take(_ signal: ServerSignal, _ turn: inout ServiceStep) {
         turn.note(.signalReceived(signal, hasKeys: peer.settings.keys != nil))
         switch signal {
         case .terminate, .interrupt: hasten(&turn)
@@ -40,7 +40,7 @@ extension ServiceServer {
     /// Begins an orderly shutdown, or speeds up a shutdown that has already begun.
     ///
     /// A second signal kills the service, and one more ends all remaining waits.
-    private mutating func hasten(_ turn: inout ServiceTurn) {
+    private mutating func hasten(_ turn: inout ServiceStep) {
         if shutdown != nil, command?.run?.isStandby == true { command?.stop(by: turn.now, &turn) }
         switch shutdown?.stage {
         case nil: leave(status: 0, &turn)
@@ -54,7 +54,7 @@ extension ServiceServer {
     }
 
     /// Begins an orderly shutdown, at the end of which `raftd` exits with the given status.
-    mutating func leave(status: Int32, _ turn: inout ServiceTurn) {
+    mutating func leave(status: Int32, _ turn: inout ServiceStep) {
         shutdown = Shutdown(status: status)
         turn.actions.notifications.append(.stopping)
         if let plan = command?.settings.plan, plan.service == .units {
@@ -66,7 +66,7 @@ extension ServiceServer {
 
     /// Moves the shutdown on to its next stages once the peer has handed over, and sets the exit
     /// status when nothing is left to wait for.
-    mutating func advanceShutdown(_ turn: inout ServiceTurn) {
+    mutating func advanceShutdown(_ turn: inout ServiceStep) {
         guard peer.hasLeft else { return }
         if shutdown?.stage == .peer {
             shutdown?.stage = .hook

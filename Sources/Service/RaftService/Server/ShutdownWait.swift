@@ -57,7 +57,7 @@ struct ShutdownWait: Hashable, Sendable {
     ///
     /// This must happen before the peer finishes its step, because signing the query needs random
     /// numbers.
-    mutating func askLeader<Machine>(of peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn)
+    mutating func askLeader<Machine>(of peer: inout RaftServer<Machine>, _ turn: inout ServiceStep)
     {
         guard turn.now >= nextQuery else { return }
         nextQuery = turn.now + Self.queryInterval
@@ -65,7 +65,7 @@ struct ShutdownWait: Hashable, Sendable {
     }
 
     /// Handles the leader's latest reply, and returns whether the follower must keep waiting.
-    mutating func advance<Machine>(on peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn)
+    mutating func advance<Machine>(on peer: inout RaftServer<Machine>, _ turn: inout ServiceStep)
         -> Bool
     {
         // A new leader may have started the service just before its own machine shuts down.

@@ -46,7 +46,7 @@ struct StoreRequestHandler: Hashable, Sendable {
     /// completed request to the Raft peer.
     mutating func take<Machine: StoreKeeper>(
         _ datagram: StoreDatagram, of client: Correspondent, by peer: inout RaftServer<Machine>,
-        _ turn: inout ServiceTurn
+        _ turn: inout ServiceStep
     ) {
         let refusal: StoreReply? =
             if peer.machine?.store == nil {
@@ -69,7 +69,7 @@ struct StoreRequestHandler: Hashable, Sendable {
     /// Delivers the results of this step's proposals and reads to their clients, and starts the
     /// next key listing.
     mutating func serve<Machine: StoreKeeper>(
-        by peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
+        by peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
         if alarm.isFull(by: turn.peer.answers, at: turn.now), let store = peer.machine?.store {
             turn.note(.storeFull(keys: store.entries.count, bytes: store.size))
@@ -100,7 +100,7 @@ struct StoreRequestHandler: Hashable, Sendable {
 
     /// Delivers a finished key listing to the client that requested it.
     mutating func finish<Machine>(
-        _ listing: [UInt8], by peer: inout RaftServer<Machine>, _ turn: inout ServiceTurn
+        _ listing: [UInt8], by peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
         switch room.endListing() {
         case .socket(let request):

@@ -71,7 +71,7 @@ package struct ServiceMove {
         }
         let isDown = leader.command?.isDown ?? leader.lacksCommand
         let hasUntriedPeer = others.contains { peer in
-            !failed.contains(peer.id) && view.mayLead(peer) && peer.couldGetTurn
+            !failed.contains(peer.id) && view.mayLead(peer) && peer.couldReceiveService
         }
         if failed.contains(leader.id), !hasUntriedPeer, !hasLostReply, !isRecovering(leader) {
             return .failed
@@ -110,7 +110,7 @@ package struct ServiceMove {
 
 extension StateReport {
     /// Whether a leader whose service is failing could hand the service over to this peer.
-    fileprivate var couldGetTurn: Bool {
+    fileprivate var couldReceiveService: Bool {
         guard wouldLead, mayVote != false, catchUp == nil, !lacksCommand else { return false }
         return command?.failing != .check && command?.failing != .stuck
     }
