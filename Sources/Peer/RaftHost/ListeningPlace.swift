@@ -51,7 +51,7 @@ package struct ListeningPlace: Hashable, Sendable {
         }
         let facts = AddressFacts(
             listening: listening.map(lookUp), own: lookUp(own),
-            isOwnName: own.mayDiffer, machine: try SocketAddress.ownAddresses(),
+            isOwnName: own.mayDiffer, machineAddresses: try SocketAddress.ownAddresses(),
             routes: routes, isAlone: isAlone)
         guard !facts.place.isEmpty else { return nil }
         addresses = facts.place
@@ -112,7 +112,7 @@ struct AddressFacts {
     /// differently.
     var isOwnName: Bool
     /// The addresses of all network interfaces of this machine, with port 0.
-    var machine: [SocketAddress]
+    var machineAddresses: [SocketAddress]
     /// The source addresses of this machine's routes to the other peers, with port 0.
     var routes: [SocketAddress]
     /// Whether the peer has been listening without hearing from any other peer.
@@ -127,7 +127,7 @@ struct AddressFacts {
         // The other peers accept this peer's datagrams only from the address that they know it by,
         // so a wildcard alone is not enough.
         let here = known(isAlone: true).filter {
-            !$0.isWildcard && $0.port == listening.port && $0.isLocal(among: machine)
+            !$0.isWildcard && $0.port == listening.port && $0.isLocal(among: machineAddresses)
         }
         return here + [listening]
     }
@@ -137,7 +137,7 @@ struct AddressFacts {
     private func known(isAlone: Bool) -> [SocketAddress] {
         guard let first = own.first else { return [] }
         let routes = routes.map { $0.withPort(first.port) }
-        let here = own.filter { $0.isLocal(among: machine) }
+        let here = own.filter { $0.isLocal(among: machineAddresses) }
         guard isOwnName, !routes.isEmpty, let any = here.first else { return [first] }
         // The name resolves to the source address of a route to the other peers, so they use it
         // too.

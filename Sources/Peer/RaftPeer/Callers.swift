@@ -14,11 +14,11 @@ internal import RaftServer
 /// Proposals wait in a backlog while the server already has 256 KiB of unanswered commands.
 struct Callers {
     typealias Input = LibraryServer.Input
-    typealias Job = MachineThread.Job
+    typealias Job = StateMachineThread.Job
 
     private var lastTicket: UInt64 = 0
     private var proposals: [UInt64: (response: Promise<[UInt8]>, bytes: Int)] = [:]
-    private var reads: [UInt64: MachineThread.Reader] = [:]
+    private var reads: [UInt64: StateMachineThread.Reader] = [:]
 
     /// The proposals that have not been passed to the server yet, oldest first.
     private var backlog: ArraySlice<Proposal> = []
@@ -103,8 +103,9 @@ struct Callers {
     /// if it succeeded.
     ///
     /// Jobs that must run before the call completes are moved from `unqueued` to the queue first.
-    private mutating func take(_ answer: ClientAnswer, after unqueued: inout ArraySlice<MachineJob>)
-    {
+    private mutating func take(
+        _ answer: ClientAnswer, after unqueued: inout ArraySlice<StateMachineJob>
+    ) {
         let error = PeerError(answer.outcome)
         if let reader = reads.removeValue(forKey: answer.ticket) {
             if let error { return reader(.failure(error)) }

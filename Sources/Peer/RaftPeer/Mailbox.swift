@@ -7,13 +7,13 @@ internal import RaftServer
 internal import RaftStorage
 
 /// The type of server that a `Peer` runs, whose state machine lives on a separate thread.
-typealias LibraryServer = EmbeddedServer<DetachedMachine>
+typealias LibraryServer = EmbeddedServer<DetachedStateMachine>
 
 /// A request to the peer's thread, sent by one of the user's tasks or by the state machine's
 /// thread.
 enum Request: Sendable {
     case propose(Proposal)
-    case read(MachineThread.Reader)
+    case read(StateMachineThread.Reader)
     case lead(Leadership)
     /// A call of `lead` is over, because its work has returned or it no longer waits for the lease.
     case release(Leadership)

@@ -26,7 +26,7 @@ internal import RaftStorage
 /// handles no signals, and prints nothing. Several peers can live in one process.
 public final class Peer<Machine: StateMachine>: Sendable {
     private let mailbox: Mailbox
-    private let machine: MachineThread
+    private let stateMachineThread: StateMachineThread
     private let listening: PeerAddress?
     private let log: (@Sendable (String) -> Void)?
     private let readFiles: @Sendable () throws -> ReloadedFiles
@@ -81,13 +81,13 @@ public final class Peer<Machine: StateMachine>: Sendable {
             return ReloadedFiles(
                 configuration: file, change: cluster.change(to: file, for: id), keys: keys)
         }
-        (mailbox, self.machine) = try PeerError.describing {
+        (mailbox, self.stateMachineThread) = try PeerError.describing {
             let files = try open()
             let snapshot = files.storage.snapshot
             let mailbox = try Mailbox(files)
             // The reference is weak, so that the data directory is unlocked as soon as this peer is
             // released.
-            let thread = try MachineThread(machine, restoring: snapshot) { [weak mailbox] in
+            let thread = try StateMachineThread(machine, restoring: snapshot) { [weak mailbox] in
                 _ = mailbox?.post($0)
             }
             return (mailbox, thread)
@@ -151,11 +151,11 @@ public final class Peer<Machine: StateMachine>: Sendable {
         let end = Promise<Void>()
         let mailbox = mailbox
         do {
-            try SystemThread.startWithoutSignals { [machine, listening, log] in
+            try SystemThread.startWithoutSignals { [stateMachineThread, listening, log] in
                 let result = Result {
-                    try PeerThread.run(mailbox, machine, listening: listening, log: log)
+                    try PeerThread.run(mailbox, stateMachineThread, listening: listening, log: log)
                 }
-                machine.stop { end.resolve(result) }
+                stateMachineThread.stop { end.resolve(result) }
             }
         } catch {
             mailbox.close()
@@ -218,7 +218,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (Machine) -> Value
     ) async -> Value {
         await withCheckedContinuation { continuation in
-            machine.readLocally { continuation.resume(returning: body(Self.own($0))) }
+            stateMachineThread.readLocally { continuation.resume(returning: body(Self.own($0))) }
         }
     }
 

@@ -16,7 +16,7 @@ struct PeerThread: Host, ~Copyable {
 
     private var peerIO: PeerIO
     private let mailbox: Mailbox
-    private let machine: MachineThread
+    private let stateMachineThread: StateMachineThread
     private let id: NodeID
     private let log: Log?
 
@@ -31,7 +31,7 @@ struct PeerThread: Host, ~Copyable {
     /// Runs a peer until it is asked to stop, and then frees its port and data directory and closes
     /// the mailbox.
     static func run(
-        _ mailbox: Mailbox, _ machine: MachineThread, listening: PeerAddress?,
+        _ mailbox: Mailbox, _ machine: StateMachineThread, listening: PeerAddress?,
         log: Log?
     ) throws {
         var callers = Callers()
@@ -48,7 +48,7 @@ struct PeerThread: Host, ~Copyable {
 
     private static func run(
         _ files: consuming PeerFiles, _ mailbox: Mailbox,
-        _ machine: MachineThread, _ listening: PeerAddress?, _ log: Log?,
+        _ stateMachineThread: StateMachineThread, _ listening: PeerAddress?, _ log: Log?,
         leaving callers: inout Callers
     ) throws {
         guard
@@ -64,13 +64,14 @@ struct PeerThread: Host, ~Copyable {
             EmbeddedServer(
                 RaftServer(
                     settings, restoring: files.storage.state, log: files.storage.log,
-                    snapshot: files.storage.snapshot, machine: DetachedMachine(),
+                    snapshot: files.storage.snapshot, stateMachine: DetachedStateMachine(),
                     reaching: binding.place.family, at: .now, using: &generator)))
         loop.add(.started(files.startup(at: binding)))
         let id = files.id
         let level = files.configuration.logLevel ?? .info
         var thread = PeerThread(
-            peerIO: try files.open(with: binding), mailbox: mailbox, machine: machine, id: id,
+            peerIO: try files.open(with: binding), mailbox: mailbox,
+            stateMachineThread: stateMachineThread, id: id,
             log: log, logLevel: level, wantedLogLevel: level)
         defer {
             thread.callers.cancelWork()
@@ -96,7 +97,7 @@ struct PeerThread: Host, ~Copyable {
     /// datagrams have been sent and any write has started.
     private mutating func flushJobs() {
         let jobs = callers.takeJobs()
-        if !jobs.isEmpty { machine.add(jobs) }
+        if !jobs.isEmpty { stateMachineThread.add(jobs) }
     }
 
     mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
@@ -110,7 +111,7 @@ struct PeerThread: Host, ~Copyable {
         var inputs = peerIO.takeResults().map(Composition.input)
         if now >= nextSample {
             nextSample = now + .milliseconds(50)
-            inputs.append(.sampled(machine.activity))
+            inputs.append(.sampled(stateMachineThread.activity))
         }
         guard peerIO.isReady(mailbox.descriptor) else { return inputs }
         callers.hasLeft = server.peer.hasLeft

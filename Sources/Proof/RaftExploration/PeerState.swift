@@ -31,7 +31,7 @@ struct PeerState: Hashable {
         ///
         /// This is normally the same as `peerIndex`. If the cluster has a membership record, a
         /// replacement disk counts as a different voter, and gets the next higher number.
-        let machine: Int
+        let voterIndex: Int
 
         /// The term of each entry in the log if the peer is a leader, and otherwise the term of
         /// each committed entry.
@@ -42,7 +42,7 @@ struct PeerState: Hashable {
         View(
             owner: node.id.index, term: Int(node.durable.term.number),
             commitIndex: Int(node.commitIndex.number), leads: node.isLeader,
-            machine: node.id.index + (node.hasRecord ? incarnation : 0),
+            voterIndex: node.id.index + (node.hasRecord ? incarnation : 0),
             entryTerms: node.isLeader ? node.terms : node.committedTerms)
     }
 }

@@ -61,7 +61,7 @@ struct TransitionRelation {
     func violations(of move: Automaton.Move, of peer: Int, in cluster: Cluster) -> [String] {
         let view = automaton.views[move.edge.target]
         let broken = move.edge.violations + lostEntries(of: view, in: cluster)
-        guard view.leads, let other = cluster.leader(of: view.term), other != view.machine else {
+        guard view.leads, let other = cluster.leader(of: view.term), other != view.voterIndex else {
             return broken
         }
         let earlierLeaderID = min(other + 1, bounds.peers)
@@ -101,7 +101,7 @@ struct TransitionRelation {
             for index in 0..<view.commitIndex {
                 cluster.noteCommitted(index + 1, term: view.entryTerms[index], by: view.term)
             }
-            if view.leads { cluster.setLeader(of: view.term, to: view.machine) }
+            if view.leads { cluster.setLeader(of: view.term, to: view.voterIndex) }
         }
         let oldest = views.lazy.map(\.term).min() ?? 0
         for term in 1..<max(1, oldest) { cluster.setLeader(of: term, to: nil) }

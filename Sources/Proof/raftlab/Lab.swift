@@ -54,7 +54,7 @@ struct Lab: ~Copyable {
         settings.waitingBytes = .max
         let peer = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
-            machine: Service(), at: .now, using: &generator)
+            stateMachine: Service(), at: .now, using: &generator)
         loop = EventLoop(EmbeddedServer(peer))
     }
 

@@ -132,7 +132,7 @@ package struct Daemon: ~Copyable {
                 options.guarding, environment: guardEnvironment, socket: socketDescriptor,
                 lock: lock, resources: resources)
         }
-        var host = LocalMachine(
+        var host = LocalDaemonHost(
             peerIO: try files.open(with: binding), signals: signals, guardDriver: guardDriver,
             hook: Hook(
                 command: options.onChange, environment: environment,

@@ -17,13 +17,13 @@ extension Guard {
     var machineCheckDeadline: Instant? { mayCheckMachine ? machineChecks?.deadline : nil }
 
     /// Turns the health checks of the machine on or off, and kills a check that is still running.
-    mutating func checkMachine(_ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func setMachineChecks(_ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
         machineChecks = isOn ? plan.check.map { CheckSchedule(ofMachine: $0, from: now) } : nil
         if units.isPaused { restartChecks(at: now) }
     }
 
-    mutating func endMachineCheck(
+    mutating func handleMachineCheckEnd(
         _ failure: TaskFailure?, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard let result = machineChecks?.finish(failure, at: now) else { return }

@@ -178,9 +178,9 @@ package struct Guard: Hashable, Sendable {
         case .taskEnded(.cleanup, let end, _) where besideStandby != nil:
             endRepeat(TaskFailure(end), &actions)
         case .spawnFailed(.check, let errno) where machineChecks != nil:
-            endMachineCheck(.couldNotStart(errno: errno), at: now, &actions)
+            handleMachineCheckEnd(.couldNotStart(errno: errno), at: now, &actions)
         case .taskEnded(.check, let end, _) where machineChecks != nil:
-            endMachineCheck(TaskFailure(end), at: now, &actions)
+            handleMachineCheckEnd(TaskFailure(end), at: now, &actions)
         case .spawnFailed(let task, let errno): note(task, failedWith: errno, at: now, &actions)
         case .taskEnded(let task, let end, let leavingOthers):
             if leavingOthers { change { $0.hasLeftOthers = true } }
@@ -237,7 +237,7 @@ package struct Guard: Hashable, Sendable {
         case .cleanUp(let term) where isStandingBy:
             repeatBesideStandby(after: term, at: now, &actions)
         case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
-        case .checkMachine(let isOn): checkMachine(isOn, at: now, &actions)
+        case .checkMachine(let isOn): setMachineChecks(isOn, at: now, &actions)
         case .keepGrace(let isOn): keepGrace(isOn)
         case .pause(let isPaused):
             units.pause(isPaused, at: now)

@@ -191,7 +191,7 @@ struct DetachedMachineTests {
         let warming = zip(UInt64(2)..., applied).compactMap { committed, applied in
             peer.now = peer.now + .milliseconds(500)
             peer.follow(DetachedRig.entries(committed...committed, term: 5), commit: committed)
-            var activity = MachineActivity()
+            var activity = StateMachineActivity()
             activity.call = Int(applied)
             activity.lastApplied = LogIndex(applied)
             peer.take(.sampled(activity))

@@ -5,15 +5,15 @@ import RaftWire
 
 /// Peer 1 as the library runs it; the test plays its state machine's thread and the other peers.
 struct DetachedRig {
-    typealias Input = EmbeddedServer<DetachedMachine>.Input
+    typealias Input = EmbeddedServer<DetachedStateMachine>.Input
 
-    var server: EmbeddedServer<DetachedMachine>
+    var server: EmbeddedServer<DetachedStateMachine>
     var now = Instant.zero + .seconds(1_000)
     private var generator = SplitMix64(seed: 1)
 
     /// The jobs that are not done yet, and those that are.
-    private(set) var queue: [MachineJob] = []
-    private(set) var done: [MachineJob] = []
+    private(set) var queue: [StateMachineJob] = []
+    private(set) var done: [StateMachineJob] = []
 
     /// Everything since the start.
     private(set) var answers: [ClientAnswer] = []
@@ -30,7 +30,8 @@ struct DetachedRig {
     init(_ settings: ServerSettings = settings(), log: Log = Log()) {
         server = EmbeddedServer(
             RaftServer(
-                settings, restoring: Rig.voter, log: log, machine: DetachedMachine(), at: now,
+                settings, restoring: Rig.voter, log: log, stateMachine: DetachedStateMachine(),
+                at: now,
                 using: &generator))
     }
 
@@ -56,7 +57,7 @@ struct DetachedRig {
     }
 
     /// Does the queued jobs and those that follow, up to the first one that matches.
-    mutating func work(until isLeft: (MachineJob) -> Bool = { _ in false }) {
+    mutating func work(until isLeft: (StateMachineJob) -> Bool = { _ in false }) {
         while let job = queue.first, !isLeft(job) {
             done.append(queue.removeFirst())
             switch job {
@@ -124,7 +125,7 @@ struct DetachedRig {
     }
 }
 
-extension [MachineJob] {
+extension [StateMachineJob] {
     /// The indexes of the commands.
     var commands: [UInt64] {
         compactMap { if case .apply(_, let position) = $0 { position.index.number } else { nil } }

@@ -11,7 +11,7 @@ extension Rig {
         self.init(settings, machine: Tape())
     }
 
-    fileprivate var tape: [UInt8]? { (server.peer.machine?.base as? Tape)?.bytes }
+    fileprivate var tape: [UInt8]? { (server.peer.stateMachine?.base as? Tape)?.bytes }
 }
 
 @Suite("Large values and large snapshots")

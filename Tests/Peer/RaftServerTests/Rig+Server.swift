@@ -23,7 +23,7 @@ extension Rig {
             EmbeddedServer(
                 RaftServer(
                     durable.isEmpty ? settings.fixed : settings, restoring: durable, log: log,
-                    machine: machine.map { RigMachine($0) }, reaching: family, at: now,
+                    stateMachine: machine.map { RigMachine($0) }, reaching: family, at: now,
                     using: &generator))
         })
     }

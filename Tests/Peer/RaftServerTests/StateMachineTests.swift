@@ -41,7 +41,7 @@ struct StateMachineTests {
         leader.oblige([2])
         let outcome = ClientAnswer.Outcome.applied(position(1), response: [1])
         #expect(leader.actions.answers == [ClientAnswer(ticket: 3, outcome: outcome)])
-        #expect((leader.server.peer.machine?.base as? Diary)?.commands == [[7, 8]])
+        #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [[7, 8]])
     }
 
     @Test("commands that come together share a datagram, and each client gets its own answer")
@@ -68,7 +68,7 @@ struct StateMachineTests {
         leader.take(.command(command, ticket: 3))
         for _ in 0..<100 where leader.actions.answers.isEmpty { leader.oblige([2]) }
         #expect(leader.actions.answers.count == 1)
-        #expect((leader.server.peer.machine?.base as? Diary)?.commands == [command])
+        #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [command])
     }
 
     @Test("a command that is too long, or for a peer that does not lead, is refused at once")
@@ -106,7 +106,7 @@ struct StateMachineTests {
         let old = LogEntry(term: Term(1), index: LogIndex(1), command: [0, 9])
         let leader = leader(Log([old]))
         #expect(leader.server.node.log.entries.last?.command == [EntryKind.empty.rawValue])
-        #expect((leader.server.peer.machine?.base as? Diary)?.commands == [[9]])
+        #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [[9]])
         #expect(self.leader().server.node.log.entries.isEmpty)
     }
 
@@ -114,7 +114,9 @@ struct StateMachineTests {
     func longLog() {
         var leader = Rig(Rig.settings(peers: [Rig.peer(1)]), machine: Diary())
         leader.lead()
-        func applied() -> Int { (leader.server.peer.machine?.base as? Diary)?.commands.count ?? 0 }
+        func applied() -> Int {
+            (leader.server.peer.stateMachine?.base as? Diary)?.commands.count ?? 0
+        }
         // A peer that is alone commits all 250 commands of 4 KiB with one write.
         leader.take((1...250).map { .command([UInt8](repeating: 0, count: 4_096), ticket: $0) })
         var counts = [0, applied()]

@@ -185,7 +185,7 @@ struct FindingTests {
             (0, ["serviceNotRunning"], { $0.command?.state = .starting }),
             (0, ["serviceFails"], { $0.command?.failures = 3 }),
             (0, ["unchecked"], { $0.command?.isUnchecked = true }),
-            (0, ["stateMachineBlocked"], { $0.stateMachine = .blocked }),
+            (0, ["stateMachineBlocked"], { $0.stateMachineFault = .blocked }),
             (1, ["gateLost"], { $0.command?.lacksGate = true }),
             (1, ["secondCluster"], { $0.stranger = Stranger(.foreign, id: NodeID(3), at: "a:1") }),
         ]

@@ -167,7 +167,7 @@ struct InvitationTests {
     @Test("join asks for a restart only if the peer ran before, and a restart would help")
     func restart() {
         var outcome = JoinOutcome(
-            paths: paths, id: NodeID(2), machine: "db2", restartKeys: ["keyFile"],
+            paths: paths, id: NodeID(2), machineName: "db2", restartKeys: ["keyFile"],
             isServiceOutdated: true)
         #expect(outcome.sentences == ["This machine has started raftd@web as db2."])
         var leaving = outcome

@@ -85,7 +85,7 @@ struct JoinProgressTests {
 
     @Test("an error that a peer quotes keeps its ids")
     func quotedError() throws {
-        let machines = Machines(try cluster(of: 3) { "db\($0)" })
+        let machines = MachineNames(try cluster(of: 3) { "db\($0)" })
         #expect(
             machines.replacingIDs(in: "peer 2 has refused its new file: peer 3 runs there")
                 == "db2 has refused its new file: peer 3 runs there")

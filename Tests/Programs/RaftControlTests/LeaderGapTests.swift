@@ -6,9 +6,9 @@ import Testing
 
 @Suite("raftctl history claims no more about a gap than the peers know")
 struct LeaderGapTests {
-    private let machines: Machines
+    private let machines: MachineNames
 
-    init() throws { machines = Machines(try cluster(of: 3)) }
+    init() throws { machines = MachineNames(try cluster(of: 3)) }
 
     /// Peer 1 leads term 1; this peer loses it at `end` for a reason, and hears of peer 2 at `next`.
     ///

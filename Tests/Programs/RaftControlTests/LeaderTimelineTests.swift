@@ -9,9 +9,9 @@ import Testing
 
 @Suite("raftctl history")
 struct LeaderTimelineTests {
-    private let machines: Machines
+    private let machines: MachineNames
 
-    init() throws { machines = Machines(try cluster(of: 3)) }
+    init() throws { machines = MachineNames(try cluster(of: 3)) }
 
     private func history(
         of peer: UInt64, _ changes: [(time: UInt64, term: UInt64, leader: UInt64?)]

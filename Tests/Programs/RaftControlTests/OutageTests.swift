@@ -33,7 +33,7 @@ struct OutageTests {
     }
 
     private func rows(_ timeline: LeaderTimeline) -> [String] {
-        timeline.lines(Paint(isOn: false), Machines(configuration), at: instant(20_000)) {
+        timeline.lines(Paint(isOn: false), MachineNames(configuration), at: instant(20_000)) {
             "\($0.microseconds / 1_000)"
         }.dropFirst(2).map { $0.split(separator: " ").joined(separator: " ") }
     }

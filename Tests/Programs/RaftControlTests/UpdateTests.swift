@@ -54,7 +54,7 @@ struct UpdateTests {
     @Test("a machine keeps its id under another name, and after it was removed by hand")
     func otherSources() throws {
         var layout = try Layout(files("").configuration)
-        layout.areOneMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
+        layout.isSameMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
         let record = MembershipRecord(
             clusterID: 1, version: .init(Term(1), 1),
             members: [.init(NodeID(7), disk: 1, address: "db7:7001", priority: 1)])

@@ -71,7 +71,7 @@ final class Host {
     }
 
     var isUp: Bool { stage.cluster.peers[index].isUp }
-    var server: RaftServer<SimulatedMachine>? { isUp ? peer.server.peer : nil }
+    var server: RaftServer<SimulatedStateMachine>? { isUp ? peer.server.peer : nil }
     var node: RaftNode? { isUp ? stage.cluster.peers[index].node : nil }
     var isLeader: Bool { node?.isLeader == true }
 

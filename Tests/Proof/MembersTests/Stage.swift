@@ -121,7 +121,7 @@ final class Stage {
     /// Gives the machine of an id in a file that file, and makes the machine if there is none.
     @discardableResult
     func install(_ file: File, on id: Int) -> Host {
-        let index = cluster.machine(id, in: whole(file))
+        let index = cluster.findOrAddMachine(id, in: whole(file))
         if index == machines.count { machines.append(Host(index, on: self)) }
         reload(machines[index], with: file)
         return machines[index]

@@ -20,7 +20,7 @@ struct LocalMachineTests {
         onChange: String? = nil, configurationPath: String? = nil,
         storeDoor: StoreSocketDriver = StoreSocketDriver(
             for: .defaults, lock: STDERR_FILENO, in: "/no/such")
-    ) throws -> LocalMachine {
+    ) throws -> LocalDaemonHost {
         let program = try directory.write("#!/bin/sh\n\(script)\n", to: "guard")
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let configuration = try DaemonDirectory.configuration(port: 1)
@@ -32,7 +32,7 @@ struct LocalMachineTests {
             GuardOptions(command: ["true"], cleanup: cleanup, grace: .zero),
             environment: .inherited, socket: socket.descriptor, lock: lock,
             program: program)
-        return LocalMachine(
+        return LocalDaemonHost(
             peerIO: try PeerIO(PeerSockets(socket), storage), signals: signals,
             guardDriver: door,
             hook: Hook(command: onChange, environment: .inherited),
@@ -46,13 +46,13 @@ struct LocalMachineTests {
 
     /// Runs the machine until this input arrives, and returns all inputs.
     static func wait(
-        for input: ServiceInput, on machine: inout LocalMachine
+        for input: ServiceInput, on machine: inout LocalDaemonHost
     ) throws -> [ServiceInput] {
         try wait(on: &machine) { $0 == input }
     }
 
     static func wait(
-        on machine: inout LocalMachine, for isAwaited: (ServiceInput) -> Bool
+        on machine: inout LocalDaemonHost, for isAwaited: (ServiceInput) -> Bool
     ) throws -> [ServiceInput] {
         let end = Instant.now + .seconds(20)
         var inputs: [ServiceInput] = []
@@ -85,7 +85,7 @@ struct LocalMachineTests {
     }
 
     /// Waits until the machine has saved everything.
-    static func waitForDisk(_ machine: inout LocalMachine) throws {
+    static func waitForDisk(_ machine: inout LocalDaemonHost) throws {
         let state = DurableState(term: Term(7), vote: nil, votingRights: .unlimited)
         try machine.save(DurableChange(state: state, log: nil))
         let end = Instant.now + .seconds(20)

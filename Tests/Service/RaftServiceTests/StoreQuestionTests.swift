@@ -77,7 +77,7 @@ struct StoreQuestionTests {
         #expect(ask(put(), &leader) == nil)
         leader.oblige([2])
         #expect(told(leader) == [done(1)])
-        #expect(leader.server.peer.machine?.store?.revision == LogIndex(1))
+        #expect(leader.server.peer.stateMachine?.store?.revision == LogIndex(1))
     }
 
     @Test("a leader with a lease answers reads at once")

@@ -144,9 +144,9 @@ extension RaftServer {
         else { return }
         replica?.cursor = cursor
         if let job = replica?.queue?.beginSnapshot(after: cursor.snapshotEnd) {
-            return turn.machineJobs.append(job)
+            return turn.stateMachineJobs.append(job)
         }
-        turn.output.actions.snapshotJobs.append(.take(Applier(machines[0], at: cursor)))
+        turn.output.actions.snapshotJobs.append(.take(Applier(stateMachines[0], at: cursor)))
     }
 
     /// Compacts the log with a snapshot that the state machine has finished taking.

@@ -21,11 +21,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case read(ticket: UInt64)
         /// The thread of a ``DetachedStateMachine`` has reached this ``StateMachineJob/report(_:)``
         /// in its queue.
-        case reached(MachineProgress)
+        case reached(StateMachineProgress)
         /// What the state machine's thread is doing, sampled several times a second.
         ///
         /// `nil` means that the thread is idle.
-        case sampled(MachineActivity?)
+        case sampled(StateMachineActivity?)
         /// The state machine has taken this snapshot, but would not be able to restore it.
         case snapshotRefused(Snapshot)
         /// The application wants work to run whenever this peer leads, and will report the end of
@@ -52,7 +52,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         /// The jobs for the thread of a ``DetachedStateMachine``.
         ///
         /// The responses to clients take effect only after these jobs have run.
-        package internal(set) var jobs: [MachineJob] = []
+        package internal(set) var jobs: [StateMachineJob] = []
         package internal(set) var answers: [ClientAnswer] = []
         package internal(set) var hasStopped = false
 
@@ -80,7 +80,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     package init(_ peer: RaftServer<Machine>) { self.peer = peer }
 
     package var deadline: Instant {
-        @_specialize(where Machine == DetachedMachine)
+        @_specialize(where Machine == DetachedStateMachine)
         get { peer.deadline.orEarlier(work.deadline(of: peer.node)) }
     }
 
@@ -97,7 +97,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     /// Handles the inputs of a step, and returns the order for the leader's work that follows from
     /// them, if any.
-    @_specialize(where Machine == DetachedMachine)
+    @_specialize(where Machine == DetachedStateMachine)
     private mutating func begin(with inputs: [Input], _ turn: inout ServerStep) -> LeaseOrder? {
         let now = turn.now
         for input in inputs {
@@ -116,11 +116,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         return order
     }
 
-    @_specialize(where Machine == DetachedMachine)
+    @_specialize(where Machine == DetachedStateMachine)
     private func end(_ turn: inout ServerStep, with order: LeaseOrder?) -> ServerOutput<Actions> {
         var actions = Actions()
         if let order { actions.orders = [order] }
-        actions.jobs = turn.machineJobs
+        actions.jobs = turn.stateMachineJobs
         actions.answers = turn.answers
         actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)
@@ -177,12 +177,12 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             var state = peer.state(at: turn.now)
             state.command = attempts?.report(peer.fitness, at: turn.now)
             if health.isBlocked {
-                state.stateMachine = .blocked
+                state.stateMachineFault = .blocked
             } else {
-                state.stateMachine = isWarming ? .warming : nil
+                state.stateMachineFault = isWarming ? .warming : nil
             }
             if peer.snapshots.isRefused || peer.isSnapshotTooLarge {
-                state.stateMachine = state.stateMachine ?? .snapshotFails
+                state.stateMachineFault = state.stateMachineFault ?? .snapshotFails
             }
             peer.reply(state, withLease: asksForLease, to: client, &turn)
         case .metrics(let line, let client):

@@ -137,7 +137,7 @@ extension RaftServer {
         guard let client = try admit(.store(request), sequence, in: datagram, proof, &turn) else {
             return nil
         }
-        guard client.asker != nil || isFromPeersMachine(datagram) else {
+        guard client.asker != nil || isFromPeerMachine(datagram) else {
             reply(.forbidden, to: client, &turn)
             return nil
         }
@@ -149,7 +149,7 @@ extension RaftServer {
     ///
     /// Such a sender is trusted without a signature, because a program on that machine could
     /// impersonate the peer anyway.
-    private func isFromPeersMachine(_ datagram: ArrivedDatagram) -> Bool {
+    private func isFromPeerMachine(_ datagram: ArrivedDatagram) -> Bool {
         let host = datagram.source.host
         return datagram.isLocal || peers.hasHost(host)
             || settings.peers.contains { $0.endpoint?.host == host }

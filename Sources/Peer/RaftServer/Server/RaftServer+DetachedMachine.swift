@@ -32,7 +32,7 @@ extension RaftServer {
         let queued = replica?.fillQueue(before: isEarly ? node.durable.term : nil, &turn) ?? []
         for command in queued { requests.note(command) }
         let waitingBytes = replica?.queue?.waitingBytes ?? 0
-        if waitingBytes > MachineQueue.mostWaiting {
+        if waitingBytes > StateMachineQueue.mostWaiting {
             node.lastAcceptable = node.lastAcceptable ?? node.log.last.index
         } else {
             node.lastAcceptable = nil
@@ -88,9 +88,9 @@ extension Replica {
     {
         guard var queue else { return [] }
         defer { self.queue = queue }
-        var machine = DetachedMachine()
+        var machine = DetachedStateMachine()
         var queued: [AppliedCommand] = []
-        func add(_ job: MachineJob?) { if let job { turn.machineJobs.append(job) } }
+        func add(_ job: StateMachineJob?) { if let job { turn.stateMachineJobs.append(job) } }
         var restoredBytes = 0
         if queue.hasRoom, let snapshot = restoring.take() {
             cursor = ApplyCursor(after: snapshot.last)

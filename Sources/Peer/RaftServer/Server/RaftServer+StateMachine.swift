@@ -6,7 +6,7 @@ extension RaftServer {
     ///
     /// After a long log or a snapshot has arrived, the state machine may lag behind the commit
     /// index for a few steps.
-    package var machine: Machine? { if case .some = replica { machines[0] } else { nil } }
+    package var stateMachine: Machine? { if case .some = replica { stateMachines[0] } else { nil } }
 
     /// Whether the last snapshot was too large to send to other peers, so that the log cannot be
     /// compacted and keeps growing.
@@ -104,7 +104,7 @@ extension RaftServer {
     private mutating func applyBacklog(_ turn: inout ServerStep) {
         guard replica?.deadline != nil else { return }
         let limit = settings.appliedBytesPerStep
-        let applied = replica?.apply(to: &machines[0], upTo: limit, &turn) ?? []
+        let applied = replica?.apply(to: &stateMachines[0], upTo: limit, &turn) ?? []
         for command in applied { requests.note(command) }
         turn.output.actions.applied += applied
     }
@@ -114,7 +114,7 @@ extension RaftServer {
     /// A large snapshot is decoded on another thread.
     private mutating func install(_ snapshot: Snapshot, _ turn: inout ServerStep) {
         snapshots.noteInstalled()
-        guard let current = machine, let cursor = replica?.cursor else {
+        guard let current = stateMachine, let cursor = replica?.cursor else {
             return turn.output.actions.installed = snapshot
         }
         replica?.backlog = []
@@ -138,7 +138,7 @@ extension RaftServer {
             turn.appliedBytes = 0
             applyBacklog(&turn)
         }
-        return machine?.snapshot()
+        return stateMachine?.snapshot()
     }
 
     /// Decodes the snapshot that is waiting to be restored, if there is one, without leaving the
@@ -161,10 +161,10 @@ extension RaftServer {
         turn.output.actions.applied = []
         guard let machine else {
             replica = nil
-            machines = []
+            stateMachines = []
             return turn.note(.snapshotUnreadable)
         }
-        machines = [machine]
+        stateMachines = [machine]
         replica?.cursor = ApplyCursor(after: last)
         replica?.restoring = nil
     }

@@ -89,7 +89,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The array keeps the memory layout of the server independent of the state machine's type.
     /// Otherwise, code in other modules would have to look up that layout at run time for every
     /// access and every copy.
-    var machines: [Machine]
+    var stateMachines: [Machine]
     /// How far the log has been applied to the state machine.
     ///
     /// The value is `nil` if the server has no state machine.
@@ -105,7 +105,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// system's secure random number generator.
     package init(
         _ settings: ServerSettings, restoring durable: DurableState, log: Log = Log(),
-        snapshot: Snapshot? = nil, machine initialStateMachine: Machine? = nil,
+        snapshot: Snapshot? = nil, stateMachine initialStateMachine: Machine? = nil,
         reaching family: SocketAddress.Family = .ipv4, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
@@ -120,9 +120,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         let restored = initialStateMachine.flatMap { initial in
             snapshot.map { Machine(snapshot: $0.data) } ?? initial
         }
-        machines = restored.map { [$0] } ?? []
+        stateMachines = restored.map { [$0] } ?? []
         replica = restored.map {
-            Replica(after: snapshot?.last ?? .zero, isDetached: $0 is DetachedMachine)
+            Replica(after: snapshot?.last ?? .zero, isDetached: $0 is DetachedStateMachine)
         }
         peers = PeerDirectory(
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)

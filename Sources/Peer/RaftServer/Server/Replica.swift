@@ -20,11 +20,11 @@ struct Replica: Hashable, Sendable {
     ///
     /// With a queue, an entry counts as applied as soon as it is queued, because all later jobs run
     /// after it.
-    var queue: MachineQueue?
+    var queue: StateMachineQueue?
 
     init(after position: LogPosition, isDetached: Bool) {
         cursor = ApplyCursor(after: position)
-        queue = isDetached ? MachineQueue() : nil
+        queue = isDetached ? StateMachineQueue() : nil
     }
 
     /// Whether every entry that is known to be committed has been applied or queued.

@@ -180,7 +180,7 @@ package struct ServerStep {
     var commands: [(command: [UInt8], ticket: UInt64)] = []
 
     /// The jobs for the thread of a ``DetachedStateMachine``, in order.
-    var machineJobs: [MachineJob] = []
+    var stateMachineJobs: [StateMachineJob] = []
 
     /// The responses to commands and reads, which the caller passes on to the clients.
     package internal(set) var answers: [ClientAnswer] = []

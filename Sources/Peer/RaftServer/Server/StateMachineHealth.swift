@@ -1,7 +1,7 @@
 package import Raft
 
 /// A sample of what the thread of a ``DetachedStateMachine`` is doing while it is busy.
-package struct MachineActivity: Hashable, Sendable {
+package struct StateMachineActivity: Hashable, Sendable {
     /// A number that identifies the job or read that the thread is running.
     ///
     /// If two samples have the same number, the thread has been in one call all the time.
@@ -35,8 +35,9 @@ struct StateMachineHealth: Hashable, Sendable {
     /// Updates the health with a new sample of the state machine's thread.
     ///
     /// `activity` is `nil` if the thread is idle.
-    mutating func note(_ activity: MachineActivity?, committed: LogIndex, _ turn: inout ServerStep)
-    {
+    mutating func note(
+        _ activity: StateMachineActivity?, committed: LogIndex, _ turn: inout ServerStep
+    ) {
         if activity?.call != call {
             call = activity?.call
             callSince = turn.now

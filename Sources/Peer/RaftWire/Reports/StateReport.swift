@@ -187,7 +187,7 @@ package struct StateReport: Hashable, Sendable {
     /// The most serious problem with the state machine of a peer that runs in the RaftPeer library.
     ///
     /// It is `nil` if there is none.
-    package var stateMachine: StateMachineFault?
+    package var stateMachineFault: StateMachineFault?
 
     /// The peer's progress in catching up with the leader's log.
     ///
@@ -276,7 +276,7 @@ extension StateReport: Report {
         isDiskFull = try fields.flagIfPresent("diskFull")
         isDiskHung = try fields.flagIfPresent("diskHung")
         diskFault = try fields.textIfPresent("diskFault").flatMap(DiskFault.init)
-        stateMachine = try fields.textIfPresent("stateMachine").flatMap(StateMachineFault.init)
+        stateMachineFault = try fields.textIfPresent("stateMachine").flatMap(StateMachineFault.init)
         let priority: UInt64? = try fields.numberIfPresent("priority")
         self.priority = priority.map { Int(clamping: $0) }
         awaitedPeers = try fields.numbers("awaitedPeers")
@@ -338,7 +338,7 @@ extension StateReport: Report {
         fields.writeIfSet(isDiskFull, "diskFull")
         fields.writeIfSet(isDiskHung, "diskHung")
         fields.writeIfPresent(diskFault?.rawValue, "diskFault")
-        fields.writeIfPresent(stateMachine?.rawValue, "stateMachine")
+        fields.writeIfPresent(stateMachineFault?.rawValue, "stateMachine")
         try fields.writeIfPresent(priority.map { UInt64($0) }, "priority")
         fields.writeIfPresent(version, "version")
         if let command { try fields.write(command, "command") }

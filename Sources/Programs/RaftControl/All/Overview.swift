@@ -15,7 +15,7 @@ struct Overview {
 
         /// The cluster's peers, each with the lowercased name of its machine.
         fileprivate var places: [(machine: String, peer: PeerView)] {
-            let machines = Machines(service.configuration)
+            let machines = MachineNames(service.configuration)
             return view.peers.map { (machines.name(of: $0.id).lowercased(), $0) }
         }
     }

@@ -22,7 +22,7 @@ struct Placement {
         /// `resolved` holds each peer's IP address in the order of the cluster file. A peer whose
         /// address is `nil` or missing is identified by its host name instead.
         init(_ service: Services.Service, resolved: [String?] = []) {
-            let machines = Machines(service.configuration)
+            let machines = MachineNames(service.configuration)
             let peers = service.configuration.peers
             self.service = service
             seats = peers.enumerated().map { index, peer in

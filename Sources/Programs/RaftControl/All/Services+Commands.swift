@@ -126,6 +126,6 @@ extension CommandContext {
     /// Undrains the given peers, and returns the message to print.
     fileprivate func undrain(_ ids: [NodeID], _ client: ClusterClient) throws -> String {
         for id in ids { _ = try demand(.undrain, of: id, client) }
-        return "\(Machines(client.configuration).names(ids)) may lead"
+        return "\(MachineNames(client.configuration).names(ids)) may lead"
     }
 }

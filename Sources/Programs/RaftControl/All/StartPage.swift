@@ -130,7 +130,7 @@ extension StartPage {
     /// The start page is static, so a fixed duration replaces the `{since}` and `{for}`
     /// placeholders that a cluster's live page fills in.
     private func headline(of row: Overview.Row, at now: Instant) -> Headline {
-        var watch = ServiceWatch(Machines(row.service.configuration))
+        var watch = ServiceWatch(MachineNames(row.service.configuration))
         var headline = watch.headline(for: row.view, at: now)
         for placeholder in ["since {since}", "for {for}"] where headline.text.hasSuffix(placeholder)
         {

@@ -236,7 +236,7 @@ struct Drain {
 
 // The parts of the drain's messages.
 extension Drain {
-    private var machines: Machines { Machines(client.configuration) }
+    private var machines: MachineNames { MachineNames(client.configuration) }
 
     /// The names of the drained machines with a matching verb, such as `db1 is`, to begin a
     /// message.

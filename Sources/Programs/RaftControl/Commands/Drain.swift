@@ -48,7 +48,7 @@ extension Command {
             let report = try context.restarted.demand(.drain, of: id, client)
             // The peer may have become leader since it reported its state.
             if report.leader != id {
-                let machines = Machines(client.configuration)
+                let machines = MachineNames(client.configuration)
                 return try context.say("\(machines.names([id])) is drained", report, machines)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
@@ -70,7 +70,7 @@ extension Command {
         let client = try context.connect()
         let id = try context.peer(client)
         let report = try context.demand(.undrain, of: id, client)
-        let machines = Machines(client.configuration)
+        let machines = MachineNames(client.configuration)
         return try context.say("\(machines.names([id])) may lead", report, machines)
     }
 }
@@ -90,7 +90,8 @@ extension CommandContext {
 
     /// Prints the outcome of a drain or undrain, followed by the leader that the peer's reply
     /// names.
-    fileprivate func say(_ outcome: String, _ report: TransferReport, _ machines: Machines) throws
+    fileprivate func say(_ outcome: String, _ report: TransferReport, _ machines: MachineNames)
+        throws
         -> ExitStatus
     {
         let leader =

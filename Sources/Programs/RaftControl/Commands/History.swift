@@ -39,7 +39,7 @@ extension Command {
         try context.write(
             json: timeline.json(of: client.configuration, at: now, clock: clock),
             lines: timeline.lines(
-                context.console.paint, Machines(client.configuration), at: now,
+                context.console.paint, MachineNames(client.configuration), at: now,
                 width: context.console.width, clock: clock))
         return .done
     }

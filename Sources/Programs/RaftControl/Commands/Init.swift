@@ -75,7 +75,7 @@ extension Command {
         let machine = try Installation(founding.name, for: "init", isDryRun: context.isDryRun)
         let interruptions = try Interruptions()
         var executor = SetupExecutor(
-            machine: machine, context: context, interruptions: interruptions)
+            installation: machine, context: context, interruptions: interruptions)
         if machine.traces.isFounding {
             let facts = try machine.facts(cluster: founding.name)
             let undo = SetupPlan.undoingInit(on: facts, data: .setAside)

@@ -78,7 +78,7 @@ extension CommandContext {
             installing: setup, over: try? machine.sharedFiles(), on: facts, view)
         if facts.peer == nil { outcome.isChanged = true }
         let plan = SetupPlan.joining(invitation, setup, on: facts)
-        try SetupExecutor(machine: machine, context: self).run(plan)
+        try SetupExecutor(installation: machine, context: self).run(plan)
         return (outcome, plan)
     }
 

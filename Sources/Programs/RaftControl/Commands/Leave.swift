@@ -50,7 +50,7 @@ extension Command {
             throw CommandError("this machine has no cluster \(name)")
         }
         let view = try? context.connect().view(until: .now + .seconds(1))
-        let executor = SetupExecutor(machine: machine, context: context, view: view)
+        let executor = SetupExecutor(installation: machine, context: context, view: view)
         guard isUndo else { return try executor.leave(cluster) }
         try context.expectUndoable(traces, view)
         let canRevertInit = traces.note?.undo != nil || traces.record == nil
@@ -78,7 +78,7 @@ extension SetupExecutor {
         -> ExitStatus
     {
         try run(plan)
-        if context.isDryRun { return try context.reportDryRun(plan, machine.paths) }
+        if context.isDryRun { return try context.reportDryRun(plan, installation.paths) }
         try context.console.write(lines: lines())
         return .done
     }
@@ -86,7 +86,7 @@ extension SetupExecutor {
     /// Runs a plain `leave`, which stops and disables the peer and the service's units, but keeps
     /// the files and the data.
     fileprivate func leave(_ cluster: String) throws -> ExitStatus {
-        let facts = try machine.facts(cluster: cluster)
+        let facts = try installation.facts(cluster: cluster)
         let generated = facts.gatedUnits.filter { facts.unitFiles[$0] == .generated }
         let disabled = facts.gatedUnits.filter { !generated.contains($0) }.map(\.description)
         let names = ([facts.paths.unit] + disabled).listed(with: "and")
@@ -94,7 +94,7 @@ extension SetupExecutor {
             ["Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.data) stay."]
             + generated.map(\.warningAboutGenerator)
         return try run(
-            .leaving(on: facts), thenSay: lines + [machine.traces.adviceAfterLeaving(view)])
+            .leaving(on: facts), thenSay: lines + [installation.traces.adviceAfterLeaving(view)])
     }
 
     /// Runs `leave --undo`, which removes the cluster from this machine.
@@ -102,11 +102,11 @@ extension SetupExecutor {
     /// Only the last member enables and starts the service's units again. On any other machine,
     /// that would run a second copy of the service.
     fileprivate func leaveForPlainService(_ cluster: String) throws -> ExitStatus {
-        let traces = machine.traces
-        let configured = machine.configuredService.flatMap { $0.words.isEmpty ? nil : $0 }
+        let traces = installation.traces
+        let configured = installation.configuredService.flatMap { $0.words.isEmpty ? nil : $0 }
         let service = try (configured ?? Service(traces.note?.service ?? []).withRealNames).options
         let isLastMember = traces.members(view) == [traces.owner]
-        let facts = try machine.facts(cluster: cluster, units: service.units)
+        let facts = try installation.facts(cluster: cluster, units: service.units)
         var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
         for unit in service.units {
             switch (isLastMember, facts.unitFiles[unit] == .generated) {

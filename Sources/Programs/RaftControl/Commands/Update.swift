@@ -96,17 +96,17 @@ extension CommandContext {
     /// lease. `settingsLine` shows the current settings in the form of a `raftctl update` command
     /// line.
     fileprivate func renewOutdatedGates(
-        on machine: Installation, _ view: ClusterView, _ settingsLine: String
+        on installation: Installation, _ view: ClusterView, _ settingsLine: String
     ) throws -> ExitStatus {
         let file = try configuration()
-        let facts = try machine.facts(cluster: file.cluster)
-        let id = try machine.ownID(in: file, owner: facts.traces.owner)
+        let facts = try installation.facts(cluster: file.cluster)
+        let id = try installation.ownID(in: file, owner: facts.traces.owner)
         let units = try facts.gatedUnits.map { try GatedUnit($0, cluster: file.cluster) }
         let outdated = units.filter(\.hasOutdatedGate).map {
             CheckedSetup.Gate(unit: $0.gate.unit, text: $0.dropIn)
         }
         let plan = SetupPlan.renewing(outdated, on: facts)
-        try SetupExecutor(machine: machine, context: self).run(plan)
+        try SetupExecutor(installation: installation, context: self).run(plan)
         if !isJSON {
             for gate in outdated where !isDryRun {
                 console.note("renewed the gate of \(gate.unit)")
@@ -164,25 +164,25 @@ extension CommandContext {
     ///
     /// All checks come before the first change, so an error in the options leaves the machine as it
     /// was. `view` is the state of the cluster before the update.
-    fileprivate func update(_ old: SharedFiles, on machine: Installation, _ view: ClusterView)
+    fileprivate func update(_ old: SharedFiles, on installation: Installation, _ view: ClusterView)
         throws -> ExitStatus
     {
-        let traces = machine.traces
+        let traces = installation.traces
         let oldFile = try configuration()
 
         // Apply the options to a copy of the files in memory.
         var files = old
         var layout = Layout(old.configuration)
-        layout.areOneMachine = { !$0.places.isDisjoint(with: $1.places) }
+        layout.isSameMachine = { !$0.places.isDisjoint(with: $1.places) }
         files.configuration = try layout.text(after: arguments, traces.record) ?? old.configuration
         files.service = try old.service.changed(by: arguments)
 
         // Check that this machine and the cluster can use the new files.
-        let setup = try machine.check(files)
+        let setup = try installation.check(files)
         let file = setup.configuration
         let service = setup.files.service
-        let facts = try machine.facts(for: setup)
-        let formerID = try machine.ownID(in: oldFile, owner: traces.owner)
+        let facts = try installation.facts(for: setup)
+        let formerID = try installation.ownID(in: oldFile, owner: traces.owner)
         // An earlier update may still be waiting for a restart of the peer.
         let pending = JoinOutcome(of: formerID, in: oldFile, on: facts, view)
         if file.peers != oldFile.peers, let problem = file.file.mistake(after: traces.record) {
@@ -200,16 +200,16 @@ extension CommandContext {
             let oldPort = oldFile.peer(pending.id)?.address.port,
             port != oldPort, !pending.restartKeys.contains("peers")
         {
-            try machine.expectUsable(port)
+            try installation.expectUsable(port)
         }
         try setup.expectSuitableUnits(besides: old.service.withRealNames.options.units)
         try setup.expectFreeAddresses(besides: old.service, view)
-        let healthCheckLines = try tryCheck(of: setup, after: old.service, on: machine, view)
+        let healthCheckLines = try tryCheck(of: setup, after: old.service, on: installation, view)
 
         // Install the files and reload the peer. In a dry run, the executor changes nothing.
         let outcome = JoinOutcome(installing: setup, over: old, on: facts, view)
         let plan = SetupPlan.updating(to: setup, on: facts)
-        try SetupExecutor(machine: machine, context: self).run(plan)
+        try SetupExecutor(installation: installation, context: self).run(plan)
 
         // Work out the commands that carry the change to the other machines.
         let isServiceNew = service != old.service.withRealNames || pending.isServiceOutdated
@@ -225,14 +225,14 @@ extension CommandContext {
             return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
         }
         let rollout = Rollout(
-            name: machine.paths.name, own: outcome.id, view: view, file: file,
+            name: installation.paths.name, own: outcome.id, view: view, file: file,
             outdated: peersToRestart.map(\.id), isCheckWaived: arguments.has(.untriedCheck))
 
         // Print what has changed, and what is left to do.
         let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
         let warnings = isDryRun ? outcome.warningsOfChecks : outcome.warnings
         var lines = (differences + healthCheckLines + warnings).map(\.printable)
-        if isDryRun { lines += plan.preview(machine.paths) }
+        if isDryRun { lines += plan.preview(installation.paths) }
         if !outcome.hasReloaded {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
         }

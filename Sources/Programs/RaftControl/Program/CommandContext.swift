@@ -137,7 +137,7 @@ struct CommandContext {
             let ids = client.configuration.peers.map(\.id)
             let known =
                 UInt64(argument) == nil
-                ? Machines(client.configuration).list(ids, "and") : ids.asPeers
+                ? MachineNames(client.configuration).list(ids, "and") : ids.asPeers
             throw arguments.mistake(
                 "there is no peer \(argument.printable) in \(configurationPath.printable), only \(known)"
             )

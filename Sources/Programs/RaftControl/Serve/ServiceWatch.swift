@@ -13,7 +13,7 @@ struct ServiceWatch {
     /// How long the service may take to move to another machine before the page shows an alarm.
     private static let failoverGracePeriod = Duration.seconds(5)
 
-    var machines: Machines
+    var machines: MachineNames
 
     /// When the service last stopped or the last leader was lost, according to the peers' leader
     /// history.
@@ -31,7 +31,7 @@ struct ServiceWatch {
     /// When the first headline was built, which dates an outage if nothing better is known.
     private var firstLook: Instant?
 
-    init(_ machines: Machines) { self.machines = machines }
+    init(_ machines: MachineNames) { self.machines = machines }
 
     mutating func headline(for view: ClusterView, at now: Instant) -> Headline {
         firstLook = firstLook ?? now

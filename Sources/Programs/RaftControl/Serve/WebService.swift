@@ -23,7 +23,7 @@ struct WebService {
 
     var configuration: ClusterConfiguration {
         didSet {
-            watch.machines = Machines(configuration)
+            watch.machines = MachineNames(configuration)
             confirmed = []
         }
     }
@@ -54,7 +54,7 @@ struct WebService {
         self.name = name
         self.configuration = configuration
         self.hosts = hosts
-        watch = ServiceWatch(Machines(configuration))
+        watch = ServiceWatch(MachineNames(configuration))
         page = Response(
             .ok, .html, Page.live.html, policy: Page.live.policy + "; frame-ancestors 'none'")
     }

@@ -9,7 +9,7 @@ struct JoinOutcome {
 
     /// The name of this machine in messages, such as `db2`, or `peer 2` if the cluster file has no
     /// host names.
-    let machine: String
+    let machineName: String
 
     /// Whether the new cluster file lists this machine's peer.
     var isListed = true
@@ -64,7 +64,7 @@ struct JoinOutcome {
     /// The lines that `join` prints after it has set up the machine.
     var sentences: [String] {
         // If the cluster file omits this machine, there is no name to print for it.
-        let name = isListed ? " as \(machine)" : ""
+        let name = isListed ? " as \(machineName)" : ""
         let done =
             "This machine has \(hasReloaded ? "reloaded" : "started") raftd@\(paths.name)\(name)."
         return [done] + differences + [restart, leaving].compactMap(\.self) + warnings

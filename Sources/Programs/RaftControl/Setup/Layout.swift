@@ -16,7 +16,7 @@ struct Layout {
     private var json: JSONValue
 
     /// Decides whether two different host names or addresses refer to the same machine.
-    var areOneMachine: (PeerAddress, PeerAddress) -> Bool = { _, _ in false }
+    var isSameMachine: (PeerAddress, PeerAddress) -> Bool = { _, _ in false }
 
     /// The flags of `init` and `update` that change the cluster file.
     static let flags: [Flag] = [.port, .witness, .prefer, .electionTimeout]
@@ -94,10 +94,10 @@ struct Layout {
         let port =
             try arguments.number(.port, in: 1...65_535).map { UInt16($0) }
             ?? (arguments.removes(.port) ? Self.usualPort : nil)
-        let named = try arguments.operands.dropFirst().map(arguments.machine)
+        let named = try arguments.operands.dropFirst().map(arguments.parseMachine)
         var known = everyPeer(with: record)
         var new = named.isEmpty ? peers : []
-        let witnesses = try arguments.values(.witness).map(arguments.machine)
+        let witnesses = try arguments.values(.witness).map(arguments.parseMachine)
         for (position, machine) in (named + witnesses).enumerated() {
             guard index(of: machine, in: new) == nil else {
                 if position >= named.count { continue }
@@ -137,13 +137,13 @@ struct Layout {
     /// `isSameMachine` matches.
     private func index(of machine: PeerAddress, in list: [JSONValue]) -> Int? {
         list.firstIndex { $0.address?.at(machine.port) == machine }
-            ?? list.firstIndex { $0.address.map { areOneMachine($0, machine) } == true }
+            ?? list.firstIndex { $0.address.map { isSameMachine($0, machine) } == true }
     }
 
     /// Applies `--witness` and `--prefer`, or their removal with `--without`, to the priorities of
     /// the peers.
     private mutating func setPriorities(_ arguments: ParsedArguments) throws(UsageError) {
-        let witnesses = try arguments.values(.witness).map(arguments.machine)
+        let witnesses = try arguments.values(.witness).map(arguments.parseMachine)
             .map { index(of: $0, in: peers) }
         if arguments.removes(.prefer) { json["preempt"] = nil }
         for (index, peer) in peers.enumerated() {
@@ -156,7 +156,7 @@ struct Layout {
             peers[index][Self.unpreferred] = nil
         }
         guard let name = arguments.value(.prefer) else { return }
-        guard let index = index(of: try arguments.machine(name), in: peers),
+        guard let index = index(of: try arguments.parseMachine(name), in: peers),
             !witnesses.contains(index)
         else { throw arguments.refusal(.prefer, "a machine that runs the service", name) }
         prefer(index)
@@ -247,7 +247,7 @@ extension ParsedArguments {
     /// Parses a MACHINE argument, which is a host name or an IP address.
     ///
     /// The port of the result is only a placeholder.
-    fileprivate func machine(_ word: String) throws(UsageError) -> PeerAddress {
+    fileprivate func parseMachine(_ word: String) throws(UsageError) -> PeerAddress {
         if let address = PeerAddress(host: word, port: 1) { return address }
         throw mistake("a machine is a name or an address without a port, not \(word.printable)")
     }

@@ -15,7 +15,7 @@ extension Flag {
 /// machine. That is what makes `--dry-run` reliable: the command runs as usual, and only the
 /// executor skips its work.
 struct SetupExecutor {
-    let machine: Installation
+    let installation: Installation
     let context: CommandContext
 
     /// Detects the signals that interrupt `init`, which then undoes its changes.
@@ -33,7 +33,7 @@ struct SetupExecutor {
     /// It is `nil` for commands other than `leave`, or if the peers could not be queried.
     var view: ClusterView?
 
-    private var paths: SetupPaths { machine.paths }
+    private var paths: SetupPaths { installation.paths }
     private var console: Console { context.console }
 
     /// Performs the steps of a plan in order, and runs the plan's undo if a step fails.
@@ -76,10 +76,10 @@ struct SetupExecutor {
             }
             return error
         case .undoInit(let kept):
-            guard machine.traces.isFounding else { return error }
+            guard installation.traces.isFounding else { return error }
             console.note("\(error)")
             console.note("undoing init, which waits for the service")
-            let facts = try machine.facts(cluster: paths.name)
+            let facts = try installation.facts(cluster: paths.name)
             try run(.undoingInit(on: facts, data: .delete(keeping: kept)))
             return CommandError(
                 "this machine is as it was; you can type init again", status: ExitStatus(error))
@@ -89,16 +89,17 @@ struct SetupExecutor {
     private func perform(_ step: SetupStep) throws {
         switch step {
         case .write(let path, let text, let permissions, let group):
-            try machine.write(text, to: path, permissions: permissions, group: group)
+            try installation.write(text, to: path, permissions: permissions, group: group)
         case .remove(let path): try WholeFile.remove(path)
         case .restore(let path, let file): try restore(file, at: path)
         case .removeDropIn(let path):
             try WholeFile.remove(path)
             WholeFile.removeIfEmpty(path.directory)
-        case .writeNote(let note): try machine.write(note)
-        case .writeNoteIfPossible(let note): try? machine.write(note)
+        case .writeNote(let note): try installation.write(note)
+        case .writeNoteIfPossible(let note): try? installation.write(note)
         case .finishInit(let service):
-            try machine.write(SetupNote(clusterIDs: machine.traces.clusterIDs, service: service))
+            try installation.write(
+                SetupNote(clusterIDs: installation.traces.clusterIDs, service: service))
         case .enablePeer: try systemctl("enable", "--no-reload", paths.unit)
         case .disablePeer:
             try systemctl("disable", "--now", paths.unit)
@@ -107,7 +108,7 @@ struct SetupExecutor {
         case .restartPeer: try restartPeer()
         // A failure is harmless. If the peer has just exited, systemd restarts it with the new
         // files.
-        case .reloadPeer: _ = try? machine.process()?.send(.hangUp)
+        case .reloadPeer: _ = try? installation.process()?.send(.hangUp)
         case .reloadSystemd: try systemctl("daemon-reload")
         case .stop(let unit): try systemctl("stop", unit)
         case .start(let unit): try runUndoCommand(SetupPlan.startCommand(for: unit))
@@ -120,15 +121,15 @@ struct SetupExecutor {
             try bootstrap(with: configuration, as: id, by: raftd)
         case .setDataAside: try setDataAside()
         case .deleteData(let kept):
-            for path in machine.dataPaths where !kept.contains(path) {
+            for path in installation.dataPaths where !kept.contains(path) {
                 try shell("rm -rf \(path.inShell)")
             }
         case .releasePort:
             reservation?.release()
             try interruptions?.expectNone()
         case .awaitService(let service, let units, let id):
-            try context.awaitService(service, units: units, of: id, machine, interruptions)
-        case .confirmUndoIsAllowed: try context.expectUndoable(machine.traces, view)
+            try context.awaitService(service, units: units, of: id, installation, interruptions)
+        case .confirmUndoIsAllowed: try context.expectUndoable(installation.traces, view)
         case .commit: break
         case .announce(let sentence): console.note(sentence)
         case .refuse(let reason): throw CommandError(reason)
@@ -140,9 +141,9 @@ struct SetupExecutor {
     /// An unchanged file is left alone, because it may be the very file that the failed step could
     /// not write.
     private func restore(_ file: MachineFacts.File?, at path: String) throws {
-        guard try machine.file(at: path) != file else { return }
+        guard try installation.file(at: path) != file else { return }
         guard let file else { return try WholeFile.remove(path) }
-        try machine.write(file.text, to: path, permissions: file.permissions)
+        try installation.write(file.text, to: path, permissions: file.permissions)
         try shell("chown \(file.owner) \(path.inShell)")
     }
 
@@ -165,14 +166,14 @@ struct SetupExecutor {
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
         let file = "\(Installation.drafts)/founder"
         defer { try? WholeFile.remove(file) }
-        try machine.write(configuration, to: file)
+        try installation.write(configuration, to: file)
         try WholeFile.makeReadableDirectory(paths.data.directory)
         let arguments =
             ["--config", file, "--data-dir", paths.data, "--id", "\(id)"]
             + ["--listen", "127.0.0.1:0", "--log-level", "error"]
         var peer = try ChildProcess(SystemProgram.launch(raftd, arguments))
         let deadline = Instant.now + .seconds(60)
-        while machine.traces.record == nil {
+        while installation.traces.record == nil {
             guard try peer.reap() == nil, .now < deadline else {
                 throw CommandError("raftd has founded no cluster in \(paths.data)")
             }

@@ -79,7 +79,7 @@ extension StateReport {
         if isPaused { json.write(true, "paused") }
         if isDiskFull { json.write(true, "diskFull") }
         if isDiskHung { json.write(true, "diskHung") }
-        if let stateMachine { json.write(stateMachine.rawValue, "stateMachine") }
+        if let stateMachineFault { json.write(stateMachineFault.rawValue, "stateMachine") }
         if let diskFault { json.write(diskFault.rawValue, "diskFault") }
         if let catchUp { json.writeObject("catchUp") { catchUp.write(to: &$0) } }
         if let priority { json.write(UInt64(priority), "priority") }

@@ -40,7 +40,7 @@ struct MembersStatus {
 
     private var fileName: String { file.fileName.printable }
 
-    var machines: Machines { Machines(file) }
+    var machines: MachineNames { MachineNames(file) }
 
     private func name(_ id: NodeID) -> String { machines.names([id]) }
 

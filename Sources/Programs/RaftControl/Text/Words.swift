@@ -12,7 +12,7 @@ extension LeaderTimeline {
     /// There is a row for each leader's tenure and for each restart of the service, and a final row
     /// if there is no leader now. `clock` formats an instant as a timestamp.
     func lines(
-        _ paint: Paint, _ machines: Machines, at now: Instant, width: Int? = nil,
+        _ paint: Paint, _ machines: MachineNames, at now: Instant, width: Int? = nil,
         clock: (Instant) -> String
     ) -> [String] {
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
@@ -58,7 +58,9 @@ extension LeaderTimeline {
             }
             json.write(tenure.cause, "cause")
             json.write(tenure.witnesses.map(\.number), "rememberedBy")
-            if let failure = tenure.failure(Machines(configuration)) { json.write(failure, "why") }
+            if let failure = tenure.failure(MachineNames(configuration)) {
+                json.write(failure, "why")
+            }
             guard !tenure.restarts.isEmpty else { return }
             json.writeList(of: tenure.restarts, "gaps") { $0.write(to: &$1, at: now, clock: clock) }
         }
@@ -71,13 +73,13 @@ extension LeaderTimeline.Tenure {
 
     /// Returns a message that the service failed on the previous leader, or `nil` if that was not
     /// the reason for the hand-over.
-    fileprivate func failure(_ machines: Machines) -> String? {
+    fileprivate func failure(_ machines: MachineNames) -> String? {
         failedLeader.map { "the service failed on \(machines.name(of: $0))" }
     }
 
     /// Returns the table row for this tenure, followed by a row for each restart of the service
     /// during it.
-    fileprivate func rows(_ machines: Machines, at now: Instant, clock: (Instant) -> String)
+    fileprivate func rows(_ machines: MachineNames, at now: Instant, clock: (Instant) -> String)
         -> [[Table.Cell]]
     {
         let term = leadership.term

@@ -32,7 +32,7 @@ extension MembersOperator {
         pass(100...200)
         split(off: [old])
         roll(replacing([old]))
-        let successor = cluster.machine(id, in: wanted)
+        let successor = cluster.findOrAddMachine(id, in: wanted)
         let rest = members.filter { $0 != leader && $0 != successor }
         for other in rest { cut(successor, other) }
         guard awaitRecord(.joint, among: [leader]) else { return }

@@ -202,7 +202,7 @@ struct MembersOperator: Sendable {
         for (id, host) in wanted.hosts where file.hosts[id] == nil { formerHosts[id] = host }
         cluster.file = file
         for id in file.ids {
-            let index = cluster.machine(id, in: file)
+            let index = cluster.findOrAddMachine(id, in: file)
             if !involved.contains(index) { involved.append(index) }
         }
     }

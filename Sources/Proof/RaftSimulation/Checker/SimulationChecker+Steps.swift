@@ -113,7 +113,7 @@ extension SimulationChecker {
             return violations
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
-            guard let follower = machine(of: other, for: index, node, peers) else { continue }
+            guard let follower = followerIndex(of: other, for: index, node, peers) else { continue }
             violations += clusters[own].entries.check(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
@@ -124,7 +124,7 @@ extension SimulationChecker {
     ///
     /// The result is `nil` if that is unknown, or if the member's disk is not in any machine of the
     /// leader's cluster.
-    private func machine(
+    private func followerIndex(
         of id: NodeID, for index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
         guard settings.changesMachines else { return id.index }

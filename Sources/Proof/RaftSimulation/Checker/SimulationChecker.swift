@@ -97,7 +97,7 @@ struct SimulationChecker: Sendable {
     /// Checks a peer's applied commands and its responses against what clients and other peers have
     /// seen before.
     mutating func noteClients(
-        _ actions: ServiceActions, _ stateMachine: SimulatedMachine?, of index: Int
+        _ actions: ServiceActions, _ stateMachine: SimulatedStateMachine?, of index: Int
     )
         -> [String]
     {

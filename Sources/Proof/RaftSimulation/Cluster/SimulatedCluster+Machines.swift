@@ -11,7 +11,7 @@ extension SimulatedCluster {
     ///
     /// Its daemon is running from the start, unless the settings make it start late or make it a
     /// newcomer that a script adds later.
-    mutating func addFirstMachine() {
+    mutating func addInitialMachine() {
         let index = peers.count
         let initialMembers = 0..<settings.peers - settings.newcomers
         var file = settings.file(of: index)
@@ -52,7 +52,7 @@ extension SimulatedCluster {
 
     /// Returns the index of the machine that a cluster file lists under this id, and adds the
     /// machine if it does not exist yet.
-    mutating func machine(_ id: Int, in file: SimulatedFile) -> Int {
+    mutating func findOrAddMachine(_ id: Int, in file: SimulatedFile) -> Int {
         network.addresses.peer(id, in: file) ?? addMachine(id, at: file.hosts[id] ?? id, with: file)
     }
 
@@ -125,7 +125,7 @@ extension SimulatedCluster {
         }
     }
 
-    private var newStateMachine: SimulatedMachine? {
+    private var newStateMachine: SimulatedStateMachine? {
         guard settings.storeClients == 0 else { return .store(Store()) }
         return settings.hasStateMachine ? .ledger(Ledger()) : nil
     }

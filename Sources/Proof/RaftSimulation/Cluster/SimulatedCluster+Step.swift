@@ -183,7 +183,7 @@ extension SimulatedCluster {
         }
         report(checker.noteSaved(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
-            let stateMachine = look(at: index) { $0.server.peer.machine }
+            let stateMachine = look(at: index) { $0.server.peer.stateMachine }
             report(checker.noteClients(actions, stateMachine, of: index), by: index)
         }
         give(actions.guardOrders, at: index)

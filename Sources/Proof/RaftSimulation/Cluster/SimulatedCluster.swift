@@ -142,7 +142,7 @@ package struct SimulatedCluster: Sendable {
         keyFiles = SimulatedKeyFiles(peers: settings.peers)
         checker = SimulationChecker(settings)
         trace = Trace(settings)
-        for _ in 0..<settings.peers { addFirstMachine() }
+        for _ in 0..<settings.peers { addInitialMachine() }
         for index in peers.indices where peers[index].isUp { begin(index) }
         startClients()
     }

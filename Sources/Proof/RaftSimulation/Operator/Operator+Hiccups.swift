@@ -89,11 +89,13 @@ extension Operator {
         case .network:
             let fault = generator.pick([\Link.cutUntil, \.cloggedUntil])
             for index in peers.indices { setLinks(of: index, fault, to: end) }
-        case .machine: pauseMachine(leader, for: duration)
+        case .machine: suspendMachine(leader, for: duration)
         case .daemon: cluster.pause(leader, for: duration)
         case .guardian: _ = cluster.stopGuard(of: leader, for: duration)
         case .followers:
-            for index in peers.indices where index != leader { pauseMachine(index, for: duration) }
+            for index in peers.indices where index != leader {
+                suspendMachine(index, for: duration)
+            }
         case .interface:
             if generator.oneIn(2) { setLinks(of: leader, \.cutUntil, to: end) }
             if cluster.guardPlan.holdsAddress { cluster.loseNetwork(at: leader, until: end) }
@@ -120,7 +122,7 @@ extension Operator {
     /// resume in random order.
     ///
     /// In half of the cases, the machine's datagrams are lost during that time.
-    private mutating func pauseMachine(_ index: Int, for duration: Int64) {
+    private mutating func suspendMachine(_ index: Int, for duration: Int64) {
         let durations = (0..<3).map { _ in max(0, duration - generator.number(in: 0...5_000)) }
         cluster.pause(index, for: durations[0])
         _ = cluster.stopGuard(of: index, for: durations[1])

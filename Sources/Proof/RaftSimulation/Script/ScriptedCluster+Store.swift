@@ -91,7 +91,7 @@ extension ScriptedCluster {
     /// Rebuilds a peer's store from the log entries that the peer has applied, and returns it with
     /// the outcome of the last transaction.
     private func replay(at peer: Int) -> (store: Store, outcome: StoreOutcome?) {
-        let applied = cluster.peers[index(peer)].server.peer.machine?.ledger?.last ?? 0
+        let applied = cluster.peers[index(peer)].server.peer.stateMachine?.ledger?.last ?? 0
         var store = Store()
         var outcome: StoreOutcome?
         for entry in node(peer).log.entries where entry.index.number <= applied {

@@ -180,7 +180,7 @@ struct StoreSocketDriver {
             !server.peer.node.isLeader || server.peer.node.durable.term != $0
         }
         defer { if isRunOver || isDeposed == true { closeSocket() } }
-        guard let store = server.peer.machine, let socket else { return [] }
+        guard let store = server.peer.stateMachine, let socket else { return [] }
         let now = Instant.now
         return socket.take(
             actions.answers, actions.listings, from: store,

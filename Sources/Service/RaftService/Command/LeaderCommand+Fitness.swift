@@ -60,7 +60,9 @@ extension LeaderCommand {
     ///
     /// The check runs on every peer that may lead. A witness (a peer with priority 0) runs it only
     /// while it is the leader.
-    mutating func checkMachine<Machine>(of peer: RaftServer<Machine>, _ turn: inout ServiceStep) {
+    mutating func startOrStopMachineCheck<Machine>(
+        on peer: RaftServer<Machine>, _ turn: inout ServiceStep
+    ) {
         guard settings.checkScope == .all, guarding == .ready else { return }
         if machineCheck?.result == .passing { machineCheck?.passedIn = peer.node.durable.term }
         let isWanted = !peer.isWitness || peer.node.isLeader
@@ -70,7 +72,7 @@ extension LeaderCommand {
     }
 
     /// Records and logs a result of the health check that runs under `--check-on all`.
-    mutating func noteMachine(_ result: CheckResult, _ turn: inout ServiceStep) {
+    mutating func handleMachineCheckResult(_ result: CheckResult, _ turn: inout ServiceStep) {
         machineCheck?.result = result
         apply(result, at: turn.now)
         // The checked server may be down for days, and its failures must not fill the log.

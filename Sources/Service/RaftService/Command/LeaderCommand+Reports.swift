@@ -42,7 +42,8 @@ extension LeaderCommand {
             survivor = "process \(process) cannot be ended: \(reason)"
             turn.note(.commandCannotEnd(settings.name, process, reason))
         case .checked where isPaused: break
-        case .checked(let result) where settings.checkScope == .all: noteMachine(result, &turn)
+        case .checked(let result) where settings.checkScope == .all:
+            handleMachineCheckResult(result, &turn)
         case .checked(let result): check(result, &turn)
         case .cleanupFailed(let failure): failCleanup(LogLine.text(failure), &turn)
         case .repeated(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)

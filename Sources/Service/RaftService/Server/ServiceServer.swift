@@ -56,7 +56,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         settings.hasCommand = command != nil
         settings.givesTokens = command != nil || hasHook
         peer = RaftServer(
-            settings, restoring: durable, log: log, snapshot: snapshot, machine: machine,
+            settings, restoring: durable, log: log, snapshot: snapshot, stateMachine: machine,
             reaching: family, at: now, using: &generator)
         self.command = command.map { LeaderCommand($0, at: now) }
         peer.fitness = fitness(at: now)
@@ -111,7 +111,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         peer.plan(&turn.peer)
         shutdown?.wait?.askLeader(of: &peer, &turn)
         align(&turn)
-        command?.checkMachine(of: peer, &turn)
+        command?.startOrStopMachineCheck(on: peer, &turn)
         command?.announceIfPeerReturned(to: peer, &turn)
         command?.updateGracePolicy(peer.node, &turn)
         if command?.standBy(on: peer, &turn) != true {
@@ -275,14 +275,14 @@ extension ServiceServer {
     func state(at now: Instant) -> StateReport {
         var report = peer.state(at: now)
         report.command = command?.report(on: peer, at: now)
-        report.store = peer.machine?.store?.report(in: peer.node)
+        report.store = peer.stateMachine?.store?.report(in: peer.node)
         return report
     }
 
     /// Returns the metrics of the peer, its store and its service in the text format of Prometheus.
     func prometheus(at now: Instant) -> PrometheusText {
         var text = peer.prometheus(at: now)
-        storeHandler.addMetrics(of: peer.machine?.store, to: &text)
+        storeHandler.addMetrics(of: peer.stateMachine?.store, to: &text)
         if let command {
             let report = command.report(on: peer, at: now)
             command.addMetrics(report, to: &text)

@@ -49,7 +49,7 @@ struct StoreRequestHandler: Hashable, Sendable {
         _ turn: inout ServiceStep
     ) {
         let refusal: StoreReply? =
-            if peer.machine?.store == nil {
+            if peer.stateMachine?.store == nil {
                 .noStore
             } else if peer.node.isLeader {
                 nil
@@ -71,22 +71,23 @@ struct StoreRequestHandler: Hashable, Sendable {
     mutating func serve<Machine: StoreKeeper>(
         by peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
-        if alarm.isFull(by: turn.peer.answers, at: turn.now), let store = peer.machine?.store {
+        if alarm.isFull(by: turn.peer.answers, at: turn.now), let store = peer.stateMachine?.store {
             turn.note(.storeFull(keys: store.entries.count, bytes: store.size))
         }
-        if peer.machine != nil { turn.note(alarm.watch(peer.node, at: turn.now)) }
+        if peer.stateMachine != nil { turn.note(alarm.watch(peer.node, at: turn.now)) }
         datagramHandler.forget(at: turn.now)
         for answer in turn.peer.answers {
             switch room.call(answer) {
             case .socket(let ticket):
                 turn.actions.answers.append(ClientAnswer(ticket: ticket, outcome: answer.outcome))
             case .datagram(let ticket):
-                let reply = reply(to: ticket, answer.outcome, peer.machine?.store, at: turn.now)
+                let reply = reply(
+                    to: ticket, answer.outcome, peer.stateMachine?.store, at: turn.now)
                 if let reply { peer.reply(reply.report, to: reply.client, &turn.peer) }
             case nil: break
             }
         }
-        guard room.hasListingDue, let store = peer.machine?.store else { return }
+        guard room.hasListingDue, let store = peer.stateMachine?.store else { return }
         let handler = datagramHandler
         let listing = room.beginListing { listing in
             switch listing {

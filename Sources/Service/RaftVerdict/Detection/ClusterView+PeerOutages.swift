@@ -18,7 +18,7 @@ extension ClusterView {
                 $0.code != .unchecked || !leader.isPaused
             }
             guard leader.isSlow else { return service }
-            let isBlocked = leader.stateMachine == .blocked
+            let isBlocked = leader.stateMachineFault == .blocked
             return service
                 + [Finding(isBlocked ? .stateMachineBlocked : .stateMachineWarming, [leader.id])]
         }

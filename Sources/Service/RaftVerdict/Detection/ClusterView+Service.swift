@@ -100,9 +100,11 @@ extension ClusterView {
     /// A slow state machine is an outage on the leader, and a fault if every possible successor is
     /// slow.
     private var stateMachineFindings: [Finding] {
-        let warming = find(.stateMachineWarming) { $0.stateMachine == .warming && $0.wouldLead }
-        let slow = find(.stateMachineBlocked) { $0.stateMachine == .blocked } + warming
-        return find(.snapshotFails) { $0.stateMachine == .snapshotFails }
+        let warming = find(.stateMachineWarming) {
+            $0.stateMachineFault == .warming && $0.wouldLead
+        }
+        let slow = find(.stateMachineBlocked) { $0.stateMachineFault == .blocked } + warming
+        return find(.snapshotFails) { $0.stateMachineFault == .snapshotFails }
             + slow.map {
                 var finding = $0.asFault(if: successors.allSatisfy(\.isSlow))
                 if leaderReport.map({ finding.peers.contains($0.id) }) == true {
@@ -216,7 +218,7 @@ extension StateReport {
     fileprivate var failsCheck: Bool { command?.failing == .check }
 
     /// Whether the peer's state machine is blocked, or still has a backlog of commands to apply.
-    var isSlow: Bool { stateMachine == .warming || stateMachine == .blocked }
+    var isSlow: Bool { stateMachineFault == .warming || stateMachineFault == .blocked }
 
     /// Whether the peer declines to lead because its machine could not serve at the floating IP
     /// addresses.

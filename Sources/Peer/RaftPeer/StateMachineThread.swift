@@ -15,13 +15,13 @@ internal import RaftServer
 ///
 /// This class is not generic, because the runtime would have to look up type metadata for every
 /// command.
-final class MachineThread: Sendable {
+final class StateMachineThread: Sendable {
     typealias Reader = @Sendable (Result<any StateMachine, PeerError>) -> Void
 
     enum Job: Sendable {
         /// A job that the server has requested, with the promise of the `propose` call that waits
         /// for its response, if there is one.
-        case server(MachineJob, Promise<[UInt8]>? = nil)
+        case server(StateMachineJob, Promise<[UInt8]>? = nil)
         case read(Reader)
         case call(@Sendable () -> Void)
 
@@ -48,7 +48,7 @@ final class MachineThread: Sendable {
         /// The pending calls of `readLocally`, which may run before the queued jobs because they
         /// accept an outdated state.
         var localReaders: ArraySlice<@Sendable (any StateMachine) -> Void> = []
-        var activity: MachineActivity? = MachineActivity()
+        var activity: StateMachineActivity? = StateMachineActivity()
         var isReleased = false
     }
 
@@ -58,10 +58,11 @@ final class MachineThread: Sendable {
     /// Starts the thread, which first restores the state machine from the snapshot, if there is
     /// one.
     init(
-        _ machine: any StateMachine, restoring snapshot: Snapshot?,
+        _ stateMachine: any StateMachine, restoring snapshot: Snapshot?,
         post: @escaping @Sendable (Request) -> Void
     ) throws {
-        state = Locked(State(worker: Worker(machine: machine, saved: snapshot, post: post)))
+        state = Locked(
+            State(worker: Worker(stateMachine: stateMachine, saved: snapshot, post: post)))
         try SystemThread.startWithoutSignals { [state, wakeup] in
             guard var worker = state.withLock({ $0.worker.take() }) else { return }
             while worker.work(on: state, wakeup) {}
@@ -76,7 +77,7 @@ final class MachineThread: Sendable {
     /// The thread's current progress, from which the server detects a blocked state machine.
     ///
     /// The value is `nil` while the thread is idle.
-    var activity: MachineActivity? { state.withLock { $0.activity } }
+    var activity: StateMachineActivity? { state.withLock { $0.activity } }
 
     func add(_ jobs: [Job]) {
         state.withLock { $0.jobs += jobs }
@@ -100,7 +101,7 @@ final class MachineThread: Sendable {
 
     /// The state machine and the other state that only the state machine's thread accesses.
     private struct Worker {
-        var machine: any StateMachine
+        var stateMachine: any StateMachine
 
         /// The snapshot from the data directory, or `nil` if there is none or it has been restored.
         var saved: Snapshot?
@@ -111,7 +112,7 @@ final class MachineThread: Sendable {
         ///
         /// All later jobs are then abandoned, because they assume the state in that snapshot.
         var isLost = false
-        var activity = MachineActivity()
+        var activity = StateMachineActivity()
 
         /// How much more of the thread's time local reads have used than jobs, since jobs began to
         /// wait.
@@ -137,7 +138,7 @@ final class MachineThread: Sendable {
             }
             if let reader {
                 let start = Instant.now
-                reader(machine)
+                reader(stateMachine)
                 readersAhead += Instant.now - start
             } else if let job {
                 let start = readersAhead > .zero ? Instant.now : nil
@@ -153,34 +154,34 @@ final class MachineThread: Sendable {
         private mutating func perform(_ job: Job) {
             switch job {
             case .server(.apply(let command, let position), let caller):
-                let response = machine.apply(command, at: position)
+                let response = stateMachine.apply(command, at: position)
                 activity.lastApplied = position.index
                 caller?.resolve(.success(response))
             case .server(.restore(let snapshot), _): restore(snapshot, from: "of the leader")
             case .server(.takeSnapshot(let last), _):
-                let snapshot = Snapshot(last: last, data: machine.snapshot())
+                let snapshot = Snapshot(last: last, data: stateMachine.snapshot())
                 // Only an empty snapshot is tested, because restoring every one would double the
                 // time and memory that a snapshot takes.
-                if snapshot.data.isEmpty, type(of: machine).init(snapshot: []) == nil {
+                if snapshot.data.isEmpty, type(of: stateMachine).init(snapshot: []) == nil {
                     return post(.input(.snapshotRefused(snapshot)))
                 }
                 post(.input(.peer(.event(.snapshotTaken(snapshot)))))
             case .server(.report(let progress), _):
                 activity.lastApplied = progress.position.index
                 post(.input(.reached(progress)))
-            case .read(let reader): reader(.success(machine))
+            case .read(let reader): reader(.success(stateMachine))
             case .call(let body): body()
             }
         }
 
         private mutating func restore(_ snapshot: Snapshot, from origin: String) {
-            if let restored = type(of: machine).init(snapshot: snapshot.data) {
+            if let restored = type(of: stateMachine).init(snapshot: snapshot.data) {
                 activity.lastApplied = snapshot.last.index
-                return machine = restored
+                return stateMachine = restored
             }
             isLost = true
             let reason =
-                "\(type(of: machine)) refuses the snapshot \(origin); run the same state machine on all "
+                "\(type(of: stateMachine)) refuses the snapshot \(origin); run the same state machine on all "
                 + "peers, and let it read the snapshots of its earlier versions"
             post(.fail(.failed(reason)))
         }

@@ -3,11 +3,11 @@ internal import RaftService
 internal import RaftStore
 
 /// The server that `raftd` runs, with the simulator's state machine in place of the plain store.
-typealias SimulatedServer = ServiceServer<SimulatedMachine>
+typealias SimulatedServer = ServiceServer<SimulatedStateMachine>
 
 /// The state machine of a simulated peer, which is either the key-value store of `raftd` or a
 /// ledger that accepts any command.
-enum SimulatedMachine: StoreKeeper {
+enum SimulatedStateMachine: StoreKeeper {
     case ledger(Ledger)
     case store(Store)
 

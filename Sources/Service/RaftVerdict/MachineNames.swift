@@ -7,7 +7,7 @@ package import RaftConfiguration
 ///
 /// A peer is called by its host name if possible, as in `db-2`. If several peers share a host, the
 /// id is used instead, as in `peer 2`.
-package struct Machines {
+package struct MachineNames {
     private let peers: [ClusterConfiguration.Peer]
 
     /// The IP address that each peer's host name resolves to, in the order of the cluster file.
@@ -102,5 +102,5 @@ package struct Machines {
 
 extension ClusterView {
     /// The names that messages use for the peers' machines.
-    package var machines: Machines { Machines(peers.map(\.peer)) }
+    package var machines: MachineNames { MachineNames(peers.map(\.peer)) }
 }

@@ -58,7 +58,7 @@ extension DaemonHost where Self: ~Copyable {
 ///
 /// In each iteration, the host waits for the descriptors and deadlines of all parts at once, and
 /// then collects their inputs for the server.
-struct LocalMachine: DaemonHost, ~Copyable {
+struct LocalDaemonHost: DaemonHost, ~Copyable {
     typealias Composition = ServiceServer<Store>
 
     var peerIO: PeerIO

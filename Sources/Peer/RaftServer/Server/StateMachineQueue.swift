@@ -5,7 +5,7 @@ package import Raft
 /// A server with this placeholder does not apply commands itself. It produces ``StateMachineJob``
 /// values for that thread, and the responses that it gives to clients contain no result of the
 /// state machine.
-package struct DetachedMachine: StateMachine {
+package struct DetachedStateMachine: StateMachine {
     /// Keeps the type from being empty, because the thread sanitizer occasionally crashes when
     /// generic code passes an empty value around.
     private var nothing = false
@@ -22,17 +22,17 @@ package struct DetachedMachine: StateMachine {
 /// A job for the thread that runs a state machine.
 ///
 /// The thread starts out from the snapshot in the data directory, and runs the jobs in order.
-package enum MachineJob: Hashable, Sendable {
+package enum StateMachineJob: Hashable, Sendable {
     case apply([UInt8], at: LogPosition)
     case restore(Snapshot)
     /// Take a snapshot that ends at this entry, and deliver it as `Event.snapshotTaken(_:)`.
     case takeSnapshot(LogPosition)
     /// Send this value back to the server, to show that all earlier jobs are done.
-    case report(MachineProgress)
+    case report(StateMachineProgress)
 }
 
 /// A position in the queue of jobs for the state machine's thread.
-package struct MachineProgress: Hashable, Sendable {
+package struct StateMachineProgress: Hashable, Sendable {
     /// The last log entry that was queued before this position.
     package internal(set) var position = LogPosition.zero
 
@@ -46,13 +46,13 @@ package struct MachineProgress: Hashable, Sendable {
 /// much is known to be done, so that the server can limit the size of the queue and tell when the
 /// state machine has caught up. It learns of progress by queuing an occasional
 /// ``StateMachineJob/report(_:)``, which the thread sends back.
-struct MachineQueue: Hashable, Sendable {
+struct StateMachineQueue: Hashable, Sendable {
     /// The position after the last job that was queued.
-    private var end = MachineProgress()
+    private var end = StateMachineProgress()
     /// The position of the last progress report that was queued.
-    private var asked = MachineProgress()
+    private var asked = StateMachineProgress()
     /// The position of the last progress report that the thread has sent back.
-    private var done = MachineProgress()
+    private var done = StateMachineProgress()
 
     /// The size in bytes of the committed entries that are waiting for space in the queue.
     var waitingBytes = 0
@@ -101,7 +101,7 @@ struct MachineQueue: Hashable, Sendable {
     /// Each report wakes the peer's thread, so most commands do not get one. The server needs a
     /// report only to learn that the queue has space, that the first entry of a term has been
     /// applied, or that `catchUpTarget` has been reached.
-    mutating func advance(to position: LogPosition, by bytes: Int) -> MachineJob? {
+    mutating func advance(to position: LogPosition, by bytes: Int) -> StateMachineJob? {
         end.position = position
         end.bytes += bytes
         let reachesTarget = goal.map { asked.position < $0 && $0 <= position } ?? false
@@ -112,13 +112,13 @@ struct MachineQueue: Hashable, Sendable {
         return .report(end)
     }
 
-    mutating func note(_ progress: MachineProgress) { done = progress }
+    mutating func note(_ progress: StateMachineProgress) { done = progress }
 
     // MARK: Snapshots
 
     var isFreeForSnapshot: Bool { snapshot == nil && seal == nil }
 
-    mutating func beginSnapshot(after last: LogPosition) -> MachineJob {
+    mutating func beginSnapshot(after last: LogPosition) -> StateMachineJob {
         snapshot = .compaction
         return .takeSnapshot(last)
     }
@@ -149,7 +149,7 @@ struct MachineQueue: Hashable, Sendable {
     /// snapshot is in progress.
     ///
     /// Call this only when every entry of the log has been queued.
-    mutating func beginWholeState() -> MachineJob? {
+    mutating func beginWholeState() -> StateMachineJob? {
         guard seal?.isAsked == false, snapshot == nil else { return nil }
         seal?.isAsked = true
         snapshot = .wholeState
