@@ -21,7 +21,7 @@ struct LongTimeoutTests {
     func spans(shortest: Int, longest: Int, pause: Int) {
         let timing = Timing(shortestTimeout: .milliseconds(shortest))
         #expect(timing.electionTimeout == .milliseconds(shortest) ... .milliseconds(longest))
-        #expect(timing.survivedPause == .milliseconds(pause))
+        #expect(timing.survivableOutage == .milliseconds(pause))
     }
 
     @Test(

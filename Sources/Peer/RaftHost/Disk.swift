@@ -54,11 +54,11 @@ struct Disk {
 
     private enum Inspection: Equatable { case due(Instant), underWay(since: Instant), late }
 
-    private var inspection = Inspection.due(.now + Self.inspectionPause)
+    private var inspection = Inspection.due(.now + Self.inspectionInterval)
 
     /// The interval between inspections of the data directory, which is also the interval between
     /// retries while the disk is unwritable.
-    private static let inspectionPause = Duration.seconds(2)
+    private static let inspectionInterval = Duration.seconds(2)
 
     /// Starts the disk thread, which takes ownership of the storage.
     init(_ storage: consuming Storage) throws(HostFailure) {
@@ -98,7 +98,7 @@ struct Disk {
             pendingEvents += report.events
             if report.isInspection {
                 if inspection == .late { pendingEvents.append(.inspection(isLate: false)) }
-                inspection = .due(.now + Self.inspectionPause)
+                inspection = .due(.now + Self.inspectionInterval)
             }
             if let answer = report.answer { return answer }
         }
@@ -144,7 +144,7 @@ private final class StorageKeeper: @unchecked Sendable {
 
     /// How long the disk may be idle before it gets a test write, since only a write reveals that a
     /// disk hangs.
-    private static let probePause = Duration.seconds(20)
+    private static let probeInterval = Duration.seconds(20)
     private var lastWrite = Instant.now
 
     init(_ storage: consuming Storage) { self.storage = storage }
@@ -165,7 +165,7 @@ private final class StorageKeeper: @unchecked Sendable {
             return Disk.Report(answer: answer, events: [], isInspection: false)
         case .inspect:
             if waiting == nil { storage.inspect() }
-            if .now >= lastWrite + Self.probePause {
+            if .now >= lastWrite + Self.probeInterval {
                 storage.probe()
                 lastWrite = .now
             }

@@ -177,7 +177,7 @@ private func retrying<Success: ~Copyable, Failure: Error>(
             return try body()
         } catch {
             guard isHeld(error), Instant.now < deadline else { throw error }
-            Poll.pause(for: .milliseconds(5))
+            Poll.sleep(for: .milliseconds(5))
         }
     }
 }

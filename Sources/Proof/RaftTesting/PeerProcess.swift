@@ -71,7 +71,7 @@ package final class PeerProcess {
     package func kill() throws(SystemError) {
         send(.kill)
         while process != nil, try reap() == nil {
-            Poll.pause(for: .microseconds(200))
+            Poll.sleep(for: .microseconds(200))
         }
     }
 

@@ -121,7 +121,7 @@ final class LibraryCluster {
         }
         while true {
             if let outcome = result.withLock({ $0 }) { return try outcome.get() }
-            Poll.pause(for: .milliseconds(20))
+            Poll.sleep(for: .milliseconds(20))
         }
     }
 }

@@ -198,7 +198,7 @@ private final class Etcd {
                 guard let leader = value("leader"), leader == value("member_id") else { continue }
                 return path
             }
-            Poll.pause(for: .milliseconds(50))
+            Poll.sleep(for: .milliseconds(50))
         }
         throw Timeout("etcd has no leader: \(directory.read("log1").suffix(500))")
     }

@@ -85,8 +85,8 @@ extension RaftNode {
     /// Sends a vote request to every peer that has not replied yet, and schedules a retry.
     mutating func askForVotes(_ step: inout Step) {
         guard let candidate = role.candidate else { return }
-        role.candidate?.campaign.requests.noteSent(
-            at: step.now, longestPause: timing.heartbeatInterval)
+        role.candidate?.campaign.requests.scheduleRetry(
+            after: step.now, maxBackoff: timing.heartbeatInterval)
         let request = RequestVote(
             term: durable.term, candidate: id, lastLog: log.last,
             isLeadershipTransfer: candidate.transfer != nil, lease: candidate.transfer?.lease)

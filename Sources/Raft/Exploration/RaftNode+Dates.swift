@@ -141,7 +141,7 @@ extension RequestSchedule {
     fileprivate mutating func date(_ mapping: Dating) {
         started.date(.request, mapping)
         next.date(.repetition, mapping)
-        pause = RequestSchedule.firstPause
+        backoff = RequestSchedule.initialBackoff
     }
 }
 

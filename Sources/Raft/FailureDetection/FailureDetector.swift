@@ -68,7 +68,7 @@ enum FailureDetector: Hashable, Sendable {
     static let probes = 4
 
     /// The shortest interval between two probes of a leader.
-    static let pause = Duration.milliseconds(20)
+    static let minProbeInterval = Duration.milliseconds(20)
 
     /// How late a heartbeat may be on a network without jitter.
     ///
@@ -98,14 +98,14 @@ extension Follower {
     /// How long to wait for the reply to a probe.
     ///
     /// Both the probe and its reply may be delayed as much as any recent heartbeat was.
-    var probePause: Duration {
-        max(FailureDetector.pause, FailureDetector.minHeartbeatTolerance + jitter * 2)
+    var probeInterval: Duration {
+        max(FailureDetector.minProbeInterval, FailureDetector.minHeartbeatTolerance + jitter * 2)
     }
 
     /// How long to wait after the last probe.
     ///
     /// The wait gives the second-to-last probe a full round trip to be answered.
-    var lastProbePause: Duration { max(probePause, paddedRoundTrip - probePause) }
+    var lastProbeTimeout: Duration { max(probeInterval, paddedRoundTrip - probeInterval) }
 
     /// Returns the state of the failure detector after the leader's machine has refused a datagram.
     ///

@@ -69,9 +69,9 @@ extension RaftNode {
         // If the round-trip time is unknown, the replies may still be on their way, so also wait
         // until a heartbeat is late.
         let lastInterval = max(
-            follower.lastProbePause, follower.roundTrip == nil ? due - step.now : .zero)
-        var probing = follower.failureDetector.probing(
-            at: step.now, pause: follower.probePause, lastPause: lastInterval)
+            follower.lastProbeTimeout, follower.roundTrip == nil ? due - step.now : .zero)
+        var probing = follower.failureDetector.afterNextProbe(
+            at: step.now, interval: follower.probeInterval, lastInterval: lastInterval)
         if probing == nil, case let end = lastContact + timing.toleratedSilence, step.now < end {
             let next = min(step.now + timing.heartbeatPeriod, end)
             probing = .probing(sent: FailureDetector.probes, next: next)
@@ -127,7 +127,7 @@ extension RaftNode {
 extension FailureDetector {
     /// Returns the state after one more probe has been sent, or `nil` if the maximum number of
     /// probes has already gone unanswered.
-    func probing(at now: Instant, pause interval: Duration, lastPause lastInterval: Duration)
+    func afterNextProbe(at now: Instant, interval: Duration, lastInterval: Duration)
         -> FailureDetector?
     {
         let sent = probesSent + 1
@@ -172,9 +172,9 @@ extension RaftNode {
         guard let leader = role.leader else { return }
         let live = liveFollowers(of: leader, leader.lastHeard)
         let slowest = live.compactMap(\.roundTrip).max() ?? .zero
-        let probing = leader.failureDetector.probing(
-            at: step.now, pause: FailureDetector.pause,
-            lastPause: max(FailureDetector.pause, slowest * 9 / 8))
+        let probing = leader.failureDetector.afterNextProbe(
+            at: step.now, interval: FailureDetector.minProbeInterval,
+            lastInterval: max(FailureDetector.minProbeInterval, slowest * 9 / 8))
         let isReplaceable = membership.isQuorum { voter in live.contains { $0.peer == voter } }
         role.leader?.failureDetector = probing ?? (isReplaceable ? .suspecting(.silent) : .off)
         guard probing != nil else { return }

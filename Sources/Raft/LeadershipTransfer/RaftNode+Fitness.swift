@@ -1,7 +1,7 @@
 extension RaftNode {
     /// The minimum time between two hand-overs that happen because the leader's service is warming
     /// up or failing.
-    package static let warmingPause = Duration.seconds(1)
+    package static let minFitnessHandOverInterval = Duration.seconds(1)
 
     /// Returns whether this peer has been asked not to start elections for a while, by
     /// ``Event/electionCooldown(for:)``.
@@ -18,7 +18,8 @@ extension RaftNode {
     /// `RaftPeer` library are never better than cold.
     package func warmSuccessor(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
-            leader.cause != .leadershipTransfer || now >= leader.since + Self.warmingPause
+            leader.cause != .leadershipTransfer
+                || now >= leader.since + Self.minFitnessHandOverInterval
         else { return nil }
         return fittestSuccessor(at: now) { _, fitness in
             switch fitness.readiness {

@@ -132,7 +132,7 @@ extension RaftNode {
         // "The prior leader fully updates the target's log to match its own" (§3.10).
         guard leader[transfer.target]?.match == log.last.index || transfer.hasSentRequest else {
             role.leader?.transfer?.since = step.now
-            role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
+            role.leader?.transfer?.nextRequest = step.now + Timing.transferRetryInterval
             return
         }
         role.leader?.transfer?.hasSentRequest = true
@@ -140,7 +140,7 @@ extension RaftNode {
         // election, so it stays with that target.
         let end = transfer.since + takeoverTimeout(for: transfer.target, of: leader)
         if !leader.isDeaf, step.now >= end { passOver(&step) }
-        role.leader?.transfer?.nextRequest = step.now + Timing.transferPause
+        role.leader?.transfer?.nextRequest = step.now + Timing.transferRetryInterval
         guard let target = role.leader?.transfer?.target else { return }
         step.send(.timeoutNow(order(of: transfer, at: step.now)), to: target)
     }
@@ -170,8 +170,8 @@ extension RaftNode {
     /// The wait covers a round trip, because two followers that start elections at the same time
     /// could split the vote.
     private func takeoverTimeout(for target: NodeID, of leader: Leader) -> Duration {
-        Timing.transferPause * 2
-            + max(Timing.transferPause, (leader[target]?.roundTrip ?? .zero) * 9 / 8)
+        Timing.transferRetryInterval * 2
+            + max(Timing.transferRetryInterval, (leader[target]?.roundTrip ?? .zero) * 9 / 8)
     }
 
     /// Switches the transfer to the best successor that has not been tried yet.

@@ -51,7 +51,7 @@ package struct LogRepair: Hashable, Sendable {
     ///
     /// Peers with empty disks wait longer than this for a missing peer before they bootstrap a new
     /// cluster, so a probe reaches them in time to prevent that.
-    package static let pause = Duration.milliseconds(100)
+    package static let probeInterval = Duration.milliseconds(100)
 
     /// The minimum time for which a reply stays valid.
     ///

@@ -74,7 +74,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     /// An election changes the terms of all peers in quick succession, and the delay combines these
     /// changes into one write. The same interval separates the probes that ask a peer what it
     /// remembers.
-    package static let pause = Duration.milliseconds(100)
+    package static let saveDelay = Duration.milliseconds(100)
 
     package init(
         _ memory: ClusterMemory, restoring durable: DurableState, others: [NodeID], at now: Instant
@@ -134,8 +134,8 @@ package struct MemoryKeeper: Hashable, Sendable {
         }
         // Do not probe again right after startup, because the replies to the first probes may still
         // be in flight.
-        if probeDeadlines[peer] != nil, now >= start + Self.pause {
-            probeDeadlines[peer] = now + Self.pause
+        if probeDeadlines[peer] != nil, now >= start + Self.saveDelay {
+            probeDeadlines[peer] = now + Self.saveDelay
         }
         switch message {
         case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
@@ -194,7 +194,7 @@ package struct MemoryKeeper: Hashable, Sendable {
         guard memory != saved else { return nil }
         let since = changed ?? now
         changed = since
-        guard now >= since + Self.pause || memory.members != saved.members else { return nil }
+        guard now >= since + Self.saveDelay || memory.members != saved.members else { return nil }
         saved = memory
         changed = nil
         return memory

@@ -47,8 +47,8 @@ extension RaftNode {
         // The node sends a round of probes at every start. Their replies count here too, so treat
         // the first round as sent.
         var requests = RequestSchedule(at: now)
-        requests.pause = RequestSchedule.startPause
-        requests.noteSent(at: now, longestPause: timing.heartbeatInterval)
+        requests.backoff = RequestSchedule.startupBackoff
+        requests.scheduleRetry(after: now, maxBackoff: timing.heartbeatInterval)
         earlierPromise = EarlierPromise(
             end: now + duration, inquiry: RestartInquiry(requests: requests, missing: others))
     }
@@ -70,8 +70,8 @@ extension RaftNode {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endEarlierPromise(&step) }
         guard let query = promise.inquiry, step.now >= query.requests.next else { return }
-        earlierPromise?.inquiry?.requests.noteSent(
-            at: step.now, longestPause: timing.heartbeatInterval)
+        earlierPromise?.inquiry?.requests.scheduleRetry(
+            after: step.now, maxBackoff: timing.heartbeatInterval)
         for peer in query.missing { probe(peer, &step) }
     }
 

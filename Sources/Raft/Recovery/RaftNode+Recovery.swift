@@ -48,7 +48,7 @@ struct Recovery: Hashable, Sendable {
 
     init(at now: Instant, _ mismatch: MembersDoubt? = nil) {
         requests = RequestSchedule(at: now)
-        requests.pause = RequestSchedule.startPause
+        requests.backoff = RequestSchedule.startupBackoff
         self.doubt = mismatch
     }
 
@@ -61,13 +61,13 @@ struct Recovery: Hashable, Sendable {
     /// at most once per round, or two distant peers could keep probing each other forever.
     mutating func asksBack(_ peer: NodeID, at now: Instant) -> Bool {
         let mayBeLost =
-            refusing.contains(peer) || now >= requests.started + RequestSchedule.firstPause
+            refusing.contains(peer) || now >= requests.started + RequestSchedule.initialBackoff
         return lacks(peer) && mayBeLost && askedBack.insert(peer).inserted
     }
 
     mutating func noteSent(at now: Instant) {
         askedBack = []
-        requests.noteSent(at: now, longestPause: Timing.recoveryPause)
+        requests.scheduleRetry(after: now, maxBackoff: Timing.maxRecoveryBackoff)
     }
 
     /// Returns whether the cluster appears to be new, because this peer and all peers that have
@@ -133,7 +133,8 @@ extension RaftNode {
     /// list changes.
     private mutating func reportAwaitedPeers(_ step: inout Step) {
         let awaited = awaitedPeers
-        guard !awaited.isEmpty, let recovery, recovery.requests.pause >= Timing.recoveryPause,
+        guard !awaited.isEmpty, let recovery,
+            recovery.requests.backoff >= Timing.maxRecoveryBackoff,
             recovery.awaited != awaited
         else { return }
         self.recovery?.awaited = awaited

@@ -23,8 +23,8 @@ extension RaftNode {
             role.follower?.inquiry = nil
             return
         }
-        role.follower?.inquiry?.requests.noteSent(
-            at: step.now, longestPause: timing.heartbeatInterval)
+        role.follower?.inquiry?.requests.scheduleRetry(
+            after: step.now, maxBackoff: timing.heartbeatInterval)
         for peer in query.missing { probe(peer, &step) }
         settleInquiry(&step)
     }

@@ -28,7 +28,7 @@ struct Campaign: Hashable, Sendable {
 
     init(at now: Instant, cause: ElectionCause, suspectedLeader: NodeID?, of candidate: NodeID) {
         requests = RequestSchedule(at: now)
-        if cause == .firstStart { requests.pause = RequestSchedule.startPause }
+        if cause == .firstStart { requests.backoff = RequestSchedule.startupBackoff }
         self.cause = cause
         self.suspectedLeader = suspectedLeader
         granted = [candidate]
@@ -42,7 +42,7 @@ struct Campaign: Hashable, Sendable {
     mutating func follow(_ previous: Campaign?, timeout: Duration) {
         guard let previous, previous.granted.count == 1, previous.refused.isEmpty else { return }
         unanswered = previous.unanswered + 1
-        if unanswered >= Campaign.maxUnansweredCampaigns { requests.pause = timeout }
+        if unanswered >= Campaign.maxUnansweredCampaigns { requests.backoff = timeout }
     }
 
     /// The suspected leader, as long as it has not replied.

@@ -87,7 +87,7 @@ extension Timing {
     /// The calculation starts from the minimum election timeout. A fifth of it is reserved for
     /// stopping the service and for clock drift. One heartbeat interval may pass before the outage
     /// and another one after it, and a further 200 ms are a safety margin.
-    package var survivedPause: Duration {
+    package var survivableOutage: Duration {
         let outage = electionTimeout.lowerBound * 4 / 5 - heartbeatInterval * 2 - .milliseconds(200)
         return .milliseconds(max(0, outage.milliseconds) / 100 * 100)
     }
@@ -100,7 +100,7 @@ extension Timing {
     package func longerTimeout(surviving outage: Duration) -> Duration? {
         (1...Self.longestPromise.milliseconds / 100).map { Duration.milliseconds($0 * 100) }.first {
             let timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: $0...$0)
-            return timing.survivedPause > survivedPause && timing.survivedPause >= outage
+            return timing.survivableOutage > survivableOutage && timing.survivableOutage >= outage
         }
     }
 
@@ -194,11 +194,11 @@ extension Timing {
     var transferLimit: Duration { electionTimeout.lowerBound }
 
     /// The interval at which a leader repeats `TimeoutNow` during a leadership transfer.
-    static let transferPause = Duration.milliseconds(10)
+    static let transferRetryInterval = Duration.milliseconds(10)
 
     /// The longest backoff between the probes of a peer that is waiting to obtain its voting
     /// rights.
-    static let recoveryPause = Duration.milliseconds(500)
+    static let maxRecoveryBackoff = Duration.milliseconds(500)
 }
 
 /// The schedule on which a peer repeats a request to the peers that have not replied.
@@ -214,7 +214,7 @@ struct RequestSchedule: Hashable, Sendable {
     var next: Instant
 
     /// How long to wait for replies after the next request has been sent.
-    var pause = RequestSchedule.firstPause
+    var backoff = RequestSchedule.initialBackoff
 
     init(at now: Instant) {
         started = now
@@ -223,17 +223,17 @@ struct RequestSchedule: Hashable, Sendable {
 
     /// Schedules the next attempt for a request that was sent at `now`, and doubles the backoff up
     /// to the given limit.
-    mutating func noteSent(at now: Instant, longestPause maxBackoff: Duration) {
-        next = now + pause
-        pause = max(pause, min(pause * 2, maxBackoff))
+    mutating func scheduleRetry(after now: Instant, maxBackoff: Duration) {
+        next = now + backoff
+        backoff = max(backoff, min(backoff * 2, maxBackoff))
     }
 
     /// The delay before the first retry, which covers a few round trips on a local network.
-    static let firstPause = Duration.milliseconds(5)
+    static let initialBackoff = Duration.milliseconds(5)
 
     /// The delay before the first retry in a new cluster, whose processes are still starting and
     /// creating their files.
-    static let startPause = Duration.milliseconds(25)
+    static let startupBackoff = Duration.milliseconds(25)
 }
 
 /// A small, seedable random number generator (Steele, Lea and Flood, 2014).

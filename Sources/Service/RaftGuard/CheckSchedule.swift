@@ -62,7 +62,7 @@ struct CheckSchedule: Hashable, Sendable {
 
     /// Whether the machine was suspended during the current check, as happens when a virtual
     /// machine is frozen.
-    private var wasPaused = false
+    private var wasMachineSuspended = false
 
     /// How many failures have been ignored since the last pass because the machine was suspended
     /// during the check.
@@ -153,11 +153,11 @@ struct CheckSchedule: Hashable, Sendable {
 
     /// Returns whether it is time to start a check, or to kill one that has timed out.
     mutating func advance(at now: Instant) -> Step {
-        lookForPause(at: now)
+        detectMachineSuspension(at: now)
         switch phase {
         case .waiting(let until) where now >= until && !isSuspended:
             phase = .running(limit: now + plan.timeout, nextLook: now + lookInterval)
-            wasPaused = false
+            wasMachineSuspended = false
             isOutdated = false
             if nextStart != nil { nextStart = now + plan.interval }
             return .start
@@ -169,9 +169,9 @@ struct CheckSchedule: Hashable, Sendable {
     }
 
     /// Records that the machine was suspended if the guard has woken up much later than planned.
-    private mutating func lookForPause(at now: Instant) {
+    private mutating func detectMachineSuspension(at now: Instant) {
         guard case .running(let limit, let nextWakeUp) = phase else { return }
-        if now > nextWakeUp + lookInterval { wasPaused = true }
+        if now > nextWakeUp + lookInterval { wasMachineSuspended = true }
         phase = .running(limit: limit, nextLook: now + lookInterval)
     }
 
@@ -188,7 +188,7 @@ struct CheckSchedule: Hashable, Sendable {
             let ignoresPass = isSuspended || isOutdated
             return ignoresPass ? nil : pass()
         }
-        lookForPause(at: now)
+        detectMachineSuspension(at: now)
         return fail(failure, at: now)
     }
 
@@ -200,7 +200,7 @@ struct CheckSchedule: Hashable, Sendable {
         let isInGrace = now < graceUntil && !hasPassEndedGrace
         // During the grace period, a failure is reported only to withdraw an earlier pass.
         if isInGrace, !isPassing { return nil }
-        if wasPaused, excuses < Self.mostExcuses {
+        if wasMachineSuspended, excuses < Self.mostExcuses {
             excuses += 1
             return nil
         }

@@ -128,7 +128,7 @@ extension Guard {
             phase = .terminating(run, because: reason, killAt: killAt)
         case .killing(var run, let reason, let next, let interval):
             body(&run)
-            phase = .killing(run, because: reason, next: next, pause: interval)
+            phase = .killing(run, because: reason, nextKill: next, interval: interval)
         case .cleaning(var run, let end, let limit):
             body(&run)
             phase = .cleaning(run, end, limit: limit)
@@ -159,8 +159,8 @@ extension Guard {
         _ run: Run, because reason: CommandEnd.Reason, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
-        let interval = GuardPlan.killPauses.lowerBound
-        phase = .killing(run, because: reason, next: now + interval, pause: interval)
+        let interval = GuardPlan.killIntervals.lowerBound
+        phase = .killing(run, because: reason, nextKill: now + interval, interval: interval)
         if !units.isIdle { actions += units.kill(at: now).map(GuardAction.unit) }
         actions.append(.killAll)
     }
@@ -198,12 +198,13 @@ extension Guard {
                 kill(run, because: reason, at: now, &actions)
             }
         case .killing(let run, let reason, let next, let interval) where now >= next:
-            let longest = GuardPlan.killPauses.upperBound
+            let longest = GuardPlan.killIntervals.upperBound
             // A unit that is allowed to finish its `ExecStop=` never reaches the longest interval,
             // so it is not reported as lingering. A hand-over therefore waits for the unit as long
             // as the lease holds.
             let nextInterval = min(interval * 2, units.isSparing ? longest / 2 : longest)
-            phase = .killing(run, because: reason, next: now + nextInterval, pause: nextInterval)
+            phase = .killing(
+                run, because: reason, nextKill: now + nextInterval, interval: nextInterval)
             actions.append(.killAll)
             // The earlier intervals add up to about the longest one, so the first kill was about a
             // second ago.

@@ -78,7 +78,7 @@ package struct Guard: Hashable, Sendable {
         ///
         /// This phase begins when the command has exited, or when the service or its cleanup has to
         /// be killed.
-        case killing(Run, because: CommandEnd.Reason, next: Instant, pause: Duration)
+        case killing(Run, because: CommandEnd.Reason, nextKill: Instant, interval: Duration)
         /// All processes of the service have exited, and the cleanup is running.
         case cleaning(Run, CommandEnd, limit: Instant)
     }

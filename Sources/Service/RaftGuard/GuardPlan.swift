@@ -117,7 +117,7 @@ extension GuardPlan {
 
     /// The first and the longest interval between repeated attempts to kill a service that has not
     /// exited.
-    static let killPauses = Duration.milliseconds(2)...Duration.seconds(1)
+    static let killIntervals = Duration.milliseconds(2)...Duration.seconds(1)
 
     /// How long the kernel keeps a floating address that is not renewed, in seconds.
     ///

@@ -29,7 +29,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         ///
         /// `raftd` kills them again at `nextKill`, at growing intervals. A killed process that is
         /// blocked on a disk may exit much later.
-        case clearing(next: Instant, pause: Duration)
+        case killingLeftovers(nextKill: Instant, interval: Duration)
         /// There is nothing left to wait for, so `raftd` may exit.
         case left
     }
@@ -40,7 +40,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     private var uncleanedTerm: Term?
     /// The earliest time at which another guard may start, so that a guard that keeps dying
     /// immediately is not restarted in a tight loop.
-    private var pauseEnd = Instant.zero
+    private var earliestRestartTime = Instant.zero
     /// The current last will, which is kept so that it can be given to a replacement guard.
     private var will = Will()
     /// When `raftd` stops waiting for the guard during a shutdown.
@@ -119,10 +119,10 @@ package struct GuardSupervisor: Hashable, Sendable {
     static let longestClearing = Duration.seconds(1)
 
     /// The delay before the next attempt if a guard cannot be started or dies immediately.
-    static let retryPause = Duration.seconds(1)
+    static let restartDelay = Duration.seconds(1)
 
     /// The first and the longest interval between attempts to kill the processes of a failed guard.
-    static let clearingPauses = Duration.milliseconds(1)...Duration.milliseconds(100)
+    static let leftoverKillIntervals = Duration.milliseconds(1)...Duration.milliseconds(100)
 
     /// Creates a supervisor for the first guard process, which has just been started with the given
     /// plan.
@@ -142,7 +142,7 @@ package struct GuardSupervisor: Hashable, Sendable {
             switch phase {
             case .absent(let until): until
             case .present(let watchdog): watchdog.deadline
-            case .clearing(let next, _): next.orEarlier(units.deadline)
+            case .killingLeftovers(let next, _): next.orEarlier(units.deadline)
             case .left: nil
             }
         guard !hasLeft else { return nil }
@@ -173,14 +173,14 @@ package struct GuardSupervisor: Hashable, Sendable {
             guard case .present = phase else { return [] }
             return clear(at: now)
         case .cannotStart(let reason):
-            phase = leaveBy == nil ? .absent(until: now + Self.retryPause) : .left
+            phase = leaveBy == nil ? .absent(until: now + Self.restartDelay) : .left
             defer { problem = reason }
             return reason == problem ? [] : [.reportProblem(reason)]
         case .cleared:
-            guard case .clearing = phase, units.isIdle else { return [] }
+            guard case .killingLeftovers = phase, units.isIdle else { return [] }
             // The guard may have renewed the addresses while it was being killed.
             guard leaveBy == nil else { return release + finish(at: now) }
-            phase = .absent(until: max(now, pauseEnd))
+            phase = .absent(until: max(now, earliestRestartTime))
             // The server must learn that this guard is gone before a new guard can accept an order.
             return release + [.reportGone]
         case .leave(let lease): return leave(lease, at: now)
@@ -239,25 +239,26 @@ package struct GuardSupervisor: Hashable, Sendable {
                 return [.killCommand] + (plan.service == .units ? [.unit(.kill)] : []) + release
             case .replaceGuard: return clear(at: now)
             }
-        case .clearing(let next, let interval) where now >= next:
-            phase = .clearing(
-                next: now + interval, pause: min(interval * 2, Self.clearingPauses.upperBound))
+        case .killingLeftovers(let next, let interval) where now >= next:
+            phase = .killingLeftovers(
+                nextKill: now + interval,
+                interval: min(interval * 2, Self.leftoverKillIntervals.upperBound))
             return [.clear]
-        case .absent, .clearing, .left: return []
+        case .absent, .killingLeftovers, .left: return []
         }
     }
 
     /// Kills the guard, its processes and its units, and removes the floating addresses.
     private mutating func clear(at now: Instant) -> [Action] {
-        let interval = Self.clearingPauses.lowerBound
-        phase = .clearing(next: now + interval, pause: interval)
+        let interval = Self.leftoverKillIntervals.lowerBound
+        phase = .killingLeftovers(nextKill: now + interval, interval: interval)
         if leaveBy != nil { leaveBy = now + Self.longestClearing }
         let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
         return [.killGuard] + kill + release + [.clear]
     }
 
     private mutating func replace(at now: Instant) -> [Action] {
-        pauseEnd = now + Self.retryPause
+        earliestRestartTime = now + Self.restartDelay
         phase = .present(LeaseWatchdog(plan, at: now, isCleaningUp: uncleanedTerm != nil))
         return [.start(cleaningUpAfter: uncleanedTerm)]
             + (will.messages.isEmpty ? [] : [.sendOrder(.will(will))])
@@ -281,7 +282,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         case .present:
             leaveBy = max(now, leaseUntil) + Self.longestQuit
             return [.sendOrder(.quit)]
-        case .clearing:
+        case .killingLeftovers:
             leaveBy = now + Self.longestClearing
             return []
         case .absent, .left: return finish(at: now)

@@ -73,7 +73,7 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// How often `raftd` repeats the kill of the guard's processes once the lease has run out.
     ///
     /// A single attempt may miss a process that is forking, or its new child.
-    static let killPause = Duration.milliseconds(1)
+    static let killInterval = Duration.milliseconds(1)
 
     /// Creates a watchdog for a guard that has just started.
     ///
@@ -161,7 +161,7 @@ struct LeaseWatchdog: Hashable, Sendable {
         case .cleaning(let lease, let limit): min(lease - Self.margin, limit)
         case .overdue(let since, let lease, let killed):
             // While the lease lasts, one kill is enough, because the guard kills the service too.
-            min(since + Self.longestSilence, max(lease - Self.margin, killed + Self.killPause))
+            min(since + Self.longestSilence, max(lease - Self.margin, killed + Self.killInterval))
         }
     }
 

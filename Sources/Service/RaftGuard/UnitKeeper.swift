@@ -99,11 +99,11 @@ package struct UnitKeeper: Hashable, Sendable {
     static let longestSilence = Duration.seconds(10)
 
     /// The interval between repeated kills of the units' processes.
-    static let killPause = Duration.milliseconds(2)
+    static let killInterval = Duration.milliseconds(2)
     /// The delay before reconnecting to systemd.
     ///
     /// It is also the interval between kills while only spared units are left.
-    static let connectionPause = Duration.milliseconds(20)
+    static let reconnectDelay = Duration.milliseconds(20)
     /// The interval between status queries while a unit is starting or stopping.
     static let lookInterval = Duration.milliseconds(250)
 
@@ -169,7 +169,7 @@ package struct UnitKeeper: Hashable, Sendable {
     package mutating func kill(at now: Instant) -> [UnitAction] {
         if case .killing = phase { return [] }
         _ = stop()
-        phase = .killing(next: now + Self.killPause, areInactive: false)
+        phase = .killing(next: now + Self.killInterval, areInactive: false)
         return [.kill]
     }
 
@@ -199,7 +199,7 @@ package struct UnitKeeper: Hashable, Sendable {
         }
         var actions: [UnitAction] = []
         if case .killing(let next, let areInactive) = phase, now >= next {
-            let interval = isSparing ? Self.connectionPause : Self.killPause
+            let interval = isSparing ? Self.reconnectDelay : Self.killInterval
             phase = .killing(next: now + interval, areInactive: areInactive)
             actions.append(.kill)
         }
@@ -244,7 +244,7 @@ extension UnitKeeper {
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
             asked = nil
-            nextConnection = now + Self.connectionPause
+            nextConnection = now + Self.reconnectDelay
             if case .starting = phase { wanted = .start }
             if isEnding { wanted = .stop(resets: resets) }
             look(at: now)

@@ -40,7 +40,7 @@ struct StoreConversation: Sendable {
     private static let longestRoundTrip = Duration.milliseconds(200)
 
     /// How long to wait before asking a peer again that has replied that it is not the leader.
-    private static let pause = Duration.milliseconds(25)
+    private static let searchBackoff = Duration.milliseconds(25)
 
     /// The timing from which the congestion window derives how much delay the client may cause.
     ///
@@ -217,7 +217,7 @@ struct StoreConversation: Sendable {
         guard isSearching, answer == nil else { return end = .declined }
         parts[index].refusal = report
         parts[index].attempt = 1
-        parts[index].next = now + Self.pause
+        parts[index].next = now + Self.searchBackoff
         let refusals = parts.map(\.refusal)
         if let report, refusals.allSatisfy({ $0 == .forbidden || $0 == .noStore }) {
             end = .refused(report)

@@ -23,7 +23,7 @@ package struct HTTPSockets: ~Copyable {
     }
 
     /// How long to stop accepting connections after the system has run out of resources for them.
-    private static let pause = Duration.milliseconds(100)
+    private static let acceptBackoff = Duration.milliseconds(100)
 
     /// The number that identifies the listening socket in the epoll set.
     ///
@@ -118,7 +118,7 @@ package struct HTTPSockets: ~Copyable {
                 // The system is out of resources. Evict another connection, and try again in the
                 // next iteration of the event loop.
                 if server.makeRoom() { return }
-                deadline = now + Self.pause
+                deadline = now + Self.acceptBackoff
                 return try ready.change(listener, as: Self.listenerNumber, to: [])
             }
         }

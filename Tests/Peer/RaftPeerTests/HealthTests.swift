@@ -104,7 +104,7 @@ struct HealthTests {
                 for _ in 0..<32 {
                     group.addTask {
                         while await peer.readLocally({ tally in
-                            Poll.pause(for: .milliseconds(2))
+                            Poll.sleep(for: .milliseconds(2))
                             return tally.sum < 200
                         }) { reads.withLock { $0 += 1 } }
                     }

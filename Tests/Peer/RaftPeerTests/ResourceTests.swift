@@ -31,7 +31,7 @@ struct ResourceTests {
             let line = "no file descriptor is free"
             let end = Instant.now + .seconds(100)
             while !trio.hasLogged(line), .now < end {
-                Poll.pause(for: .milliseconds(5))
+                Poll.sleep(for: .milliseconds(5))
             }
             for descriptor in taken { close(descriptor) }
             #expect(trio.hasLogged(line))

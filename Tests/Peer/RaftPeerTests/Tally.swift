@@ -32,7 +32,7 @@ struct Tally: StateMachine {
     static let spoil: UInt8 = 252
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        if let pause { Poll.pause(for: pause) }
+        if let pause { Poll.sleep(for: pause) }
         applying?.pass()
         index = position.index
         if command.first == Self.spoil { cannotEncode.toggle() }
@@ -72,7 +72,7 @@ final class Gate: Hashable, Sendable {
 
     func pass() {
         state.withLock { $0.arrivals += 1 }
-        while !state.withLock({ $0.arrivals <= $0.admitted }) { Poll.pause(for: .milliseconds(2)) }
+        while !state.withLock({ $0.arrivals <= $0.admitted }) { Poll.sleep(for: .milliseconds(2)) }
     }
 
     func waitForArrivals(_ count: Int) async throws {

@@ -13,8 +13,8 @@ struct QuestionScheduleTests {
     func repeated() {
         var schedule = QuestionSchedule()
         let open = [
-            Question(topic: .logs, pause: .milliseconds(100)),
-            Question(topic: .path(NodeID(2)), pause: .milliseconds(50)),
+            Question(topic: .logs, interval: .milliseconds(100)),
+            Question(topic: .path(NodeID(2)), interval: .milliseconds(50)),
         ]
         let asked = [0, 49, 50, 100].map { schedule.takeDue(of: open, at: at($0)) }
         #expect(
@@ -27,7 +27,9 @@ struct QuestionScheduleTests {
     @Test("a question that closes during its first pause is never asked, and needs no tick")
     func closed() {
         var schedule = QuestionSchedule()
-        let open = [Question(topic: .records, pause: .milliseconds(250), beginsWithPause: true)]
+        let open = [
+            Question(topic: .records, interval: .milliseconds(250), delaysFirstAttempt: true)
+        ]
         #expect(schedule.takeDue(of: open, at: at(0)) == [])
         #expect(schedule.deadline == at(250))
         #expect(schedule.takeDue(of: [], at: at(200)) == [])
@@ -41,7 +43,7 @@ struct QuestionScheduleTests {
         var schedule = QuestionSchedule()
         let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, pause in
             _ = schedule.takeDue(
-                of: [Question(topic: .founders, pause: .milliseconds(pause))], at: at(now))
+                of: [Question(topic: .founders, interval: .milliseconds(pause))], at: at(now))
             return schedule.deadline
         }
         #expect(deadlines == [at(1_000), at(350), at(350)])

@@ -132,6 +132,6 @@ func openStorage(
         failure = error
     }
     guard case .locked = failure, Instant.now < end else { throw failure }
-    Poll.pause(for: .milliseconds(1))
+    Poll.sleep(for: .milliseconds(1))
     return try openStorage(directory, until: end)
 }

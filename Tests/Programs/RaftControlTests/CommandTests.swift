@@ -234,7 +234,7 @@ struct CommandTests {
             Thread.detachNewThread {
                 // This takes longer than the timeout and its first extension together.
                 for _ in 1...30 {
-                    Poll.pause(for: .milliseconds(100))
+                    Poll.sleep(for: .milliseconds(100))
                     peers.change { $0.command?.since += .milliseconds(100) }
                 }
                 peers.change { ($0.leader, $0.term) = (3, 5) }

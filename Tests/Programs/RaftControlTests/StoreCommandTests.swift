@@ -253,7 +253,7 @@ struct StoreCommandTests {
                 let end = Instant.now + .seconds(20)
                 func waits(for text: String) {
                     while paper.text != text, Instant.now < end {
-                        Poll.pause(for: .milliseconds(1))
+                        Poll.sleep(for: .milliseconds(1))
                     }
                 }
                 waits(for: "1\n")

@@ -21,7 +21,7 @@ struct RandomChangeTests {
             settings.hasKeys = true
             settings.keepsWholeTrace = true
             settings.mix[.drift] = 8
-            settings.clientPause = 20_000
+            settings.clientInterval = 20_000
             var run = MembersOperator(settings)
             run.settle()
             let three = run.wanted

@@ -175,7 +175,7 @@ final class Stage {
     }
 
     /// Stops a process until `resume`; its socket fills.
-    func pause(_ machine: Host) { cluster.pause(machine.index, for: 3_600_000_000) }
+    func pause(_ machine: Host) { cluster.suspend(machine.index, for: 3_600_000_000) }
 
     func resume(_ machine: Host) { cluster.resume(machine.index) }
 

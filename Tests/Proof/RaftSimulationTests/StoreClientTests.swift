@@ -23,7 +23,7 @@ struct StoreClientTests {
     func linearizable() {
         var simulation = Simulation(peers: 3, seed: 15, seconds: 12)
         simulation.settings.storeClients = 8
-        simulation.settings.clientPause = 1_000
+        simulation.settings.clientInterval = 1_000
         let cluster = simulation.run()
         #expect(cluster.violations == [])
         #expect(cluster.statistics[.operations] > 500)

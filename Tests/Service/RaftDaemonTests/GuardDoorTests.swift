@@ -140,7 +140,7 @@ struct GuardDoorTests {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
             for isSpared in [false, true] {
                 let child = try Launch.shell("true").start()
-                while child.state != .ended { Poll.pause(for: .milliseconds(1)) }
+                while child.state != .ended { Poll.sleep(for: .milliseconds(1)) }
                 stage.door.reapOrphans(sparing: isSpared ? child : nil)
                 #expect(child.state == (isSpared ? .ended : nil))
             }

@@ -46,7 +46,7 @@ struct GuardTasksTests {
                 inputs.append(input)
                 if input == .descendantsGone { break }
             }
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
         }
         _ = tasks.killAll()
         return inputs
@@ -55,7 +55,7 @@ struct GuardTasksTests {
     /// Waits until a script has written this file.
     private static func wait(for name: String, in directory: DaemonDirectory) -> Bool {
         let end = Instant.now + .seconds(20)
-        while !directory.has(name), Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+        while !directory.has(name), Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
         return directory.has(name)
     }
 
@@ -94,7 +94,7 @@ struct GuardTasksTests {
                     .map { UInt32($0.rawValue) }
             }
             let end = Instant.now + .seconds(10)
-            while living() != [command], Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+            while living() != [command], Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
             #expect(living() == [command])
             #expect(!directory.has("next"))
         }
@@ -212,10 +212,10 @@ struct GuardTasksTests {
                 let command = ProcessID(rawValue: CInt(number))
             else { throw Unexpected() }
             try command.send(.stop)
-            while command.state != .stopped { Poll.pause(for: .milliseconds(1)) }
+            while command.state != .stopped { Poll.sleep(for: .milliseconds(1)) }
             tasks.terminateAll()
             let end = Instant.now + .seconds(20)
-            while command.state != .ended, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+            while command.state != .ended, Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
             #expect(try tasks.next() == .taskEnded(.command, .signal(15)))
             tasks.kill(.check)
             #expect(try Self.ends(&tasks) == [.taskEnded(.check, .signal(9)), .descendantsGone])
@@ -231,7 +231,7 @@ struct GuardTasksTests {
             guard case .spawned = tasks.spawn(.command, in: Term(1)),
                 Self.wait(for: "service", in: directory)
             else { throw Unexpected() }
-            while directory.read("service").isEmpty { Poll.pause(for: .milliseconds(1)) }
+            while directory.read("service").isEmpty { Poll.sleep(for: .milliseconds(1)) }
             let number = CInt(directory.read("service").dropLast())
             let service = try #require(number.flatMap(ProcessID.init))
             #expect(tasks.stopped == nil)
@@ -285,7 +285,7 @@ struct GuardTasksTests {
             let hook = try shell("sleep 1000; true").start()
             let leftovers = Leftovers(sparing: [hook])
             let end = Instant.now + .seconds(20)
-            while leftovers.clear().isEmpty, Instant.now < end { Poll.pause(for: .milliseconds(1)) }
+            while leftovers.clear().isEmpty, Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
             #expect(ProcessID.current.children == [hook])
             #expect(hook.state != .ended)
             hook.sendToGroup(.kill)

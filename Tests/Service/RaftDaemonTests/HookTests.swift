@@ -58,7 +58,7 @@ struct HookTests {
         let end = Instant.now + .seconds(20)
         while try !isTrue() {
             try #require(Instant.now < end)
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
         }
     }
 }

@@ -118,7 +118,7 @@ extension LocalMachineTests {
             Self.clear()
             let end = Instant.now + .seconds(20)
             while !door.advance(sparing: nil).contains(.guardGone), Instant.now < end {
-                Poll.pause(for: .milliseconds(1))
+                Poll.sleep(for: .milliseconds(1))
             }
             let isStartedByNone = door.hasStarted(known)
             #expect(!isStartedByNone)

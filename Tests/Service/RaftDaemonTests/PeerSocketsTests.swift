@@ -154,7 +154,7 @@ final class PeerSocketsTests {
     }
 
     private func pause(milliseconds: UInt64) throws {
-        Poll.pause(for: .milliseconds(milliseconds))
+        Poll.sleep(for: .milliseconds(milliseconds))
     }
 
     /// Gives the other peer a socket, and replaces that by a file that is always readable.

@@ -73,7 +73,7 @@ extension PeerSocketsTests {
             _ = sockets.send(SegmentWatchTests.batch(0..<2, to: other.localAddress))
             records.append(sockets.takeLines().map(\.event))
             // The clock counts microseconds, and the answer must come after the packet.
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
             _ = other.send([3], to: address)
             _ = try sources(&sockets, atMost: 1)
         }

@@ -150,7 +150,7 @@ struct HTTPSocketsTests {
         #expect(stage.server.numbers == [2])
         // A child that another test is starting may hold the connection for a moment.
         let end = Instant.now + .seconds(20)
-        while try !first.read(), .now < end { Poll.pause(for: .milliseconds(1)) }
+        while try !first.read(), .now < end { Poll.sleep(for: .milliseconds(1)) }
         #expect(try first.read() && !second.read())
     }
 

@@ -21,7 +21,7 @@ func onceClosed(_ attempt: () throws -> Bool) rethrows -> Bool {
     let end = patience()
     while Instant.now < end {
         if try attempt() { return true }
-        Poll.pause(for: .milliseconds(1))
+        Poll.sleep(for: .milliseconds(1))
     }
     return false
 }

@@ -9,7 +9,7 @@ struct WorkerTests {
         SignalPipe.ignoreBrokenPipes()
         var done: [Int] = []
         let worker = try Worker { (job: Int) in
-            Poll.pause(for: .microseconds(100))
+            Poll.sleep(for: .microseconds(100))
             done.append(job)
             return done
         }

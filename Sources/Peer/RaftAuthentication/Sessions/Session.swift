@@ -137,7 +137,7 @@ struct ReplayWindow: Hashable, Sendable {
 /// started.
 struct ChallengeLimiter: Hashable, Sendable {
     /// The minimum time between two challenges for the same session.
-    static let pause = Duration.milliseconds(50)
+    static let minimumInterval = Duration.milliseconds(50)
     /// The maximum number of sessions that are remembered.
     ///
     /// The oldest is forgotten first.
@@ -153,7 +153,7 @@ struct ChallengeLimiter: Hashable, Sendable {
 
     /// Returns whether the session may be challenged now, and if so records the challenge.
     mutating func allows(_ session: SessionID, at now: Duration) -> Bool {
-        recent.removeAll { $0.time + Self.pause <= now }
+        recent.removeAll { $0.time + Self.minimumInterval <= now }
         guard !recent.contains(where: { $0.session == session }) else { return false }
         if recent.count == Self.count { recent.removeFirst() }
         recent.append(Challenge(session: session, time: now))

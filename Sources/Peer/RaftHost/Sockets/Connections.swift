@@ -62,7 +62,7 @@ struct Connections {
     ///
     /// It is also how long a connection with an unconfirmed source address may stay silent before
     /// it is replaced.
-    private static let pause = Duration.seconds(1)
+    private static let retryInterval = Duration.seconds(1)
 
     init(from addresses: [SocketAddress]) { origins = PeerOrigins(addresses) }
 
@@ -97,7 +97,7 @@ struct Connections {
     ) -> Connection? {
         if let known = all.first(where: { $0.peer == peer }) {
             if known.address == address {
-                let isSilent = !known.isCertain && .now >= known.heard + Self.pause
+                let isSilent = !known.isCertain && .now >= known.heard + Self.retryInterval
                 guard isSilent else { return known }
                 // A silent socket probably has the wrong source address, so try the next one. If
                 // the kernel chose the address, let a listener send for a while instead.
@@ -108,7 +108,7 @@ struct Connections {
             all.removeAll { $0 === known }
             if known.address == address, known.origin == nil { refusedAt[peer] = .now }
         }
-        if let failureTime = refusedAt[peer], .now < failureTime + Self.pause { return nil }
+        if let failureTime = refusedAt[peer], .now < failureTime + Self.retryInterval { return nil }
         return connect(to: peer, at: address, beside: listeners)
     }
 

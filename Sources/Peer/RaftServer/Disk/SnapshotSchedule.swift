@@ -66,7 +66,7 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// The delay after a trial snapshot that did not fit on the disk.
     ///
     /// A full disk may stay full for days, so trials must not run back to back.
-    private static let pause = Duration.seconds(1)
+    private static let trialBackoff = Duration.seconds(1)
 
     /// Returns whether to take a snapshot now, and if so records that the snapshot has begun.
     ///
@@ -117,7 +117,7 @@ struct SnapshotSchedule: Hashable, Sendable {
         guard needed <= space.free, needed < space.log else {
             dropped = Dropped(
                 size: snapshot.data.count, applied: cursor.bytes,
-                nextTrial: needed <= space.free ? now : now + Self.pause)
+                nextTrial: needed <= space.free ? now : now + Self.trialBackoff)
             return false
         }
         noteSnapshot(&cursor)

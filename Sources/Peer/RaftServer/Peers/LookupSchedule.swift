@@ -7,39 +7,39 @@ struct LookupSchedule: Hashable, Sendable {
     /// When the current backoff began.
     ///
     /// The value is `nil` while a lookup is in progress.
-    private var pausedAt: Instant?
-    private var pause = Duration.zero
+    private var backoffStartTime: Instant?
+    private var backoff = Duration.zero
 
     /// The longest backoff between two lookups while the cluster has a leader.
-    private static let longestPause = Duration.seconds(5)
+    private static let maximumBackoff = Duration.seconds(5)
 
-    init(at now: Instant) { pausedAt = now }
+    init(at now: Instant) { backoffStartTime = now }
 
     /// Whether the next lookup is due without any backoff.
-    var isUrgent: Bool { pause == .zero }
+    var isUrgent: Bool { backoff == .zero }
 
     /// Returns when the next lookup is due, or `nil` while one is in progress.
     ///
     /// Without a leader the backoff is at most one second, because the missing peers are needed for
     /// an election.
     func deadline(isLed: Bool) -> Instant? {
-        pausedAt.map { $0 + (isLed ? pause : min(pause, PeerDirectory.silenceTimeout)) }
+        backoffStartTime.map { $0 + (isLed ? backoff : min(backoff, PeerDirectory.silenceTimeout)) }
     }
 
-    mutating func begin() { pausedAt = nil }
+    mutating func begin() { backoffStartTime = nil }
 
     /// Records the end of a lookup, and doubles the backoff before the next one.
     mutating func end(at now: Instant) {
-        guard pausedAt == nil else { return }
-        pausedAt = now
-        pause = min(max(pause * 2, PeerDirectory.silenceTimeout), Self.longestPause)
+        guard backoffStartTime == nil else { return }
+        backoffStartTime = now
+        backoff = min(max(backoff * 2, PeerDirectory.silenceTimeout), Self.maximumBackoff)
     }
 
     /// Schedules the next lookup for `delay` after `now`, unless a lookup is in progress.
-    mutating func pause(for delay: Duration, from now: Instant) {
-        if pausedAt != nil {
-            pausedAt = now
-            pause = delay
+    mutating func reschedule(after delay: Duration, from now: Instant) {
+        if backoffStartTime != nil {
+            backoffStartTime = now
+            backoff = delay
         }
     }
 }

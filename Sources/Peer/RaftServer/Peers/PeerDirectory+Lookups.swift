@@ -16,7 +16,7 @@ extension PeerDirectory {
     /// Makes a lookup of a peer's host name due at once, because the peer may have moved to another
     /// machine.
     mutating func lookUpAgain(_ id: NodeID, at now: Instant) {
-        self[id]?.lookups.pause(for: .zero, from: now)
+        self[id]?.lookups.reschedule(after: .zero, from: now)
     }
 
     /// Asks the host process to start the DNS lookups that are due.
@@ -81,7 +81,7 @@ extension PeerDirectory {
 
 extension PeerDirectory.Entry {
     mutating func postponeLookup(at now: Instant) {
-        if !endpoints.isEmpty { lookups.pause(for: PeerDirectory.silenceTimeout, from: now) }
+        if !endpoints.isEmpty { lookups.reschedule(after: PeerDirectory.silenceTimeout, from: now) }
     }
 
     /// Returns whether this peer's addresses are protected from being reassigned to another peer.

@@ -22,7 +22,7 @@ struct PathTrials: Hashable, Sendable {
     /// The time between two probes.
     ///
     /// Each check sends several probes, so that one lost datagram does not look like a broken path.
-    static let pause = Duration.milliseconds(50)
+    static let probeInterval = Duration.milliseconds(50)
 
     /// How long a result is kept for the next client.
     ///
@@ -32,7 +32,8 @@ struct PathTrials: Hashable, Sendable {
     /// Returns the members to probe now: those whose check has no result yet, or whose result a
     /// client has just asked for.
     func tried(at now: Instant) -> [NodeID] {
-        open.isEmpty ? [] : open.filter { now < max($0.end, $0.asked + Self.pause) }.map(\.peer)
+        open.isEmpty
+            ? [] : open.filter { now < max($0.end, $0.asked + Self.probeInterval) }.map(\.peer)
     }
 
     /// Ends the check of a member, because a datagram from it has arrived.

@@ -24,10 +24,10 @@ struct QuestionSchedule: Hashable, Sendable {
     /// A query that still needs an answer, and the interval at which it is repeated.
     struct Question {
         let topic: Topic
-        let pause: Duration
+        let interval: Duration
 
         /// Whether to wait for one interval before sending the query for the first time.
-        var beginsWithPause = false
+        var delaysFirstAttempt = false
     }
 
     private struct Entry: Hashable {
@@ -45,10 +45,10 @@ struct QuestionSchedule: Hashable, Sendable {
         guard !open.isEmpty || !entries.isEmpty else { return [] }
         var dueTopics: [Topic] = []
         entries = open.map { query in
-            let latest = now + query.pause
+            let latest = now + query.interval
             let due =
                 entries.first { $0.topic == query.topic }?.due
-                ?? (query.beginsWithPause ? latest : now)
+                ?? (query.delaysFirstAttempt ? latest : now)
             guard now >= due else { return Entry(topic: query.topic, due: min(due, latest)) }
             dueTopics.append(query.topic)
             return Entry(topic: query.topic, due: latest)
@@ -70,22 +70,22 @@ extension RaftServer {
     }
 
     private func openQuestions(at now: Instant) -> [QuestionSchedule.Question] {
-        guard repair == nil else { return [.init(topic: .logs, pause: LogRepair.pause)] }
+        guard repair == nil else { return [.init(topic: .logs, interval: LogRepair.probeInterval)] }
         var open: [QuestionSchedule.Question] = []
         for peer in paths.tried(at: now) {
-            open.append(.init(topic: .path(peer), pause: PathTrials.pause))
+            open.append(.init(topic: .path(peer), interval: PathTrials.probeInterval))
         }
         if !knowsEveryMachine {
             // Delay the first round, so that an ordinary failover is over before any query is sent.
-            if let interval = recordsPause(at: now) {
-                open.append(.init(topic: .records, pause: interval, beginsWithPause: true))
+            if let interval = recordQueryInterval(at: now) {
+                open.append(.init(topic: .records, interval: interval, delaysFirstAttempt: true))
             }
-            if let interval = greetingPause(at: now) {
-                open.append(.init(topic: .founders, pause: interval))
+            if let interval = announcementInterval(at: now) {
+                open.append(.init(topic: .founders, interval: interval))
             }
         }
         for peer in memory.peersToAsk(at: now) where !node.isAsking(peer) {
-            open.append(.init(topic: .memory(peer), pause: MemoryKeeper.pause))
+            open.append(.init(topic: .memory(peer), interval: MemoryKeeper.saveDelay))
         }
         return open
     }

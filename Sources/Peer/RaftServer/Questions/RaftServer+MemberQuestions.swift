@@ -20,7 +20,7 @@ extension RaftServer {
 
     /// Returns the interval between two rounds of `queryRecords(_:)`, or `nil` if there is no
     /// machine to query.
-    func recordsPause(at now: Instant) -> Duration? {
+    func recordQueryInterval(at now: Instant) -> Duration? {
         guard node.disk != nil else { return nil }
         if !soughtPeers(at: now).isEmpty || !peers.moving.isEmpty || !unheardPeers.isEmpty {
             return .milliseconds(node.durable.isEmpty ? 100 : 250)
@@ -88,7 +88,7 @@ extension RaftServer {
     /// New machines that cannot reach one of their peers wait for an election timeout before they
     /// bootstrap. If every machine in a cluster file is new, however, they elect a leader at once,
     /// so the interval is shorter in that case.
-    func greetingPause(at now: Instant) -> Duration? {
+    func announcementInterval(at now: Instant) -> Duration? {
         guard node.hasRecord, node.isMember,
             !placesToGreet(at: now).isEmpty
                 || !members.possibleFounders(node, settings.file).isEmpty

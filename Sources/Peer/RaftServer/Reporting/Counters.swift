@@ -65,7 +65,7 @@ struct HeartbeatDelay: Hashable, Sendable {
     private static let window = Duration.seconds(10)
 
     /// The minimum time between two warnings.
-    private static let pause = Duration.seconds(60)
+    private static let warningInterval = Duration.seconds(60)
 
     /// Records that a heartbeat which was due at `due` is only sent now.
     ///
@@ -80,7 +80,7 @@ struct HeartbeatDelay: Hashable, Sendable {
         }
         recent += delay
         guard recent >= Self.limit, now >= silentUntil else { return nil }
-        silentUntil = now + Self.pause
+        silentUntil = now + Self.warningInterval
         return .heartbeatsDelayed(by: recent)
     }
 }

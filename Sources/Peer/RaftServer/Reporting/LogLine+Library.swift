@@ -9,10 +9,10 @@ extension LogLine {
                 + "after a death")
     }
 
-    static func workFailed(_ error: String, in term: Term, pause: Duration) -> LogLine {
+    static func workFailed(_ error: String, in term: Term, backoff: Duration) -> LogLine {
         LogLine(
             .error, "workFailed", [.term(term), .detail(error)],
-            "the work has failed in term \(term): \(error); hands over, or tries again in \(pause.milliseconds) ms"
+            "the work has failed in term \(term): \(error); hands over, or tries again in \(backoff.milliseconds) ms"
         )
     }
 

@@ -107,7 +107,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         }
         reportWork(at: now)
         peer.plan(&turn)
-        let backoffEnd = attempts?.failures.pauseEnd ?? now
+        let backoffEnd = attempts?.failures.backoffEnd ?? now
         let mayStart = peer.hasAllConfirmed && now >= backoffEnd
         let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
         if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }

@@ -62,7 +62,7 @@ extension RaftServer {
     mutating func handOverToFitter(_ turn: inout ServerStep) {
         guard turn.now >= nextFitnessHandOver, let (successor, line) = fitterPeer(at: turn.now)
         else { return }
-        nextFitnessHandOver = turn.now + RaftNode.warmingPause
+        nextFitnessHandOver = turn.now + RaftNode.minFitnessHandOverInterval
         turn.note(line)
         lifecycle = .transferring(to: successor)
     }

@@ -16,7 +16,7 @@ package struct RunFailures: Hashable, Sendable {
     package var last: Fitness.Failure?
 
     /// The earliest time at which the work may be started again after a failure.
-    package var pauseEnd = Instant.zero
+    package var backoffEnd = Instant.zero
 
     /// Until this time, a leader should not hand over to this peer merely because this peer has a
     /// higher priority.
@@ -25,7 +25,7 @@ package struct RunFailures: Hashable, Sendable {
     /// The backoff after the next failure.
     ///
     /// It doubles each time, until a run lasts long enough to count as healthy.
-    private var nextPause = RunFailures.pauses.lowerBound
+    private var nextBackoff = RunFailures.backoffRange.lowerBound
 
     /// How long this peer will refrain from preempting the leader after it next resigns.
     ///
@@ -49,7 +49,7 @@ package struct RunFailures: Hashable, Sendable {
 
     /// The shortest and the longest backoff before the work is restarted or a failed cleanup is
     /// retried.
-    package static let pauses = Duration.milliseconds(100)...Duration.seconds(10)
+    package static let backoffRange = Duration.milliseconds(100)...Duration.seconds(10)
 
     private static let preemptionDelays = Duration.seconds(10)...Duration.seconds(1_000)
 
@@ -124,20 +124,22 @@ package struct RunFailures: Hashable, Sendable {
         guard isOutdated else { return }
         continuedAt = nil
         series = 0
-        nextPause = Self.pauses.lowerBound
-        pauseEnd = min(pauseEnd, now + nextPause)
+        nextBackoff = Self.backoffRange.lowerBound
+        backoffEnd = min(backoffEnd, now + nextBackoff)
     }
 
     /// Records a failure, starts the backoff that follows it, and doubles the delays for the next
     /// failure.
-    package mutating func pause(after failure: Fitness.Failure, handsOver: Bool, at now: Instant) {
-        pauseEnd = now + nextPause
+    package mutating func beginBackoff(
+        after failure: Fitness.Failure, handsOver: Bool, at now: Instant
+    ) {
+        backoffEnd = now + nextBackoff
         // A standby that fails while its peer holds no lease has term zero. It only counts as not
         // ready yet, so no failure is recorded.
         if failure.term != .zero {
             note(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
         }
-        nextPause = min(nextPause * 2, Self.pauses.upperBound)
+        nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
         nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelays.upperBound)
         continuedAt = now
         handOvers = HandOvers()
@@ -148,13 +150,13 @@ package struct RunFailures: Hashable, Sendable {
         unpreferredUntil = max(unpreferredUntil, end)
     }
 
-    package mutating func endPause() {
-        pauseEnd = .zero
+    package mutating func cancelBackoff() {
+        backoffEnd = .zero
         resetBackoff()
     }
 
     private mutating func resetBackoff() {
-        nextPause = Self.pauses.lowerBound
+        nextBackoff = Self.backoffRange.lowerBound
         nextPreemptionDelay = Self.preemptionDelays.lowerBound
     }
 }

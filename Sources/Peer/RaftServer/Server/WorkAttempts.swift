@@ -21,10 +21,10 @@ struct WorkAttempts: Hashable, Sendable {
     mutating func finish(in term: Term, error: String?, _ turn: inout ServerStep) {
         guard let error else { return finishedTerm = term }
         enter(.backingOff, at: turn.now)
-        failures.pause(after: .init(.run, in: term), handsOver: true, at: turn.now)
+        failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: turn.now)
         report.exits += 1
         report.reason = "with the error \(error.cut(to: 80))"
-        turn.note(.workFailed(error, in: term, pause: failures.pauseEnd - turn.now))
+        turn.note(.workFailed(error, in: term, backoff: failures.backoffEnd - turn.now))
     }
 
     mutating func follow(_ work: LeaderWork, _ node: RaftNode, at now: Instant) {

@@ -109,7 +109,7 @@ struct Drain {
                     : "nothing was drained"
                 throw CommandError("\(outcome), because \(view.verdict.text(of: blocker))")
             }
-            Poll.pause(for: Self.pollInterval)
+            Poll.sleep(for: Self.pollInterval)
         }
     }
 
@@ -134,7 +134,7 @@ struct Drain {
             if status == .works || .now >= wait.deadline + CommandReport.trial {
                 return (status, view)
             }
-            Poll.pause(for: Self.pollInterval)
+            Poll.sleep(for: Self.pollInterval)
         }
     }
 
@@ -199,7 +199,7 @@ struct Drain {
                     _ = try? context.restarted.ask(.transfer(to: host), of: leader, client)
                 }
             }
-            Poll.pause(for: Self.pollInterval)
+            Poll.sleep(for: Self.pollInterval)
         }
         return nil
     }
@@ -219,7 +219,7 @@ struct Drain {
                 let reason = "there is no answer from \(machines.names(silent))"
                 throw CommandError("the service was not moved, because \(reason)")
             }
-            Poll.pause(for: Self.pollInterval)
+            Poll.sleep(for: Self.pollInterval)
         }
     }
 

@@ -138,7 +138,7 @@ extension CommandContext {
         while !progress.members.waitingFor.isEmpty, .now < deadline,
             progress.members.isUnanimous || .now < start + progress.gracePeriod
         {
-            Poll.pause(for: .milliseconds(50))
+            Poll.sleep(for: .milliseconds(50))
             progress = try fetchProgress()
         }
         guard progress.members.waitingFor.isEmpty else { return progress.linesAboutMembers }

@@ -56,7 +56,7 @@ extension Command {
                 }
                 unblockedSince = .now
             }
-            Poll.pause(for: .milliseconds(20))
+            Poll.sleep(for: .milliseconds(20))
             status = try client.membersStatus(within: queryTimeout)
         }
         let lines = status.lines(context.console.paint, width: context.console.width)

@@ -52,7 +52,7 @@ extension Command {
             context.deadline, .now + client.configuration.timing.electionTimeout.upperBound * 3)
         while let blocker = try context.recover(remaining, without: gone, client) {
             guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
-            Poll.pause(for: .milliseconds(50))
+            Poll.sleep(for: .milliseconds(50))
         }
         let (leadership, view) = try client.leader(until: context.deadline)
         guard let leadership else {

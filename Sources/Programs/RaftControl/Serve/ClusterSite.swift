@@ -27,7 +27,7 @@ final class ClusterSite {
 
     /// The minimum time between two searches for peers, and between two reloads of the cluster
     /// file.
-    private static let pause = Duration.seconds(1)
+    private static let refreshInterval = Duration.seconds(1)
 
     let client: ClusterClient
     private(set) var service: WebService
@@ -91,7 +91,7 @@ final class ClusterSite {
             // If the cluster file omits this machine's peer, only the other peers can report its
             // address.
             if needsLocalPeers, service.peersHere.isEmpty, now >= nextSurvey {
-                nextSurvey = now + Self.pause
+                nextSurvey = now + Self.refreshInterval
                 needs.append(.state)
             }
             // The metrics include the cluster's health verdict, which is computed from the state.
@@ -136,7 +136,7 @@ final class ClusterSite {
     /// The search has to be repeated, because host names may resolve late and the machine's
     /// addresses may change.
     private func findPeersHere(at now: Instant) {
-        if let lastSearch = foundPeersHereAt, now - lastSearch < Self.pause { return }
+        if let lastSearch = foundPeersHereAt, now - lastSearch < Self.refreshInterval { return }
         if (try? client.peersHere())?.isEmpty == true {
             try? client.followSignposts()
             if client.configuration != service.configuration { beginAnew() }
@@ -181,7 +181,7 @@ final class ClusterSite {
     /// A file that cannot be read, or that belongs to another cluster, is ignored.
     private func readFiles(at now: Instant) {
         guard let context, now >= nextReading else { return }
-        nextReading = now + Self.pause
+        nextReading = now + Self.refreshInterval
         if let file = try? ClusterConfiguration.load(context.configurationPath),
             file.cluster == client.configuration.cluster, file != client.configuration.asListed,
             (try? client.follow(file: file)) != nil
@@ -202,7 +202,7 @@ final class ClusterSite {
     private func followMembers(in view: ClusterView, at now: Instant) {
         guard !client.dropFormerMembers(in: view) else { return beginAnew() }
         guard view.hasUnknownMembers, now >= nextFollowing else { return }
-        nextFollowing = now + Self.pause
+        nextFollowing = now + Self.refreshInterval
         if client.followMembers(in: view, until: now + questions.timeout) { beginAnew() }
     }
 

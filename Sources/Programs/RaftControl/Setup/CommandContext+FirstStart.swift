@@ -40,7 +40,7 @@ extension CommandContext {
         var start = FirstStart.pending
         var report: StateReport?
         while start == .pending, .now < context.deadline {
-            Poll.pause(for: .milliseconds(100))
+            Poll.sleep(for: .milliseconds(100))
             let view = try client.view(until: .now + .seconds(1)) { $0.report(of: id) != nil }
             report = view.report(of: id)
             start = report.map(FirstStart.init) ?? .pending

@@ -99,8 +99,8 @@ struct Founding {
     /// restarting, and how long a failover takes after a power cut.
     var timingInWords: String {
         let pause =
-            timing.survivedPause > .zero
-            ? "The service survives a pause of \(timing.survivedPause.inWords)"
+            timing.survivableOutage > .zero
+            ? "The service survives a pause of \(timing.survivableOutage.inWords)"
             : "Even a short pause can restart the service"
         let canMove = machines.count >= 3 && file.peers.count { $0.priority != 0 } >= 2
         return "\(pause); \(canMove ? "it moves" : "with more machines, it would move") about "

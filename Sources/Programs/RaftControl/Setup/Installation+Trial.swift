@@ -71,7 +71,7 @@ extension Installation {
         ]
         var failure: String?
         for _ in 0..<min(3, options.checkPlan.failures) {
-            if failure != nil { Poll.pause(for: .milliseconds(200)) }
+            if failure != nil { Poll.sleep(for: .milliseconds(200)) }
             let run = try SystemProgram("sh", arguments + variables + ["/bin/sh", "-c", check])
             if run.hasSucceeded { return nil }
             failure = run.summary

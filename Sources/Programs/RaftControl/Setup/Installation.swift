@@ -61,7 +61,7 @@ final class Installation {
             guard .now < deadline else {
                 throw CommandError("another raftctl still sets up this machine", status: .tryAgain)
             }
-            Poll.pause(for: .milliseconds(20))
+            Poll.sleep(for: .milliseconds(20))
         }
     }
 

@@ -177,7 +177,7 @@ struct SetupExecutor {
             guard try peer.reap() == nil, .now < deadline else {
                 throw CommandError("raftd has founded no cluster in \(paths.data)")
             }
-            Poll.pause(for: .milliseconds(10))
+            Poll.sleep(for: .milliseconds(10))
         }
         peer.send(.terminate)
         _ = try peer.wait()

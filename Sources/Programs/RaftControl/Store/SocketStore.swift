@@ -17,7 +17,7 @@ struct SocketStore: StoreAccess {
     let timeout: Duration
 
     /// How long to wait before retrying a request when the leader is busy.
-    var pause = Duration.milliseconds(50)
+    var retryDelay = Duration.milliseconds(50)
 
     /// A closure that finds out why `raftd` is not responding, for the error message.
     ///
@@ -78,8 +78,8 @@ struct SocketStore: StoreAccess {
         let deadline = Instant.now + timeout
         while true {
             let response = try exchange(method, target, body, until: deadline)
-            guard response.status == 503, .now + pause * 2 < deadline else { return response }
-            Poll.pause(for: pause)
+            guard response.status == 503, .now + retryDelay * 2 < deadline else { return response }
+            Poll.sleep(for: retryDelay)
         }
     }
 
@@ -121,7 +121,7 @@ struct SocketStore: StoreAccess {
                         + "has ended, or a chroot or a container hides it; nothing was read or changed"
                 )
             }
-            Poll.pause(for: pause)
+            Poll.sleep(for: retryDelay)
         }
     }
 

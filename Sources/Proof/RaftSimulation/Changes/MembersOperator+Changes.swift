@@ -12,7 +12,7 @@ extension MembersOperator {
             guard grows, file.hosts[id(of: leader)] != nil, beginsPlot() else {
                 return changeIDs(to: file)
             }
-            pauseInJointConsensus(towards: file)
+            suspendLeaderInJointConsensus(towards: file)
         case .disk: replaceDisk()
         case .machine: replaceMachine()
         case .move: move()

@@ -86,7 +86,7 @@ extension MembersOperator {
             soon(5...180) { $0.transfer(from: index, to: successor) }
         case 1 where has(.pause):
             soon(0...10) { $0.cluster.write(at: index) }
-            soon(20...150) { $0.pause(index) }
+            soon(20...150) { $0.suspendDaemon(index) }
         case 2: soon(0...150) { $0.hit(index) }
         default: break
         }
@@ -94,7 +94,7 @@ extension MembersOperator {
             this.cluster.network.mendAll()
             let members = this.members
             let outsiders = this.involved.filter {
-                let isSuspended = this.cluster.peers[$0].process == .paused
+                let isSuspended = this.cluster.peers[$0].process == .suspended
                 let isReplaced =
                     !members.contains($0) && this.wanted.lists(this.cluster.peers[$0].id)
                 return isSuspended || isReplaced
@@ -121,9 +121,9 @@ extension MembersOperator {
     }
 
     /// Suspends a machine's daemon for five seconds.
-    mutating func pause(_ index: Int) {
+    mutating func suspendDaemon(_ index: Int) {
         cluster.statistics.faults[.pause] += 1
-        cluster.pause(index, for: 5_000_000)
+        cluster.suspend(index, for: 5_000_000)
     }
 
     mutating func transfer(from leader: Int, to successor: Int) {

@@ -87,7 +87,7 @@ extension MembersOperator {
 
     /// Suspends a leader whose joint membership record has reached only the new members, and
     /// resumes it after the other peers have completed the change.
-    mutating func pauseInJointConsensus(towards file: SimulatedFile) {
+    mutating func suspendLeaderInJointConsensus(towards file: SimulatedFile) {
         let leader = leader
         let old = members
         roll(file)
@@ -95,7 +95,7 @@ extension MembersOperator {
         split(off: [leader] + members.filter { !old.contains($0) })
         cluster.write(at: leader)
         pass(10...150)
-        pause(leader)
+        suspendDaemon(leader)
         pass(300...900)
         cluster.network.mendAll()
         split(off: [leader])

@@ -67,7 +67,7 @@ struct CommandChecker: Sendable {
     private(set) var startOrders = 0
 
     /// The minimum delay before restarting a command that exited by itself.
-    private static let leastPause = Duration.milliseconds(100)
+    private static let minimumRestartDelay = Duration.milliseconds(100)
 
     init(hasCleanup: Bool = false) { self.hasCleanup = hasCleanup }
 
@@ -110,7 +110,7 @@ struct CommandChecker: Sendable {
     private mutating func noteOrderToStart(of index: Int, at now: Instant) -> [String] {
         stopped.remove(index)
         startOrders += 1
-        guard let end = ownEnds[index], now < end + Self.leastPause else { return [] }
+        guard let end = ownEnds[index], now < end + Self.minimumRestartDelay else { return [] }
         return ["it starts its command again \((now - end).milliseconds) ms after its end"]
     }
 

@@ -25,7 +25,7 @@ struct HealthChecker: Sendable {
     /// process was suspended.
     ///
     /// The guard may ignore up to five such failures.
-    private var pausedFailures: UInt32 = 0
+    private var failuresWhileSuspended: UInt32 = 0
 
     /// Whether `raftctl pause` is in effect, in which case no failure counts.
     private var isPaused = false
@@ -62,7 +62,8 @@ struct HealthChecker: Sendable {
         guard let plan else { return [] }
         var violations = take(input, at: now, plan)
         for action in actions { violations += take(action, at: now, plan) }
-        if let failures = run?.failures, failures >= plan.failures + min(pausedFailures, 5) {
+        if let failures = run?.failures, failures >= plan.failures + min(failuresWhileSuspended, 5)
+        {
             violations.append(
                 "its check failed \(failures) times in a row, but its command still runs")
         }
@@ -148,8 +149,8 @@ struct HealthChecker: Sendable {
         guard let (since, failures) = run, !isPaused else { return }
         guard now >= since + plan.grace || grace.hasEndedEarly else { return }
         run?.failures += 1
-        if failures == 0 { pausedFailures = 0 }
-        if check?.isExcused == true { pausedFailures += 1 }
+        if failures == 0 { failuresWhileSuspended = 0 }
+        if check?.isExcused == true { failuresWhileSuspended += 1 }
         hasFailed = failures + 1 >= plan.failures
     }
 

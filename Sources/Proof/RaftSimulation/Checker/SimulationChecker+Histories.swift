@@ -11,7 +11,7 @@ extension SimulationChecker {
     /// new one, in microseconds.
     ///
     /// The value is reduced by a margin for clock drift.
-    private static let foundingPause: Int64 = 2_900_000
+    private static let bootstrapHoldOff: Int64 = 2_900_000
 
     /// Returns the index in `clusters` of the cluster that a machine belongs to.
     func clusterIndex(of index: Int) -> Int { machines[index].clusterIndex }
@@ -75,8 +75,9 @@ extension SimulationChecker {
     ) -> String? {
         let own = machines[index]
         let file = peers[index].file
-        if own.heard.values.contains(where: { $0.time < now && now - $0.time < Self.foundingPause })
-        {
+        if own.heard.values.contains(where: {
+            $0.time < now && now - $0.time < Self.bootstrapHoldOff
+        }) {
             return "a member of another one has just spoken to it"
         }
         guard file == peers[index].firstFile else { return nil }

@@ -16,7 +16,7 @@ extension SimulatedCluster {
     private mutating func planOperation(of client: Int) {
         let isFrozen = generators.clients.oneIn(64)
         let delay = generators.clients.longTailed(
-            from: isFrozen ? 500_000 : settings.clientPause, doublings: 4)
+            from: isFrozen ? 500_000 : settings.clientInterval, doublings: 4)
         plan(after: delay) { $0.beginOperation(of: client) }
     }
 

@@ -124,7 +124,7 @@ extension SimulatedCluster {
                 SimulatedAddresses.local.host, port: UInt16(Self.firstPort + client))
             peers[index].loop.add(.datagram(ArrivedDatagram(bytes, from: source)))
             alert(index)
-        case .paused, .leaving:
+        case .suspended, .leaving:
             plan(inIncarnationOf: index, after: 5_000) {
                 $0.deliver(bytes, from: client, to: index)
             }

@@ -22,7 +22,7 @@ extension SimulatedCluster {
     mutating func freeze(_ index: Int) -> FrozenMachine {
         let lifetime = peers[index].address.map { $0.expiry - now }
         peers[index].address?.expiry = .never
-        pause(index, for: Self.indefinitely)
+        suspend(index, for: Self.indefinitely)
         _ = stopGuard(of: index, for: Self.indefinitely)
         peers[index].clock.stop(at: now)
         checker.leases.noteStoppedClock(of: index, in: peers[index].node.durable.term)

@@ -163,7 +163,7 @@ extension SimulatedCluster {
     private mutating func arrive(_ packet: Flight) {
         let receiver = packet.receiver
         switch peers[receiver].process {
-        case .running, .paused, .leaving:
+        case .running, .suspended, .leaving:
             peers[receiver].inbox.append(packet)
             alert(receiver)
         case .down(let isHostUp):

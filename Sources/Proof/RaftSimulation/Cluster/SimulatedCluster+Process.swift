@@ -36,7 +36,7 @@ extension SimulatedCluster {
         switch peers[index].process {
         case .running: lookAtClock(index)
         case .leaving: supervise(.clockAdvanced, at: index)
-        case .paused, .down: break
+        case .suspended, .down: break
         }
     }
 
@@ -57,9 +57,9 @@ extension SimulatedCluster {
     /// Suspends a running daemon for this many microseconds.
     ///
     /// The machine's clock keeps running, and datagrams pile up in the daemon's inbox.
-    mutating func pause(_ index: Int, for duration: Int64) {
+    mutating func suspend(_ index: Int, for duration: Int64) {
         guard peers[index].isRunning else { return }
-        peers[index].process = .paused
+        peers[index].process = .suspended
         peers[index].hindrances += 1
         record(.paused, at: index)
         excuseCommand(of: index)
@@ -68,7 +68,7 @@ extension SimulatedCluster {
     }
 
     mutating func resume(_ index: Int) {
-        guard peers[index].process == .paused else { return }
+        guard peers[index].process == .suspended else { return }
         peers[index].process = .running
         record(.resumed, at: index)
         checker.machines[index].steadySince = now

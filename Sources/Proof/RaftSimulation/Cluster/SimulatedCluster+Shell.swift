@@ -80,7 +80,7 @@ extension SimulatedCluster {
     /// Makes the running health check or cleanup end this many microseconds from now.
     ///
     /// The process gets a new number, which cancels the end that was scheduled before.
-    mutating func pauseShell(of index: Int, for duration: Int64) {
+    mutating func suspendShellProcess(of index: Int, for duration: Int64) {
         children += 1
         peers[index].guardian?.shell?.run = children
         planShellEnd(of: index, after: duration)

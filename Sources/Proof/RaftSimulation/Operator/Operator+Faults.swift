@@ -31,7 +31,7 @@ extension Operator {
         case .cut, .oneWayCut, .clog, .flapping: return strikeLink(kind, victim)
         case .partition where peers.count > 1: strikePartition()
         case .drift: strikeClock(victim)
-        case .pause where isRunning: cluster.pause(victim, for: randomFaultDuration())
+        case .pause where isRunning: cluster.suspend(victim, for: randomFaultDuration())
         case .crash where isUp:
             cluster.restart(victim, after: generator.oneIn(3) ? .host : .process)
         case .tornStep where isUp, .forgottenVote where isUp:

@@ -203,7 +203,7 @@ extension Operator {
         }
         switch peers[index].process {
         case .running: break
-        case .paused: cluster.resume(index)
+        case .suspended: cluster.resume(index)
         case .leaving, .down:
             cluster.crash(index, .process)
             cluster.killGuard(of: index)

@@ -59,7 +59,7 @@ extension Operator {
         guard isSound, let holder else { return }
         let term = cluster.highestTerm
         let startsBefore = starts
-        let limit = settings.timing.survivedPause.microseconds
+        let limit = settings.timing.survivableOutage.microseconds
         let outage =
             generator.oneIn(2) ? limit : generator.number(in: 0...limit >> generator.below(5))
         let duration = hiccup == .narrowPath ? 2 * settings.longestTimeout : outage
@@ -90,7 +90,7 @@ extension Operator {
             let fault = generator.pick([\Link.cutUntil, \.cloggedUntil])
             for index in peers.indices { setLinks(of: index, fault, to: end) }
         case .machine: suspendMachine(leader, for: duration)
-        case .daemon: cluster.pause(leader, for: duration)
+        case .daemon: cluster.suspend(leader, for: duration)
         case .guardian: _ = cluster.stopGuard(of: leader, for: duration)
         case .followers:
             for index in peers.indices where index != leader {
@@ -124,9 +124,9 @@ extension Operator {
     /// In half of the cases, the machine's datagrams are lost during that time.
     private mutating func suspendMachine(_ index: Int, for duration: Int64) {
         let durations = (0..<3).map { _ in max(0, duration - generator.number(in: 0...5_000)) }
-        cluster.pause(index, for: durations[0])
+        cluster.suspend(index, for: durations[0])
         _ = cluster.stopGuard(of: index, for: durations[1])
-        cluster.pauseShell(of: index, for: durations[2])
+        cluster.suspendShellProcess(of: index, for: durations[2])
         if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + duration) }
     }
 

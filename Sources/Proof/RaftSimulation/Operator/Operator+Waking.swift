@@ -25,7 +25,7 @@ struct Waking: Sendable {
     ///
     /// If this is `nil`, the links are never cut, and no datagram is lost while the machine is
     /// frozen.
-    var cutAfterPause: Int64? = 0
+    var cutTimeAfterWaking: Int64? = 0
 
     /// The additional time for which the successor's datagrams to the woken machine are lost, in
     /// microseconds, as after a failed ARP lookup.
@@ -41,7 +41,7 @@ extension Waking {
         plannedStop = generator.oneIn(3) ? generator.pick(PlannedStop.allCases) : nil
         ignoresStop = !generator.oneIn(4)
         afterElection = generator.number(in: 20_000...generator.pick([500_000, 7_000_000]))
-        cutAfterPause = generator.pick([nil, 0, generator.number(in: 0...500_000)])
+        cutTimeAfterWaking = generator.pick([nil, 0, generator.number(in: 0...500_000)])
         successorDelay = generator.pick([0, 1_000_000])
         answersClient = generator.oneIn(2)
     }
@@ -72,20 +72,20 @@ extension Operator {
         guard isSound, let old = holder else { return }
         beginStop(of: old, scenario)
         let machine = cluster.freeze(old)
-        if scenario.cutAfterPause != nil { setLinks(of: old, \.cutUntil, to: .never) }
+        if scenario.cutTimeAfterWaking != nil { setLinks(of: old, \.cutUntil, to: .never) }
         let isReplaced = cluster.run(within: 2 * settings.longestTimeout) { $0.leader != nil }
         guard isReplaced, let successor = cluster.leader else {
             if isSound { cluster.report("nobody replaces a paused leader") }
             return
         }
         cluster.run(for: .microseconds(scenario.afterElection))
-        if let cut = scenario.cutAfterPause {
+        if let cut = scenario.cutTimeAfterWaking {
             setLinks(of: old, \.cutUntil, to: now + cut)
             cluster.network[successor, old].cutUntil = now + cut + scenario.successorDelay
         }
         cluster.thaw(machine, jitter: Self.wakeJitter)
         if scenario.answersClient { cluster.claimAddress(at: old) }
-        watch(woken: old, beside: successor, cutFor: scenario.cutAfterPause ?? 0)
+        watch(woken: old, beside: successor, cutFor: scenario.cutTimeAfterWaking ?? 0)
         cluster.peers[old].unit.ignoresStop = false
     }
 

@@ -145,7 +145,7 @@ struct SimulatedPeer: Sendable {
         case running
         /// The daemon is suspended, while its clock keeps running and datagrams pile up in its
         /// socket.
-        case paused
+        case suspended
         /// The daemon has taken its last step, and is waiting for its guard process to exit.
         case leaving
         /// The daemon is dead, and senders get a "connection refused" error if its host is still

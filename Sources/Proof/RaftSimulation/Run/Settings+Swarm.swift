@@ -41,7 +41,7 @@ extension Settings {
         }
         var clientGenerator = SeededGenerator(seed: seed ^ 0x5354_4F52_4500_0000)
         if clientGenerator.oneIn(2) { settings.storeClients = 1 + clientGenerator.below(8) }
-        settings.clientPause = 1_000 << Int64(clientGenerator.below(8))
+        settings.clientInterval = 1_000 << Int64(clientGenerator.below(8))
         if !settings.hasKeys, logGenerator.oneIn(4) {
             settings.oldPeers = 1 + logGenerator.below(peers)
             // Old peers do not support snapshots.
@@ -65,7 +65,7 @@ extension Settings {
         settings.hasKeys = generator.oneIn(2)
         settings.usesNames = generator.oneIn(3)
         settings.storeClients = generator.below(2)
-        settings.clientPause = 100_000
+        settings.clientInterval = 100_000
         settings.requireCommand(hasCheck: generator.oneIn(2))
         if generator.oneIn(4) { settings.useStandbys() }
         if !generator.oneIn(3) { settings.useResources() }
@@ -119,7 +119,7 @@ extension Settings {
         settings.hasGuards = true
         settings.command = CommandSettings(name: "command", exitPolicy: .restart)
         settings.storeClients = 2
-        settings.clientPause = 100_000
+        settings.clientInterval = 100_000
         settings.hasKeys = generator.oneIn(4)
         settings.usesNames = generator.oneIn(3)
         // Without clients the logs stay empty and no vote is refused for an outdated log, so safety

@@ -83,7 +83,7 @@ package struct Settings: Hashable, Sendable {
     package var storeClients = 0
 
     /// The minimum time that a store client waits between two operations, in microseconds.
-    package var clientPause: Int64 = 1_000
+    package var clientInterval: Int64 = 1_000
 
     /// The size in bytes that the log must reach before a peer takes a snapshot.
     ///

@@ -102,7 +102,7 @@ extension ScriptedCluster {
 
     /// Suspends a peer's daemon for a while, after which it reads the datagrams that have piled up.
     mutating func stop(_ peer: Int, for duration: Duration) {
-        cluster.pause(index(peer), for: duration.microseconds)
+        cluster.suspend(index(peer), for: duration.microseconds)
     }
 
     /// Freezes a peer's whole machine for a while, including the guard process and the service.

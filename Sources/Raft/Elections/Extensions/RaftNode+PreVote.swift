@@ -34,8 +34,8 @@ extension RaftNode {
     mutating func askForPreVotes(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
         let mayGrantsChange = follower.failureDetector.awaitsContradiction(at: step.now)
-        role.follower?.preVote?.requests.noteSent(
-            at: step.now, longestPause: timing.heartbeatInterval)
+        role.follower?.preVote?.requests.scheduleRetry(
+            after: step.now, maxBackoff: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
         request.fitness = claim

@@ -21,7 +21,7 @@ struct SettingsReader {
     private var isAsked = false
     private var nextRead = Instant.zero
 
-    private static let pause = Duration.milliseconds(500)
+    private static let pollInterval = Duration.milliseconds(500)
 
     /// Creates a reader that polls for changes from the given contents.
     ///
@@ -61,7 +61,7 @@ struct SettingsReader {
     {
         let baseline = isAnswering == true ? nil : last
         isAnswering = nil
-        nextRead = now + Self.pause
+        nextRead = now + Self.pollInterval
         if last != nil { last = read }
         return SettingsFiles.Contents(
             configuration: read.configuration == baseline?.configuration ? nil : read.configuration,

@@ -133,7 +133,7 @@ extension GuardOptions {
                 if let exit = try child.reap() {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
                 }
-                Poll.pause(for: .milliseconds(1))
+                Poll.sleep(for: .milliseconds(1))
             }
             child.id.killTree()
             return signals.asksToStop() ? .stopped : .failed("took too long")

@@ -125,7 +125,7 @@ package final class GuardProcess {
         while Instant.now < deadline {
             _ = tasks.killAll()
             while let input = try? tasks.next() { if input == .descendantsGone { return } }
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
         }
     }
 

@@ -124,15 +124,16 @@ struct CommandAttempts: Hashable, Sendable {
         switch end.reason {
         case .itself, .check:
             exits += 1
-            return pause(policy, after: .init(.run, in: term), status: end.statusOfDaemon, at: now)
+            return beginBackoff(
+                policy, after: .init(.run, in: term), status: end.statusOfDaemon, at: now)
         // The problem lies with the machine, so restarting the service here would not help.
         case .address, .shutdown:
-            return pause(.resign, after: .init(.run, in: term), status: 0, at: now)
+            return beginBackoff(.resign, after: .init(.run, in: term), status: 0, at: now)
         case .lease where lateTerm == term:
             // The problem lies with the network and not with the service, so the backoff does not
             // grow.
-            failures.pauseEnd = now + RunFailures.pauses.lowerBound
-            return .restart(after: RunFailures.pauses.lowerBound)
+            failures.backoffEnd = now + RunFailures.backoffRange.lowerBound
+            return .restart(after: RunFailures.backoffRange.lowerBound)
         case .lease, .ordered: return nil
         }
     }
@@ -147,20 +148,20 @@ struct CommandAttempts: Hashable, Sendable {
         if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
         let policy = settings.isStandby ? .restart : settings.exitPolicy
-        let next = pause(policy, after: .init(.start, in: term), status: 127, at: turn.now)
+        let next = beginBackoff(policy, after: .init(.start, in: term), status: 127, at: turn.now)
         return wasStopping ? nil : next
     }
 
     /// Starts the backoff after a failure, and returns the consequence that the exit policy calls
     /// for.
-    private mutating func pause(
+    private mutating func beginBackoff(
         _ policy: CommandSettings.ExitPolicy, after failure: Fitness.Failure, status: UInt32,
         at now: Instant
     ) -> Consequence {
-        failures.pause(
+        failures.beginBackoff(
             after: failure, handsOver: policy == .resign || failure.reason == .start, at: now)
         return switch policy {
-        case .restart: .restart(after: failures.pauseEnd - now)
+        case .restart: .restart(after: failures.backoffEnd - now)
         case .resign: .resign
         case .exit: .exit(status: Int32(clamping: status))
         }

@@ -17,7 +17,7 @@ struct FailedCleanup: Hashable, Sendable {
     var problem: String
 
     private var attempt: Attempt
-    private var pause = RunFailures.pauses.lowerBound
+    private var backoff = RunFailures.backoffRange.lowerBound
 
     /// The last trigger for which an attempt was made, or `nil` if there has been no trigger yet.
     private var tried: Occasion?
@@ -41,7 +41,7 @@ struct FailedCleanup: Hashable, Sendable {
     init(after term: Term, _ problem: String, at now: Instant) {
         self.term = term
         self.problem = problem
-        attempt = .due(now + pause)
+        attempt = .due(now + backoff)
     }
 
     var isStuck: Bool { attempt == .stuck }
@@ -82,8 +82,8 @@ struct FailedCleanup: Hashable, Sendable {
     /// backoff.
     mutating func end(at now: Instant) {
         guard isUnderWay else { return }
-        pause = min(pause * 2, RunFailures.pauses.upperBound)
-        attempt = .due(now + pause)
+        backoff = min(backoff * 2, RunFailures.backoffRange.upperBound)
+        attempt = .due(now + backoff)
     }
 
     /// Marks the running attempt as stuck if it is overdue, and returns whether this call did so.

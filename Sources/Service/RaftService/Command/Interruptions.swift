@@ -13,7 +13,7 @@ struct Interruptions: Hashable, Sendable {
         /// How long the peer was out of contact with a majority.
         ///
         /// It is `nil` while the outage lasts.
-        var pause: Duration?
+        var outage: Duration?
     }
 
     /// The number of interruptions since `raftd` started.
@@ -36,7 +36,7 @@ struct Interruptions: Hashable, Sendable {
     /// Measures how long the latest outage lasted, once this peer has its lease back or a later
     /// term has a leader.
     mutating func follow(_ node: RaftNode, at now: Instant) {
-        guard let last = lapses.last, last.pause == nil, node.leader != nil else { return }
+        guard let last = lapses.last, last.outage == nil, node.leader != nil else { return }
         if node.durable.term <= last.term {
             let leaseLeft = node.lease(at: now) ?? .zero
             guard leaseLeft > node.timing.leaseNotice else { return }
@@ -44,14 +44,14 @@ struct Interruptions: Hashable, Sendable {
         // The outage began no later than the heartbeat that followed the last renewal of the lease.
         let timeBeforeExpiry =
             node.timing.electionTimeout.lowerBound - node.timing.heartbeatInterval
-        lapses[lapses.count - 1].pause = now - (last.leaseUntil - timeBeforeExpiry)
+        lapses[lapses.count - 1].outage = now - (last.leaseUntil - timeBeforeExpiry)
     }
 
     /// Adds the number of recent interruptions to a report, along with an election timeout that
     /// would have survived the longest outage.
     func add(to report: inout CommandReport, _ timing: Timing, at now: Instant) {
         let recent = lapses.filter { now < $0.leaseUntil + Self.memory }
-        guard let longest = recent.map({ $0.pause ?? Self.memory }).max() else { return }
+        guard let longest = recent.map({ $0.outage ?? Self.memory }).max() else { return }
         report.interruptions = UInt64(recent.count)
         report.sparingTimeout = timing.longerTimeout(surviving: longest)
     }

@@ -14,7 +14,7 @@ extension LeaderCommand {
         withdrawLease(after: report)
         switch report {
         case .ready:
-            if case .impossible = guarding { attempts.failures.endPause() }
+            if case .impossible = guarding { attempts.failures.cancelBackoff() }
             if case .cannotStart(.unguarded) = phase { enter(.idle, at: turn.now) }
             guarding = .ready
             return finishLost(&turn)

@@ -47,7 +47,7 @@ extension LeaderCommand {
     /// Orders the guard process to start the service without a lease, unless a backoff or a
     /// clean-up is still in progress.
     private mutating func startStandby(_ turn: inout ServiceStep) {
-        guard turn.now >= attempts.failures.pauseEnd, failedCleanup?.isUnderWay != true else {
+        guard turn.now >= attempts.failures.backoffEnd, failedCleanup?.isUnderWay != true else {
             return
         }
         switch guarding {
@@ -148,7 +148,7 @@ extension LeaderCommand {
         }
         report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
         if run == nil, phase != .idle {
-            report.nextTry = max(.zero, attempts.failures.pauseEnd - now)
+            report.nextTry = max(.zero, attempts.failures.backoffEnd - now)
         }
         switch phase {
         case .backingOff where !attempts.wasStandby: return report

@@ -198,8 +198,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// Returns `nil` if this peer does not lead. The exception is the start of a standby, which
     /// needs no lease and so waits only for the backoff.
     private func earliestStart(of node: RaftNode) -> Instant? {
-        guard !settings.isStandby || run != nil else { return attempts.failures.pauseEnd }
-        return node.leaseFreeFrom.map { max(attempts.failures.pauseEnd, $0) }
+        guard !settings.isStandby || run != nil else { return attempts.failures.backoffEnd }
+        return node.leaseFreeFrom.map { max(attempts.failures.backoffEnd, $0) }
     }
 
     /// Returns the time that is left of the lease, if that is enough for the service to start its
@@ -256,7 +256,7 @@ extension LeaderCommand {
     private mutating func start(
         _ node: RaftNode, _ turn: inout ServiceStep
     ) -> CommandAttempts.Consequence? {
-        guard turn.now >= attempts.failures.pauseEnd,
+        guard turn.now >= attempts.failures.backoffEnd,
             let lease = leaseForStart(of: node, at: turn.now)
         else { return nil }
         switch guarding {

@@ -26,13 +26,13 @@ struct StoreAlarm: Hashable, Sendable {
 
     /// The minimum interval between two log lines about a full store, because a service may retry
     /// in a tight loop.
-    static let pause = Duration.seconds(60)
+    static let fullStoreLogInterval = Duration.seconds(60)
 
     /// Returns whether to log that the store is full, because one of these answers says so and the
     /// last such log line is old enough.
     mutating func isFull(by answers: [ClientAnswer], at now: Instant) -> Bool {
         guard now >= silentUntil, answers.contains(where: \.isAboutFullStore) else { return false }
-        silentUntil = now + Self.pause
+        silentUntil = now + Self.fullStoreLogInterval
         return true
     }
 

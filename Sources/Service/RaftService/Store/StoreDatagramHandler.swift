@@ -25,7 +25,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
 
     /// How long a response with several pieces is kept for a silent client when other requests need
     /// the space.
-    fileprivate static let pause = Duration.seconds(1)
+    fileprivate static let minimumRetention = Duration.seconds(1)
 
     /// What the caller must do after a datagram has been handled.
     enum Step: Hashable {
@@ -204,7 +204,8 @@ extension StoreDatagramHandler.Question {
         switch state {
         case .incomplete, .asked: false
         case .answered(let answer):
-            answer.count <= Limits.pieceBytes || askedAt + StoreDatagramHandler.pause <= now
+            answer.count <= Limits.pieceBytes
+                || askedAt + StoreDatagramHandler.minimumRetention <= now
         case .undecided: true
         }
     }

@@ -96,7 +96,7 @@ package struct ChildProcess: ~Copyable {
     private static func reap(_ id: ProcessID, until limit: Instant) {
         do throws(SystemError) {
             while try reap(id, wait: false) == nil, Instant.now < limit {
-                Poll.pause(for: .microseconds(100))
+                Poll.sleep(for: .microseconds(100))
             }
         } catch {}
     }

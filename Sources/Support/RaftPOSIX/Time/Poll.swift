@@ -62,7 +62,7 @@ package enum Poll {
     }
 
     /// Blocks the calling thread for this duration.
-    package static func pause(for duration: Duration) {
+    package static func sleep(for duration: Duration) {
         _ = try? wait(for: [], until: .now + duration)
     }
 

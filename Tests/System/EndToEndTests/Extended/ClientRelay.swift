@@ -46,7 +46,7 @@ final class ClientRelay: Sendable {
         for (index, bytes) in sent.withLock({ $0 }).enumerated() {
             _ = socket.send(bytes, to: peer)
             // The buffer of a socket has room for about 90 datagrams.
-            if index % 30 == 29 { Poll.pause(for: .milliseconds(30)) }
+            if index % 30 == 29 { Poll.sleep(for: .milliseconds(30)) }
         }
     }
 

@@ -24,7 +24,7 @@ final class EndHolder {
         let limit = Instant.now + .seconds(5)
         while try Self.tracer(of: process) == "0" {
             try #require(Instant.now < limit, "process \(process) cannot be traced")
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
         }
     }
 

@@ -84,7 +84,7 @@ final class GuardStage {
         let end = Instant.now + .seconds(10)
         while !directory.read(name).hasSuffix("\n") {
             try #require(Instant.now < end, "waited for \(name)")
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
         }
         return try process(in: name)
     }
@@ -97,7 +97,7 @@ final class GuardStage {
         while try !isTrue(self) {
             let now = Instant.now
             try #require(now < end, "waited for \(what); reports: \(reports)")
-            Poll.pause(for: .milliseconds(1))
+            Poll.sleep(for: .milliseconds(1))
             hear()
         }
     }
