@@ -8,7 +8,7 @@ internal import RaftWire
 ///
 /// If the client has no keys, it signs nothing and accepts every reply.
 package struct SignedRequests: Sendable {
-    package enum Verdict: Equatable {
+    package enum VerificationResult: Equatable {
         case taken
         /// The peer wants proof that the request is not a replay.
         ///
@@ -64,7 +64,7 @@ package struct SignedRequests: Sendable {
     }
 
     /// Verifies the signature of a datagram from the peer at `index`.
-    package mutating func receive(_ datagram: [UInt8], from index: Int) -> Verdict {
+    package mutating func receive(_ datagram: [UInt8], from index: Int) -> VerificationResult {
         guard hasKeys else { return .taken }
         switch sessions[index].receive(datagram) {
         case .reply: return .taken

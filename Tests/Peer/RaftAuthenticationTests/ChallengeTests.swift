@@ -13,7 +13,7 @@ struct ChallengeTests {
         meet(&one, &two)
         for round in 0..<20 {
             let reception = two.receive(opening, from: one, at: round)
-            #expect(reception.verdict == (round == 0 ? .challenged : .dropped(.replayed)))
+            #expect(reception.result == (round == 0 ? .challenged : .dropped(.replayed)))
             #expect(reception.replies.allSatisfy { $0.count <= opening.count })
             let there = exchange(one.sign(2, to: two), from: &one, to: &two, at: round)
             let back = exchange(two.sign(3, to: one), from: &two, to: &one, at: round)
@@ -29,7 +29,7 @@ struct ChallengeTests {
         var one = Peer(1)
         var two = Peer(2)
         let challenge = two.receive(one.sign(1, to: two), from: one).reply
-        #expect(one.receive(challenge, from: two).verdict == .answeredChallenge)
+        #expect(one.receive(challenge, from: two).result == .answeredChallenge)
         let repeated = Reception(.dropped(.replayed), isExpectedReplay: true)
         #expect(one.receive(challenge, from: two) == repeated)
         one = Peer(1, incarnation: 1)
@@ -60,7 +60,7 @@ struct ChallengeTests {
             let bytes = one.authenticator.signed(
                 Array((least + #""args":{"term":0}}"#).utf8), to: 2)
             let reception = two.receive(bytes, from: one)
-            #expect(reception.verdict == .challenged)
+            #expect(reception.result == .challenged)
             #expect(reception.replies.count == 1)
             #expect(reception.reply.count <= bytes.count)
         }

@@ -76,8 +76,8 @@ struct RotationTests {
         let direction = Direction(cluster: "demo", sender: .peer(1), receiver: .peer(2))
         let forged = Signature.append(
             claims, to: datagram(1), keyID: Key(1).id, using: Key(1).derived(for: direction))
-        #expect(two.receive(forged, from: one).verdict == .accepted)
-        #expect(two.receive(one.sign(2, to: two), from: one).verdict == .dropped(.replayed))
+        #expect(two.receive(forged, from: one).result == .accepted)
+        #expect(two.receive(one.sign(2, to: two), from: one).result == .dropped(.replayed))
         two.replaceKeys(KeyRing(of: 2))
         one.replaceKeys(KeyRing(of: 2))
         #expect(exchange(one.sign(3, to: two), from: &one, to: &two).believed == [3])

@@ -39,12 +39,12 @@ struct SessionTests {
             toTwo = []
             for bytes in nowToOne {
                 let reception = one.receive(bytes, from: two)
-                if reception.verdict == .accepted { believed.append(sequence(of: bytes)) }
+                if reception.result == .accepted { believed.append(sequence(of: bytes)) }
                 toTwo += reception.replies
             }
             for bytes in nowToTwo {
                 let reception = two.receive(bytes, from: one)
-                if reception.verdict == .accepted { believed.append(sequence(of: bytes)) }
+                if reception.result == .accepted { believed.append(sequence(of: bytes)) }
                 toOne += reception.replies
             }
         }
@@ -60,9 +60,9 @@ struct SessionTests {
         let openings = (1...5).map { one.sign($0, to: two) }
         let challenge = two.receive(openings[1], from: one).reply
         let again = one.receive(challenge, from: two)
-        #expect(again.verdict == .answeredChallenge)
+        #expect(again.result == .answeredChallenge)
         #expect(again.replies.map(sequence(of:)) == [2, 3, 4, 5])
-        for bytes in again.replies { #expect(two.receive(bytes, from: one).verdict == .accepted) }
+        for bytes in again.replies { #expect(two.receive(bytes, from: one).result == .accepted) }
     }
 
     @Test("a datagram first sent over a second ago is not resent, even if it was resent since")
@@ -104,10 +104,10 @@ struct SessionTests {
         var two = Peer(2)
         meet(&one, &two)
         let bytes = one.sign(1, to: two)
-        #expect(two.receive(bytes, from: one).verdict == .accepted)
+        #expect(two.receive(bytes, from: one).result == .accepted)
         #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
         for sequence in 2..<200 {
-            #expect(two.receive(one.sign(sequence, to: two), from: one).verdict == .accepted)
+            #expect(two.receive(one.sign(sequence, to: two), from: one).result == .accepted)
         }
         #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
     }
@@ -118,11 +118,11 @@ struct SessionTests {
         var two = Peer(2)
         meet(&one, &two)
         let sent = (1...257).map { one.sign($0, to: two) }
-        #expect(two.receive(sent[256], from: one).verdict == .accepted)
+        #expect(two.receive(sent[256], from: one).result == .accepted)
         for bytes in sent[1..<256].reversed() {
-            #expect(two.receive(bytes, from: one).verdict == .accepted)
+            #expect(two.receive(bytes, from: one).result == .accepted)
         }
-        #expect(two.receive(sent[0], from: one).verdict == .dropped(.replayed))
+        #expect(two.receive(sent[0], from: one).result == .dropped(.replayed))
     }
 
     @Test("datagrams sent to an earlier incarnation of the receiver are not accepted")
@@ -131,14 +131,14 @@ struct SessionTests {
         var two = Peer(2)
         meet(&one, &two)
         let old = (1...20).map { one.sign($0, to: two) }
-        #expect(two.receive(old[19], from: one).verdict == .accepted)
+        #expect(two.receive(old[19], from: one).result == .accepted)
         two = Peer(2, incarnation: 1)
         for bytes in old {
-            #expect(two.receive(bytes, from: one).verdict != .accepted)
+            #expect(two.receive(bytes, from: one).result != .accepted)
         }
         meet(&one, &two, at: 100)
         for bytes in old {
-            #expect(two.receive(bytes, from: one, at: 200).verdict != .accepted)
+            #expect(two.receive(bytes, from: one, at: 200).result != .accepted)
         }
     }
 
@@ -152,8 +152,8 @@ struct SessionTests {
         one = Peer(1, incarnation: 1)
         meet(&one, &two, at: 100)
         let reception = two.receive(unsaid, from: one, at: 200)
-        #expect(reception.verdict == .challenged)
-        #expect(one.receive(reception.reply, from: two).verdict == .dropped(.replayed))
+        #expect(reception.result == .challenged)
+        #expect(one.receive(reception.reply, from: two).result == .dropped(.replayed))
         #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
     }
 
@@ -167,8 +167,8 @@ struct SessionTests {
         forged[forged.count - 3] ^= 1
         #expect(two.receive(forged, from: one) == Reception(.dropped(.unauthenticated)))
         let far = bytes.text.replacing(/\.[0-9a-f]{12}\./, with: ".7fffffffffff.")
-        #expect(two.receive(Array(far.utf8), from: one).verdict == .dropped(.unauthenticated))
-        #expect(two.receive(bytes, from: one).verdict == .accepted)
+        #expect(two.receive(Array(far.utf8), from: one).result == .dropped(.unauthenticated))
+        #expect(two.receive(bytes, from: one).result == .accepted)
     }
 
     @Test("a forged datagram in an unknown session is not even challenged")
@@ -182,8 +182,8 @@ struct SessionTests {
         var forgedChallenge = challenge
         try #require(challenge.count > 40)
         forgedChallenge[40] ^= 1
-        #expect(one.receive(forgedChallenge, from: two).verdict == .dropped(.unauthenticated))
-        #expect(one.receive(challenge, from: two).verdict == .answeredChallenge)
+        #expect(one.receive(forgedChallenge, from: two).result == .dropped(.unauthenticated))
+        #expect(one.receive(challenge, from: two).result == .answeredChallenge)
     }
 
     @Test("a datagram counts only from its sender, to its receiver, and in its cluster")
@@ -199,7 +199,7 @@ struct SessionTests {
         #expect(elsewhere.receive(bytes, from: one) == refused)
         #expect(one.receive(bytes, from: two) == refused)
         #expect(two.receive(bytes, from: 4) == refused)
-        #expect(two.receive(bytes, from: one).verdict == .challenged)
+        #expect(two.receive(bytes, from: one).result == .challenged)
     }
 
     @Test("a reflected datagram of a running session is refused")
@@ -207,7 +207,7 @@ struct SessionTests {
         var one = Peer(1)
         var two = Peer(2)
         meet(&one, &two)
-        #expect(one.receive(one.sign(1, to: two), from: two).verdict == .dropped(.unauthenticated))
+        #expect(one.receive(one.sign(1, to: two), from: two).result == .dropped(.unauthenticated))
     }
 
     @Test("without a shared key, a datagram is neither accepted nor challenged")

@@ -20,9 +20,9 @@ struct UnsignedTests {
         let bytes = one.sign(1, to: two)
         var forged = bytes
         forged[forged.count - 3] ^= 1
-        #expect(two.receive(forged, from: one).verdict == .dropped(.unauthenticated))
-        #expect(two.receive(bytes, from: one).verdict == .accepted)
-        #expect(two.receive(bytes, from: one).verdict == .dropped(.replayed))
+        #expect(two.receive(forged, from: one).result == .dropped(.unauthenticated))
+        #expect(two.receive(bytes, from: one).result == .accepted)
+        #expect(two.receive(bytes, from: one).result == .dropped(.replayed))
     }
 
     @Test("a lenient peer and a strict peer accept each other's datagrams")

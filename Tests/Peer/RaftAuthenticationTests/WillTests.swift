@@ -12,11 +12,11 @@ struct WillTests {
         let signed = one.signAhead(1, to: two)
         let will = try #require(signed)
         for sequence in 2..<500 {
-            #expect(two.receive(one.sign(sequence, to: two), from: one).verdict == .accepted)
+            #expect(two.receive(one.sign(sequence, to: two), from: one).result == .accepted)
         }
         let last = one.sign(500, to: two)
-        #expect(two.receive(will, from: one).verdict == .accepted)
-        #expect(two.receive(last, from: one).verdict == .accepted)
+        #expect(two.receive(will, from: one).result == .accepted)
+        #expect(two.receive(last, from: one).result == .accepted)
     }
 
     @Test("a will is accepted once and invalidates earlier wills")
@@ -26,11 +26,11 @@ struct WillTests {
         meet(&one, &two)
         let wills = (1...3).compactMap { one.signAhead($0, to: two) }
         try #require(wills.count == 3)
-        #expect(two.receive(wills[1], from: one).verdict == .accepted)
+        #expect(two.receive(wills[1], from: one).result == .accepted)
         let copy = Reception(.dropped(.replayed), isExpectedReplay: true)
         #expect(two.receive(wills[1], from: one) == copy)
         #expect(two.receive(wills[0], from: one) == copy)
-        #expect(two.receive(wills[2], from: one).verdict == .accepted)
+        #expect(two.receive(wills[2], from: one).result == .accepted)
     }
 
     @Test("a will is invalid after its receiver restarts, but survives its sender's restart")
@@ -42,10 +42,10 @@ struct WillTests {
             let signed = one.signAhead(1, to: two)
             let will = try #require(signed)
             if isReceiver { two = Peer(2, incarnation: 1) } else { one = Peer(1, incarnation: 1) }
-            #expect(isReceiver == (two.receive(will, from: one).verdict != .accepted))
+            #expect(isReceiver == (two.receive(will, from: one).result != .accepted))
             if !isReceiver { continue }
             meet(&one, &two, at: 100)
-            #expect(two.receive(will, from: one, at: 200).verdict != .accepted)
+            #expect(two.receive(will, from: one, at: 200).result != .accepted)
         }
     }
 
@@ -58,7 +58,7 @@ struct WillTests {
         let will = try #require(signed)
         one = Peer(1, incarnation: 1)
         meet(&one, &two)
-        #expect(two.receive(will, from: one, at: 100).verdict == .challenged)
+        #expect(two.receive(will, from: one, at: 100).result == .challenged)
     }
 
     @Test("a will cannot be signed for an unknown peer, or for one without a session")

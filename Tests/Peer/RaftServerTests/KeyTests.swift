@@ -87,7 +87,7 @@ struct KeyTests {
         for datagram in sent {
             let opening = keyed.others[2]?.receive(
                 datagram.bytes, from: 1, at: .zero, using: &keyed.rig.generator)
-            #expect(opening?.verdict == .challenged)
+            #expect(opening?.result == .challenged)
             let carried = keyed.converse(opening?.replies.first ?? [], with: 2)
             #expect(carried.believed.count == 1)
         }

@@ -69,7 +69,7 @@ struct KeyedRig {
                         datagram.bytes, from: 1, at: .zero, using: &generator)
                 else { continue }
                 replies += reception.replies
-                guard reception.verdict == .accepted,
+                guard reception.result == .accepted,
                     case .peer(_, _, _, let message, _)? = try? Rig.codec.decode(datagram.bytes)
                 else { continue }
                 believed.append(message)
@@ -102,8 +102,8 @@ struct KeyedRig {
         (try? Rig.codec.encode(.query(query, sequence: 9))) ?? []
     }
 
-    mutating func verdict(on bytes: [UInt8], by id: UInt64) -> Verdict? {
-        others[id]?.receive(bytes, from: 1, at: .zero, using: &generator).verdict
+    mutating func verdict(on bytes: [UInt8], by id: UInt64) -> AuthenticationResult? {
+        others[id]?.receive(bytes, from: 1, at: .zero, using: &generator).result
     }
 
     mutating func client() -> ClientSession {

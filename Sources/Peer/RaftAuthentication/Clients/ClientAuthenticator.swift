@@ -10,7 +10,7 @@ package struct Asker: Hashable, Sendable {
 }
 
 /// The result of checking the signature of a client's query.
-package enum QueryVerdict: Hashable, Sendable {
+package enum QueryAuthenticationResult: Hashable, Sendable {
     /// The query has no signature.
     case unsigned
     /// The signature is valid, but the query may be a replay.
@@ -92,7 +92,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     }
 
     /// Verifies a query's signature, and checks whether the query is fresh.
-    mutating func receive(_ query: [UInt8], at now: Duration) -> QueryVerdict {
+    mutating func receive(_ query: [UInt8], at now: Duration) -> QueryAuthenticationResult {
         guard let signature = Signature(endOf: query) else { return .unsigned }
         let claims = signature.claims
         guard claims.kind != .challenge, keys.verify(signature) else {

@@ -5,7 +5,7 @@
 /// query. Each new value of this type starts a new session.
 package struct ClientSession: Hashable, Sendable {
     /// The result of checking the signature of a datagram from the peer.
-    package enum Verdict: Hashable, Sendable {
+    package enum ReplyAuthenticationResult: Hashable, Sendable {
         /// The datagram is the peer's reply to one of the client's recent queries.
         case reply
         /// The peer wants proof that the query is not a replay.
@@ -51,7 +51,7 @@ package struct ClientSession: Hashable, Sendable {
     /// Verifies a datagram from the peer.
     ///
     /// If it is a challenge, later queries are signed with the session id that it offers.
-    package mutating func receive(_ datagram: [UInt8]) -> Verdict {
+    package mutating func receive(_ datagram: [UInt8]) -> ReplyAuthenticationResult {
         guard let signature = Signature(endOf: datagram) else { return .unsigned }
         let claims = signature.claims
         guard claims.receiver == mine, claims.counter <= counter,

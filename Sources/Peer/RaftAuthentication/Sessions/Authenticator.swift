@@ -177,7 +177,7 @@ extension Authenticator {
 // Queries from clients, and this peer's replies.
 extension Authenticator {
     /// Verifies a client's query, which may come from any address.
-    package mutating func receive(query: [UInt8], at now: Duration) -> QueryVerdict {
+    package mutating func receive(query: [UInt8], at now: Duration) -> QueryAuthenticationResult {
         clients.receive(query, at: now)
     }
 
@@ -207,7 +207,7 @@ extension Authenticator {
 /// The outcome of verifying a peer's datagram: whether to accept it, and which datagrams to send
 /// back.
 package struct Reception: Hashable, Sendable {
-    package let verdict: Verdict
+    package let result: AuthenticationResult
 
     /// The signed datagrams to send back to the sender's address, in this order.
     package let replies: [[UInt8]]
@@ -216,15 +216,15 @@ package struct Reception: Hashable, Sendable {
     /// no warning is needed.
     package let isExpectedReplay: Bool
 
-    init(_ result: Verdict, replies: [[UInt8]] = [], isExpectedReplay: Bool = false) {
-        self.verdict = result
+    init(_ result: AuthenticationResult, replies: [[UInt8]] = [], isExpectedReplay: Bool = false) {
+        self.result = result
         self.replies = replies
         self.isExpectedReplay = isExpectedReplay
     }
 }
 
 /// The decision whether to accept a datagram that claims to come from a peer.
-package enum Verdict: Hashable, Sendable {
+package enum AuthenticationResult: Hashable, Sendable {
     /// The peer signed the datagram for the current run of this process, and it has not been
     /// accepted before.
     case accepted

@@ -73,11 +73,11 @@ extension RaftServer {
     ) -> Bool {
         let reception = link.session?.receive(
             datagram.bytes, at: turn.now - .zero, using: &turn.secrets)
-        if reception?.verdict == .challenged, let challenge = reception?.replies.first {
+        if reception?.result == .challenged, let challenge = reception?.replies.first {
             link.credit -= challenge.count
             postAtOnce(challenge, to: datagram.source, &turn)
         }
-        return reception?.verdict == .accepted
+        return reception?.result == .accepted
     }
 
     /// Sends the membership record to a foreign peer.

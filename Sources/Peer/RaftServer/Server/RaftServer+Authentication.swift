@@ -50,7 +50,7 @@ extension RaftServer {
             let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: turn.now)
             post(reply, to: endpoint, &turn)
         }
-        switch reception.verdict {
+        switch reception.result {
         case .accepted:
             trust.repeats.reset(peer)
             return .signed

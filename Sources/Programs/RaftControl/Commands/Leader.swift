@@ -42,14 +42,16 @@ extension Command {
         guard arguments.has(.here) else {
             let view = try client.view(until: context.deadline) { $0.agreement.leadership != nil }
             guard let leadership = view.agreement.leadership else {
-                throw CommandError(context.verdict(on: view))
+                throw CommandError(context.healthSummary(of: view))
             }
             try context.write(leadership, client)
             return .done
         }
         if let id = try context.id(.here, client) { client.expectHere(id) }
         let (found, view) = try client.leaderHere(until: context.deadline)
-        guard let leader = found?.leader else { throw CommandError(context.verdict(on: view)) }
+        guard let leader = found?.leader else {
+            throw CommandError(context.healthSummary(of: view))
+        }
         // Print nothing if a peer on another machine leads, because cron would email any output.
         guard try client.peersHere().contains(where: { view.peers[$0].id == leader }),
             let report = view.report(of: leader), report.holdsLease

@@ -55,7 +55,9 @@ extension CommandContext {
         let context = waitingByDefault(.seconds(2))
             .allowing(electionTimeouts: 2, of: client.configuration.timing)
         let (found, view) = try client.leader(until: context.deadline)
-        guard let leader = found?.leader else { throw CommandError(context.verdict(on: view)) }
+        guard let leader = found?.leader else {
+            throw CommandError(context.healthSummary(of: view))
+        }
         let name = view.machines.names([leader])
         guard (try? restarted.peersHere(client, named: nil, by: ""))?.contains(leader) == true
         else {

@@ -58,7 +58,7 @@ extension Command {
         guard let leadership else {
             throw CommandError(
                 "the recovery has begun, and needs all remaining peers; type it again when they "
-                    + "answer: \(context.verdict(on: view))")
+                    + "answer: \(context.healthSummary(of: view))")
         }
         try context.write(
             leadership, client, as: "the members are \(remaining.sorted().listed); \(leadership)")

@@ -35,7 +35,8 @@ extension Command {
         let target = try context.id(.to, client)
         let (found, view) = try client.leader(until: context.deadline)
         guard let old = found else {
-            throw CommandError("there is no leader to hand over: \(context.verdict(on: view))")
+            throw CommandError(
+                "there is no leader to hand over: \(context.healthSummary(of: view))")
         }
         guard old.leader != target else {
             try context.write(old, client, as: "\(old) already")

@@ -184,7 +184,7 @@ struct CommandContext {
     /// Returns a one-line summary of the cluster's health, for use in an error message.
     ///
     /// If some peers have not replied, the summary can say how long the command waited for them.
-    func verdict(on view: ClusterView) -> String { annotated(view).verdict.description }
+    func healthSummary(of view: ClusterView) -> String { annotated(view).verdict.description }
 
     /// Returns a copy of the view with the details that its messages need.
     ///

@@ -190,7 +190,7 @@ extension AdversaryWorld {
     private mutating func check(
         _ reception: Reception, of bytes: [UInt8], from sender: UInt64, to receiver: UInt64
     ) {
-        switch reception.verdict {
+        switch reception.result {
         case .accepted: checkAccepted(bytes, from: sender, to: receiver)
         case .acceptedUnsigned: violations.append("accepted without a signature: \(bytes.text)")
         case .challenged:

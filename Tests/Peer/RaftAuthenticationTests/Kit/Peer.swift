@@ -42,7 +42,7 @@ struct Peer {
         authenticator.replaceKeys(ring, using: &generator)
     }
 
-    mutating func receive(query: [UInt8], at time: Int = 0) -> QueryVerdict {
+    mutating func receive(query: [UInt8], at time: Int = 0) -> QueryAuthenticationResult {
         authenticator.receive(query: query, at: .milliseconds(time))
     }
 
@@ -67,7 +67,7 @@ func exchange(
             ? other.receive(bytes, from: one.id, at: time)
             : one.receive(bytes, from: other.id, at: time)
         carried += 1
-        if reception.verdict == .accepted { believed.append(sequence(of: bytes)) }
+        if reception.result == .accepted { believed.append(sequence(of: bytes)) }
         waiting += reception.replies.map { ($0, !isToOther) }
     }
     return (believed, carried)
