@@ -37,7 +37,7 @@ struct ClusterMemoryTests {
     func leaderships() {
         let second: UInt64 = 1_000_000
         var memory = ClusterMemory()
-        let first = ClusterMemory.Leadership(of: 2, in: 7, sequence: second)
+        let first = ClusterMemory.ObservedLeadership(of: 2, in: 7, sequence: second)
         #expect(memory.note(first) == nil)
         #expect(memory.note(.init(of: 2, in: 7, sequence: 86_400 * second)) == nil)
         #expect(memory.note(.init(of: 2, in: 7, sequence: 0)) == nil, "it was overtaken")

@@ -17,7 +17,7 @@ package enum Agreement: Hashable, Sendable {
     /// A majority of the members, including the leader itself, name this leader in this term.
     ///
     /// `peers` is the number of members that do.
-    case leader(Leadership, peers: Int)
+    case leader(LeaderAndTerm, peers: Int)
 
     /// Fewer than a majority of the members replied.
     ///
@@ -26,19 +26,19 @@ package enum Agreement: Hashable, Sendable {
     /// None of the members that replied knows a leader.
     case nobodyNamed
     /// A majority names a leader, but that leader did not reply.
-    case leaderSilent(Leadership)
+    case leaderSilent(LeaderAndTerm)
     /// A majority names a leader, but that peer does not confirm it.
     ///
     /// The last two values are the role and the term that the peer reports instead.
-    case leaderDenies(Leadership, StateReport.Role, Term)
+    case leaderDenies(LeaderAndTerm, StateReport.Role, Term)
     /// No majority names the same leader in the same term.
     ///
     /// The value lists the different leaders that were named.
-    case divided([Leadership])
+    case divided([LeaderAndTerm])
     /// Several peers claim to lead the same term, which no Raft election can cause.
     case doubled([NodeID], Term)
 
-    package var leadership: Leadership? {
+    package var leadership: LeaderAndTerm? {
         if case .leader(let agreed, _) = self { agreed } else { nil }
     }
 }
@@ -58,7 +58,7 @@ extension ClusterView {
         guard !named.isEmpty else { return .nobodyNamed }
         let majority = named.first { candidate in named.count { $0 == candidate } >= quorum }
         guard let majority else {
-            var seen = Set<Leadership>()
+            var seen = Set<LeaderAndTerm>()
             return .divided(named.filter { seen.insert($0).inserted })
         }
         guard let leader = report(of: majority.leader) else { return .leaderSilent(majority) }
@@ -74,7 +74,7 @@ extension ClusterView {
 }
 
 /// The id of a leader, together with the term that it leads.
-package struct Leadership: Hashable, Sendable, CustomStringConvertible {
+package struct LeaderAndTerm: Hashable, Sendable, CustomStringConvertible {
     package let leader: NodeID
     package let term: Term
 
@@ -90,8 +90,8 @@ extension StateReport {
     /// The leader that the reporting peer knows, together with the current term.
     ///
     /// It is `nil` if the peer knows no leader.
-    package var leadership: Leadership? {
-        leader.map { Leadership(leader: $0, term: term) }
+    package var leadership: LeaderAndTerm? {
+        leader.map { LeaderAndTerm(leader: $0, term: term) }
     }
 }
 
@@ -105,7 +105,7 @@ extension Sequence<StateReport> {
     /// - Parameter count: A majority of the *configured* peers, so that the smaller side of a
     ///   partition never agrees on a leader.
     /// - Returns: The leader, or `nil` if the reports do not agree on one.
-    package func leadership(namedBy count: Int) -> Leadership? {
+    package func leadership(namedBy count: Int) -> LeaderAndTerm? {
         filter(\.isLeader).compactMap(\.leadership)
             .filter { candidate in self.count { $0.leadership == candidate } >= count }
             .max { $0.term < $1.term }

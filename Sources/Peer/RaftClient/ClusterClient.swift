@@ -205,8 +205,8 @@ package final class ClusterClient {
     ///   cluster.
     package func leader(
         until deadline: Instant,
-        where isWanted: (Leadership, ClusterView) -> Bool = { _, _ in true }
-    ) throws(SystemError) -> (leadership: Leadership?, view: ClusterView) {
+        where isWanted: (LeaderAndTerm, ClusterView) -> Bool = { _, _ in true }
+    ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {
         var query = query(.state, .quick)
         while true {
             try advance(&query, until: deadline)
@@ -301,7 +301,7 @@ extension ClusterClient {
     /// replied or the deadline passes, the result is the leader that the local peer knows.
     package func leaderHere(
         until deadline: Instant
-    ) throws(SystemError) -> (leadership: Leadership?, view: ClusterView) {
+    ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {
         if try peersHere().isEmpty { try followSignposts() }
         var query = query(.state)
         while true {

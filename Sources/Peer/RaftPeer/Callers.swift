@@ -45,7 +45,7 @@ struct Callers {
     /// The unfinished calls of `lead`, oldest first.
     ///
     /// Only the first call waits for the leader's lease or holds it.
-    private var leaderships: [Leadership] = []
+    private var leaderships: [LeadCall] = []
 
     /// The limit on the total size of unanswered proposals, which keeps a burst of proposals from
     /// delaying heartbeats.

@@ -14,9 +14,9 @@ typealias LibraryServer = EmbeddedServer<DetachedStateMachine>
 enum Request: Sendable {
     case propose(Proposal)
     case read(StateMachineThread.Reader)
-    case lead(Leadership)
+    case lead(LeadCall)
     /// A call of `lead` is over, because its work has returned or it no longer waits for the lease.
-    case release(Leadership)
+    case release(LeadCall)
     case reload(ReloadedFiles)
     case input(LibraryServer.Input)
     /// The peer must stop with this error.

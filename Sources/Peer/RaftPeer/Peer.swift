@@ -272,9 +272,9 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// Waits until this peer holds the leader's lease, and starts the watchdog for it.
     ///
     /// If the lease has expired by the time this task resumes, the wait starts again.
-    private func waitForLease() async throws -> (Leadership, Term) {
+    private func waitForLease() async throws -> (LeadCall, Term) {
         while true {
-            let call = Leadership()
+            let call = LeadCall()
             guard mailbox.post(.lead(call)) else { throw PeerError.stopped }
             var hasValidLease = false
             defer { if !hasValidLease { _ = mailbox.post(.release(call)) } }

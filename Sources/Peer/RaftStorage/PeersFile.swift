@@ -110,7 +110,7 @@ struct PeersImage {
         return Revision(sequence: slot.number(at: 96), memory: memory)
     }
 
-    private func leadership(in slot: ArraySlice<UInt8>) -> ClusterMemory.Leadership? {
+    private func leadership(in slot: ArraySlice<UInt8>) -> ClusterMemory.ObservedLeadership? {
         let term = Term(slot.number(at: 104))
         guard term > .zero else { return nil }
         return .init(of: NodeID(slot.number(at: 112)), in: term, sequence: slot.number(at: 120))

@@ -73,7 +73,7 @@ extension Cluster {
     @discardableResult
     package func waitForLeader(
         upTo limit: Duration = .seconds(10), among ids: [NodeID]? = nil, after term: Term? = nil
-    ) throws -> Leadership {
+    ) throws -> LeaderAndTerm {
         let ids = ids ?? running
         let earlierTerm = term ?? .zero
         return try wait(for: "a leader that peers \(ids) agree on", upTo: limit) { reports in

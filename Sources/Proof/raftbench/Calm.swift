@@ -28,12 +28,12 @@ struct Calm {
     private let cluster: Cluster
     private let options: Options
     private let start = Instant.now
-    private let first: Leadership
+    private let first: LeaderAndTerm
     /// The number of times that the service had started before the measurement began.
     private let earlierStarts: Int
-    private var newest: Leadership
+    private var newest: LeaderAndTerm
     private var highestTerm: Term
-    private var changes: [(after: Duration, to: Leadership, cause: String)] = []
+    private var changes: [(after: Duration, to: LeaderAndTerm, cause: String)] = []
     private let progress: Progress
 
     /// The hidden argument that makes `raftbench` do nothing but keep one processor core busy.
@@ -109,7 +109,7 @@ struct Calm {
     private mutating func note(_ reports: Cluster.Reports) {
         highestTerm = max(highestTerm, reports.values.map(\.term).max() ?? .zero)
         for report in reports.values where report.isLeader && report.term > newest.term {
-            newest = Leadership(leader: report.id, term: report.term)
+            newest = LeaderAndTerm(leader: report.id, term: report.term)
             changes.append((Instant.now - start, newest, report.cause ?? "unknown"))
         }
     }

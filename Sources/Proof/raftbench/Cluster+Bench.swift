@@ -21,11 +21,11 @@ extension Cluster {
     ///
     /// A restarted peer does not vote until it is sure that it breaks no promise from before its
     /// restart. After this wait, the cluster behaves as if no peer had restarted.
-    func waitUntilCalm() throws -> Leadership {
+    func waitUntilCalm() throws -> LeaderAndTerm {
         let duration = max(.seconds(1), timing.electionTimeout.upperBound)
-        var agreement: (leadership: Leadership, start: Instant)?
+        var agreement: (leadership: LeaderAndTerm, start: Instant)?
         let found = try poll(for: .seconds(30), every: .milliseconds(25)) {
-            reports -> Leadership? in
+            reports -> LeaderAndTerm? in
             let agreed = reports.values.leadership(namedBy: ids.count)
             if agreed != agreement?.leadership { agreement = agreed.map { ($0, .now) } }
             guard let agreement, Instant.now - agreement.start >= duration else { return nil }

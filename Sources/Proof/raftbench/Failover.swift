@@ -101,7 +101,7 @@ struct Failover {
     }
 
     /// Takes the leader down, and measures the time until the service has started in a later term.
-    private func replaceCommand(of old: Leadership) throws -> Round {
+    private func replaceCommand(of old: LeaderAndTerm) throws -> Round {
         guard try start(where: { $0.term == old.term }) != nil else {
             throw Timeout("the command does not run on \(old)")
         }
@@ -164,7 +164,7 @@ extension Cluster {
     ///
     /// The peers are polled just often enough to measure with a resolution of one millisecond.
     func replace(
-        _ old: Leadership, by fault: Fault
+        _ old: LeaderAndTerm, by fault: Fault
     ) throws -> (round: Failover.Round, start: Instant) {
         let survivors = ids.filter { $0 != old.leader }
         let majority = ids.count / 2 + 1

@@ -79,9 +79,9 @@ struct ServiceGap {
 
     /// Waits until the service responds on the leader and no standby is still warming up, and
     /// returns the leader and the service's process id.
-    private func waitUntilWarm() throws -> (Leadership, ProcessID) {
+    private func waitUntilWarm() throws -> (LeaderAndTerm, ProcessID) {
         let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
-            reports -> (Leadership, ProcessID)? in
+            reports -> (LeaderAndTerm, ProcessID)? in
             guard let leadership = reports.values.leadership(namedBy: cluster.ids.count),
                 reports.values.allSatisfy({ $0.command?.standby != .warming }),
                 let answer = ask(leadership.leader), answer.term == leadership.term

@@ -14,7 +14,7 @@ package struct ClusterMemory: Hashable, Sendable {
     /// The most recent leader that this peer has heard from, which may be this peer itself.
     ///
     /// The value is `nil` if this peer has never known a leader.
-    package private(set) var leadership: Leadership?
+    package private(set) var leadership: ObservedLeadership?
 
     /// The latest term in which one particular peer has replied.
     package struct Answer: Hashable, Sendable {
@@ -28,7 +28,9 @@ package struct ClusterMemory: Hashable, Sendable {
     }
 
     /// Creates a memory with the given contents, which are empty for a new peer.
-    package init(members: [NodeID] = [], answers: [Answer] = [], leadership: Leadership? = nil) {
+    package init(
+        members: [NodeID] = [], answers: [Answer] = [], leadership: ObservedLeadership? = nil
+    ) {
         self.members = members
         self.answers = answers
         self.leadership = leadership
@@ -82,7 +84,7 @@ extension ClusterMemory {
     ///
     /// Raft elects at most one leader in a term, so such a conflict proves that the disk of a voter
     /// was rolled back.
-    package mutating func note(_ new: Leadership) -> Leadership? {
+    package mutating func note(_ new: ObservedLeadership) -> ObservedLeadership? {
         guard let old = leadership, old.term >= new.term else {
             leadership = new
             return nil
@@ -98,7 +100,7 @@ extension ClusterMemory {
     ///
     /// Two values are distinct even if the same peer led the same term twice, which can happen
     /// after disks were rolled back.
-    package struct Leadership: Hashable, Sendable {
+    package struct ObservedLeadership: Hashable, Sendable {
         package let term: Term
         package let leader: NodeID
 
@@ -127,7 +129,7 @@ extension ClusterMemory {
 
         /// Returns whether this heartbeat and the one recorded in `earlier` can have come from the
         /// same process.
-        fileprivate func continues(_ earlier: Leadership) -> Bool {
+        fileprivate func continues(_ earlier: ObservedLeadership) -> Bool {
             let distance = (sequence &- earlier.sequence &+ Self.latest) & (1 << 53 - 1)
             return leader == earlier.leader && distance < Self.longest
         }

@@ -168,7 +168,7 @@ package struct MemoryKeeper: Hashable, Sendable {
         return .own(restoredTerm, peer, remembers: remembered)
     }
 
-    private mutating func note(_ leadership: ClusterMemory.Leadership) -> Rollback? {
+    private mutating func note(_ leadership: ClusterMemory.ObservedLeadership) -> Rollback? {
         guard let other = memory.note(leadership), leadership.term != disputedTerm else {
             return nil
         }

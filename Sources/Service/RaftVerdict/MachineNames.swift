@@ -67,7 +67,7 @@ package struct MachineNames {
     func alternatives(_ ids: [NodeID]) -> String { ids.map { names([$0]) }.listed(with: "or") }
 
     /// Describes a leader and its term, as in `db-2 leads term 4` or `peer 2 leads term 4`.
-    package func describe(_ leadership: Leadership) -> String {
+    package func describe(_ leadership: LeaderAndTerm) -> String {
         "\(names([leadership.leader])) leads term \(leadership.term)"
     }
 

@@ -51,8 +51,8 @@ func view(_ sayings: [Saying]) throws -> ClusterView {
 
 func instant(_ milliseconds: UInt64) -> Instant { Instant(microseconds: milliseconds * 1_000) }
 
-func leadership(_ leader: UInt64, _ term: UInt64) -> Leadership {
-    Leadership(leader: NodeID(leader), term: Term(term))
+func leadership(_ leader: UInt64, _ term: UInt64) -> LeaderAndTerm {
+    LeaderAndTerm(leader: NodeID(leader), term: Term(term))
 }
 
 /// Three peers, the first of which leads term 4, after this change of their reports.

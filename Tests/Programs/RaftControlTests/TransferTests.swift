@@ -11,8 +11,8 @@ import Testing
 struct TransferTests {
     private let old = Self.leadership(of: 1, in: 4)
 
-    private static func leadership(of leader: UInt64, in term: UInt64) -> Leadership {
-        Leadership(leader: NodeID(leader), term: Term(term))
+    private static func leadership(of leader: UInt64, in term: UInt64) -> LeaderAndTerm {
+        LeaderAndTerm(leader: NodeID(leader), term: Term(term))
     }
 
     @Test("the new leader must be the named peer, or any other peer if none was named")

@@ -208,6 +208,6 @@ struct PartitionStories {
         cluster.heal()
         cluster.run(for: .seconds(1))
         #expect(cluster.story.contains("peer 3 leader 1 is heard again"))
-        #expect(cluster.cluster.agreedLeader == Leadership(peer: 0, term: Term(1)))
+        #expect(cluster.cluster.agreedLeader == LeaderIndexAndTerm(peer: 0, term: Term(1)))
     }
 }

@@ -74,7 +74,7 @@ func parameter(_ name: String, default fallback: Int) -> Int {
 extension Cluster {
     /// Expects that leader and term stay the same for all of these peers for a while.
     func expectUnchanged(
-        _ leadership: Leadership, for duration: Duration, among ids: [NodeID]? = nil
+        _ leadership: LeaderAndTerm, for duration: Duration, among ids: [NodeID]? = nil
     ) throws {
         let ids = ids ?? running
         try watch(for: duration) { reports in

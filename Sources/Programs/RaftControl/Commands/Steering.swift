@@ -13,8 +13,8 @@ extension CommandContext {
     ///
     /// Unless `--timeout` is given, the wait is extended for as long as the old leader's service
     /// takes to stop. Returns `nil` if the time runs out.
-    func successor(_ client: ClusterClient, where isWanted: (Leadership) -> Bool) throws
-        -> Leadership?
+    func successor(_ client: ClusterClient, where isWanted: (LeaderAndTerm) -> Bool) throws
+        -> LeaderAndTerm?
     {
         var wait = ExtendableDeadline(self, while: [.stopping])
         return try wait.leader(of: client) { found, _ in isWanted(found) }.leadership

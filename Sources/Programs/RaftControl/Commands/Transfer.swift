@@ -76,8 +76,9 @@ extension CommandContext {
     /// retransmitted, peer 2 leads in term 6, and peer 1 refuses because it is now a follower. The
     /// transfer has succeeded, and passing the request on to peer 2 would move the leadership a
     /// second time.
-    fileprivate func transfer(_ old: Leadership, to target: NodeID?, _ client: ClusterClient) throws
-        -> Leadership
+    fileprivate func transfer(_ old: LeaderAndTerm, to target: NodeID?, _ client: ClusterClient)
+        throws
+        -> LeaderAndTerm
     {
         let report = try ask(.transfer(to: target), of: old.leader, client)
         let stillLeads = report.leader == old.leader && report.term == old.term
@@ -121,13 +122,13 @@ extension ClusterView {
     }
 }
 
-extension Leadership {
+extension LeaderAndTerm {
     /// Returns an error message if this leader is not the intended result of a transfer, or `nil`
     /// if the transfer has succeeded.
     ///
     /// A transfer has failed if the old leader was elected again, or if a peer other than `target`
     /// was elected.
-    func complaint(after old: Leadership, wanted target: NodeID?) -> String? {
+    func complaint(after old: LeaderAndTerm, wanted target: NodeID?) -> String? {
         if leader == old.leader { return "\(self) again: the transfer failed; see raftctl state" }
         guard let target, leader != target else { return nil }
         return "\(self), and not peer \(target); try raftctl transfer again"

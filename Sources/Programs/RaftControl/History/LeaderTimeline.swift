@@ -31,7 +31,7 @@ struct LeaderTimeline: Equatable {
 
     /// The period during which one peer was the leader of one term.
     struct Tenure: Equatable {
-        let leadership: Leadership
+        let leadership: LeaderAndTerm
         /// When the leader won its election, or when the first peer learned of it if the leader's
         /// own record is missing.
         var since: Instant
@@ -107,7 +107,7 @@ struct LeaderTimeline: Equatable {
     /// if necessary.
     private mutating func note(_ change: RememberedChanges.Change, in history: RememberedChanges) {
         guard let leader = change.leader else { return }
-        let leadership = Leadership(leader: leader, term: change.term)
+        let leadership = LeaderAndTerm(leader: leader, term: change.term)
         guard let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
             tenures.append(
                 Tenure(
@@ -136,11 +136,11 @@ struct LeaderTimeline: Equatable {
     /// A change to no leader ends the preceding tenure, unless the same leader comes back next in
     /// the same term.
     private mutating func noteEnds(in history: RememberedChanges) {
-        var last: Leadership?
+        var last: LeaderAndTerm?
         var end: RememberedChanges.Change?
         for change in history.changes {
             if let leader = change.leader {
-                let leadership = Leadership(leader: leader, term: change.term)
+                let leadership = LeaderAndTerm(leader: leader, term: change.term)
                 if leadership != last { noteEnd(of: last, end, by: history.peer) }
                 if let last, let end, leadership != last, history.peer != last.leader,
                     let index = tenures.firstIndex(where: { $0.leadership == leadership })
@@ -165,7 +165,7 @@ struct LeaderTimeline: Equatable {
     /// If the leader's own end is the earliest and a follower's comes later, the leader was not
     /// frozen, so its time is exact.
     private mutating func noteEnd(
-        of leadership: Leadership?, _ end: RememberedChanges.Change?, by peer: NodeID
+        of leadership: LeaderAndTerm?, _ end: RememberedChanges.Change?, by peer: NodeID
     ) {
         guard let end, let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
             return
@@ -308,7 +308,7 @@ extension LeaderTimeline.Bound {
     ///
     /// `isOwn` says whether that peer is the lost leader itself.
     fileprivate init?(
-        after change: RememberedChanges.Change, of leadership: Leadership, isOwn: Bool
+        after change: RememberedChanges.Change, of leadership: LeaderAndTerm, isOwn: Bool
     ) {
         if isOwn {
             // A frozen leader learns that it was replaced only when it runs again.

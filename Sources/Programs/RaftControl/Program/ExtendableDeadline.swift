@@ -82,9 +82,9 @@ struct ExtendableDeadline {
     /// - Returns: The leader, or `nil` if the deadline passed first, and the last view of the
     ///   cluster.
     mutating func leader(
-        of client: ClusterClient, where isWanted: (Leadership, ClusterView) -> Bool
+        of client: ClusterClient, where isWanted: (LeaderAndTerm, ClusterView) -> Bool
     )
-        throws -> (leadership: Leadership?, view: ClusterView)
+        throws -> (leadership: LeaderAndTerm?, view: ClusterView)
     {
         while true {
             let found = try client.leader(until: deadline) { leadership, view in

@@ -27,7 +27,7 @@ struct Watcher {
     private let initialTimeout: Duration
 
     /// The most recent leader that a majority agreed on, or `nil` if none has been seen yet.
-    private var last: Leadership?
+    private var last: LeaderAndTerm?
     /// The time since which there has been no agreed leader, and whether that has been reported.
     ///
     /// It is `nil` while there is a leader.
@@ -93,7 +93,7 @@ struct LeaderChangeNotice: Equatable {
     /// Creates the notice for a new leader.
     ///
     /// `gap` is how long no leader was seen beforehand, or `nil` if that is not worth mentioning.
-    init(leadership: Leadership, address: PeerAddress?, cause: String?, gap: Duration?) {
+    init(leadership: LeaderAndTerm, address: PeerAddress?, cause: String?, gap: Duration?) {
         leader = leadership.leader
         term = leadership.term
         self.address = address
@@ -105,7 +105,7 @@ struct LeaderChangeNotice: Equatable {
 
     /// Creates the notice for the loss of the leader, with the cluster's health verdict as its
     /// text.
-    init(lost leadership: Leadership?, verdict: String) {
+    init(lost leadership: LeaderAndTerm?, verdict: String) {
         leader = nil
         address = nil
         term = leadership?.term

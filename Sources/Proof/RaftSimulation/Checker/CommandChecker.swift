@@ -37,7 +37,7 @@ struct CommandChecker: Sendable {
 
     /// The latest fencing token that a command has received in each service, and the peer on which
     /// that command ran.
-    private var tokens: [Int: Leadership] = [:]
+    private var tokens: [Int: LeaderIndexAndTerm] = [:]
 
     /// The time at which each peer learned that its command had ended without being asked to.
     private var ownEnds: [Int: Instant] = [:]
@@ -160,7 +160,7 @@ struct CommandChecker: Sendable {
                     "its command gets term \(term) after peer \(other)'s got \(token.term)")
             }
         }
-        tokens[service] = Leadership(peer: index, term: term)
+        tokens[service] = LeaderIndexAndTerm(peer: index, term: term)
         let end = promised[index] ?? .zero
         leaseEnds[index] = end
         if let other = leaseEnds.keys.filter({ $0 != index && sharesService($0, index) }).min() {

@@ -19,7 +19,7 @@ struct DrainChecker: Sendable {
         var lastProgress: Instant?
     }
 
-    private struct Leadership {
+    private struct ReplicationProgress {
         let term: Term
 
         /// The index of the last entry that the leader had when it was elected.
@@ -32,7 +32,7 @@ struct DrainChecker: Sendable {
     private static let longestStall = Duration.milliseconds(50)
 
     /// The progress of the followers in each peer's latest term as leader, by machine index.
-    private var leaderships: [Int: Leadership] = [:]
+    private var leaderships: [Int: ReplicationProgress] = [:]
 
     /// Checks a peer after a step of its server, given the lines that the server logged in that
     /// step.
@@ -61,7 +61,7 @@ struct DrainChecker: Sendable {
         if leaderships[index]?.term != term {
             var inherited = last
             while node.log[inherited]?.term == term { inherited = inherited.previous }
-            leaderships[index] = Leadership(term: term, inherited: inherited)
+            leaderships[index] = ReplicationProgress(term: term, inherited: inherited)
         }
         guard var leadership = leaderships.removeValue(forKey: index) else { return }
         for (peer, match) in zip(node.others, node.matchIndices) {

@@ -34,7 +34,7 @@ struct LeaseChecker: Sendable {
     private var advertisedEnds: [TrueTime] = []
 
     /// The leaders, with their terms, whose clock has stood still while they were leading.
-    private var stoppedClocks: Set<Leadership> = []
+    private var stoppedClocks: Set<LeaderIndexAndTerm> = []
 
     init(peers: Int) { for _ in 0..<peers { add() } }
 
@@ -66,7 +66,7 @@ struct LeaseChecker: Sendable {
             lastWithout[index] = now
             return []
         }
-        let leadership = Leadership(peer: index, term: peers[index].node.durable.term)
+        let leadership = LeaderIndexAndTerm(peer: index, term: peers[index].node.durable.term)
         guard !stoppedClocks.contains(leadership) else { return [] }
         let start = lastWithout[index].take().map {
             firstMoment(after: $0, until: now, of: peers[index])
@@ -97,7 +97,7 @@ struct LeaseChecker: Sendable {
     /// The lease keeps the end that it had at that moment. The leader believes in the lease for
     /// longer, and the `Operator` checks for how long when the machine wakes up.
     mutating func noteStoppedClock(of index: Int, in term: Term) {
-        stoppedClocks.insert(Leadership(peer: index, term: term))
+        stoppedClocks.insert(LeaderIndexAndTerm(peer: index, term: term))
     }
 
     /// Records that a peer is not the leader at this time, and therefore has no lease.

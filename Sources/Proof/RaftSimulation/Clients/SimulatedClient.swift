@@ -47,7 +47,7 @@ struct SimulatedClient: Sendable {
     /// The leader and term under which this client was started as the service.
     ///
     /// This is `nil` if the client is not a service, or is waiting to be started by a leader.
-    var home: Leadership?
+    var home: LeaderIndexAndTerm?
 
     /// The operation in progress, or `nil` if the client is idle.
     var operation: Operation?

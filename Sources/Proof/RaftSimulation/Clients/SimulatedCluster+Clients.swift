@@ -54,9 +54,9 @@ extension SimulatedCluster {
 
     /// Returns a random peer that considers itself the leader, together with its term, or `nil` if
     /// there is no such peer.
-    private mutating func randomLeadership() -> Leadership? {
+    private mutating func randomLeadership() -> LeaderIndexAndTerm? {
         let leaders = peers.indices.compactMap { index in
-            peers[index].storeService?.term.map { Leadership(peer: index, term: $0) }
+            peers[index].storeService?.term.map { LeaderIndexAndTerm(peer: index, term: $0) }
         }
         return leaders.isEmpty ? nil : generators.clients.pick(leaders)
     }

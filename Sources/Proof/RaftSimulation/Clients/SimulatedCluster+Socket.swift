@@ -11,7 +11,7 @@ internal import RaftStoreHTTP
 extension SimulatedCluster {
     /// Sends a client's current operation to the local socket of a leader, and returns `false` if
     /// the socket for that term no longer exists.
-    mutating func connect(_ client: Int, to leadership: Leadership) -> Bool {
+    mutating func connect(_ client: Int, to leadership: LeaderIndexAndTerm) -> Bool {
         guard peers[leadership.peer].storeService?.term == leadership.term,
             let operation = clients[client].operation
         else { return false }
@@ -31,7 +31,7 @@ extension SimulatedCluster {
     ///
     /// A suspended daemon reads the request later, even if the client has hung up by then.
     private mutating func deliver(
-        _ request: [UInt8], on connection: Int, of client: Int, to leadership: Leadership
+        _ request: [UInt8], on connection: Int, of client: Int, to leadership: LeaderIndexAndTerm
     ) {
         let index = leadership.peer
         guard peers[index].storeService?.term == leadership.term else {

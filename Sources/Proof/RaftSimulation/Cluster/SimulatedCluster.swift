@@ -247,7 +247,7 @@ extension SimulatedCluster {
 }
 
 /// A leader, identified by the index of its machine, and the term in which it leads.
-struct Leadership: Hashable, Sendable {
+struct LeaderIndexAndTerm: Hashable, Sendable {
     let peer: Int
     let term: Term
 }
@@ -258,13 +258,13 @@ extension SimulatedCluster {
     var leader: Int? { peers.firstIndex(where: \.isLeading) }
 
     /// The leader and term on which all peers agree, or `nil` if they do not agree.
-    var agreedLeader: Leadership? { agreedLeader(among: Array(peers.indices)) }
+    var agreedLeader: LeaderIndexAndTerm? { agreedLeader(among: Array(peers.indices)) }
 
     /// Returns the leader and term on which the given peers agree.
     ///
     /// The result is `nil` if the peers disagree, if any of them is not running, or if the leader
     /// is not one of them.
-    func agreedLeader(among indices: [Int]) -> Leadership? {
+    func agreedLeader(among indices: [Int]) -> LeaderIndexAndTerm? {
         guard let first = indices.first, let leader = peers[first].node.leader,
             indices.contains(leader.index), peers[leader.index].isLeading
         else { return nil }
@@ -273,7 +273,7 @@ extension SimulatedCluster {
             peers[index].isRunning && peers[index].node.leader == leader
                 && peers[index].node.durable.term == term
         }
-        return isShared ? Leadership(peer: leader.index, term: term) : nil
+        return isShared ? LeaderIndexAndTerm(peer: leader.index, term: term) : nil
     }
 
     var highestTerm: Term { peers.map(\.node.durable.term).max() ?? .zero }

@@ -106,11 +106,11 @@ extension Operator {
     /// If no such leader appears within `recoveryTimeLimit`, this method reports a violation and
     /// returns `nil`.
     private mutating func awaitLeader(
-        among healed: [Int], _ leader: (SimulatedCluster) -> Leadership?
+        among healed: [Int], _ leader: (SimulatedCluster) -> LeaderIndexAndTerm?
     ) -> Int64? {
         let start = now
         let limit = bound
-        var current = nil as Leadership?
+        var current = nil as LeaderIndexAndTerm?
         var since = now
         while isSound, current == nil || now - since < Self.tenure {
             let hasTimelyLeader = current != nil && since - start <= limit
@@ -259,9 +259,9 @@ extension Operator {
 extension SimulatedCluster {
     /// The peer with the highest term among the peers that consider themselves the leader, or `nil`
     /// if there is none.
-    fileprivate var anyLeader: Leadership? {
+    fileprivate var anyLeader: LeaderIndexAndTerm? {
         peers.indices.filter { peers[$0].isLeading }
-            .map { Leadership(peer: $0, term: peers[$0].node.durable.term) }
+            .map { LeaderIndexAndTerm(peer: $0, term: peers[$0].node.durable.term) }
             .max { $0.term < $1.term }
     }
 }

@@ -26,7 +26,7 @@ private final class Attack {
     var heard: [Forgery] { proxy.captured.map { ($0.route, $0.bytes) } }
 
     /// Waits for a leader, and lets it lead for a while.
-    func settle(after term: Term? = nil) throws -> Leadership {
+    func settle(after term: Term? = nil) throws -> LeaderAndTerm {
         let leadership = try cluster.waitForLeader(after: term)
         try cluster.watch(for: .milliseconds(500)) { _ in }
         return leadership
@@ -34,7 +34,7 @@ private final class Attack {
 
     /// Sends datagrams, a few at a time so that no buffer overflows, and expects that they change
     /// nothing.
-    func send(_ datagrams: [Forgery], expecting leadership: Leadership) throws {
+    func send(_ datagrams: [Forgery], expecting leadership: LeaderAndTerm) throws {
         for start in stride(from: 0, to: datagrams.count, by: 20) {
             for datagram in datagrams[start...].prefix(20) {
                 proxy.inject(datagram.bytes, on: datagram.route)

@@ -48,7 +48,7 @@ extension RealProcesses {
         /// Expects, by the leader's own clock, that no heartbeat is missing; a busy machine may
         /// delay a few.
         private func expectPunctual(
-            _ proxy: DatagramProxy, _ leadership: Leadership, _ cluster: Cluster
+            _ proxy: DatagramProxy, _ leadership: LeaderAndTerm, _ cluster: Cluster
         ) {
             for follower in cluster.others(than: leadership.leader) {
                 let sent = proxy.heartbeats(from: leadership.leader, to: follower)

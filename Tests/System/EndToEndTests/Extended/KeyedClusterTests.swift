@@ -130,7 +130,7 @@ extension RealProcesses {
         ///
         /// The successor must take over when the guard's will arrives, before it suspects the
         /// leader. It must also report that the leader died.
-        private func killed(_ old: Leadership, in cluster: Cluster) throws -> Leadership {
+        private func killed(_ old: LeaderAndTerm, in cluster: Cluster) throws -> LeaderAndTerm {
             func suspicions(of id: NodeID) -> Int { cluster[id].logged("leaderSuspected").count }
             let before = cluster.others(than: old.leader).map { ($0, suspicions(of: $0)) }
             try cluster[old.leader].kill()

@@ -62,14 +62,14 @@ extension RealProcesses {
             let cluster = try Cluster(plan)
             try cluster.startAll()
             try cluster.waitUntilAllMayVote()
-            func begin() throws -> Leadership {
+            func begin() throws -> LeaderAndTerm {
                 let leadership = try cluster.waitForLeader()
                 try cluster.wait(for: "the command", upTo: .seconds(5)) { _ in
                     cluster.directory.read("ready") == "\(leadership.term)\n" ? true : nil
                 }
                 return leadership
             }
-            func run(_ leadership: Leadership, _ more: String...) throws -> ProgramRun {
+            func run(_ leadership: LeaderAndTerm, _ more: String...) throws -> ProgramRun {
                 let id = command == ["drain"] ? ["\(leadership.leader)"] : []
                 return try ProgramRun(
                     EndToEndTests.raftctl,

@@ -68,7 +68,7 @@ final class Operator {
     /// Waits until all peers of a machine's file follow one leader and may vote, and the command
     /// runs; expects that the term has not gone down.
     @discardableResult
-    func settle(on id: NodeID) throws -> Leadership {
+    func settle(on id: NodeID) throws -> LeaderAndTerm {
         let found = try cluster.wait(for: "all peers to agree", upTo: .seconds(30)) { _ in
             try Self.leadership(in: state(on: id))
         }
@@ -77,12 +77,12 @@ final class Operator {
         return found
     }
 
-    private static func leadership(in peers: [Peer]) -> Leadership? {
+    private static func leadership(in peers: [Peer]) -> LeaderAndTerm? {
         guard let leader = peers[0].leader, let term = peers[0].term,
             peers.allSatisfy({ $0.leader == leader && $0.term == term && $0.mayVote == true }),
             peers.contains(where: { $0.command?.state == "running" })
         else { return nil }
-        return Leadership(leader: NodeID(leader), term: Term(term))
+        return LeaderAndTerm(leader: NodeID(leader), term: Term(term))
     }
 
     /// Waits until a peer knows a leader, and returns that leader.

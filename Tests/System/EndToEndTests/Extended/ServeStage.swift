@@ -9,7 +9,7 @@ import Testing
 /// Three peers, and a `raftctl serve` for their leader.
 final class ServeStage {
     private let cluster: Cluster
-    private let leadership: Leadership
+    private let leadership: LeaderAndTerm
     private let server: ChildProcess
     private let address: SocketAddress
 

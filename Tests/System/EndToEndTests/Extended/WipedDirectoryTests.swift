@@ -28,7 +28,7 @@ extension RealProcesses {
         /// Wipes the disk of one of three peers, and then kills the leader, so that the next leader
         /// needs the vote of the wiped peer.
         private func expectRecovery(
-            of wiped: NodeID, in cluster: Cluster, under leadership: Leadership
+            of wiped: NodeID, in cluster: Cluster, under leadership: LeaderAndTerm
         ) throws {
             try cluster[wiped].kill()
             cluster.wipe(wiped)
@@ -41,7 +41,7 @@ extension RealProcesses {
         }
 
         private func expectVotes(
-            of wiped: NodeID, for leadership: Leadership, _ cluster: Cluster
+            of wiped: NodeID, for leadership: LeaderAndTerm, _ cluster: Cluster
         ) {
             var record = TrafficChecker()
             record.mayForgetTerms = [wiped]
