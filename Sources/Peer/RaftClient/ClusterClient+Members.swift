@@ -25,7 +25,7 @@ package struct MembersReport: Hashable, Sendable {
     /// not accept as a member.
     ///
     /// It is `nil` if there is none.
-    package let stranger: Stranger?
+    package let foreignPeer: ForeignPeer?
 }
 
 // The cluster file is only a starting point. The client learns the actual members from the peers.
@@ -51,7 +51,7 @@ extension ClusterClient {
             }
             return MembersReport(
                 id: peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes),
-                stranger: foreignPeer)
+                foreignPeer: foreignPeer)
         }
     }
 

@@ -33,7 +33,7 @@ extension ClusterClient {
         else { return [] }
         // A peer that was started with the new cluster file reports a member at its old address as
         // a foreign peer.
-        let missing = report.stranger.flatMap {
+        let missing = report.foreignPeer.flatMap {
             $0.kind == .member ? MovedPeer($0.id, at: $0.address) : nil
         }
         return (report.moved + [missing].compactMap(\.self)).compactMap { peer in

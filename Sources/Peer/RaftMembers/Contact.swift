@@ -64,7 +64,7 @@ package enum Meeting: Hashable, Sendable {
     /// The datagram comes from a second disk that uses the id of a member, and should be ignored.
     ///
     /// The member itself is still replying from another address.
-    case twin
+    case duplicate
 }
 
 extension MembersPolicy {
@@ -84,10 +84,10 @@ extension MembersPolicy {
             now < known.heard + node.contactTimeout,
             node.record?.counts(peer, disk: known.standing?.disk) == true
         {
-            return .twin
+            return .duplicate
         }
         contacts[peer] = Contact(file: file, source: source, heard: now, since: now)
-        foreigners[peer] = nil
+        conflicts[peer] = nil
         return .otherDisk
     }
 
@@ -104,7 +104,7 @@ extension MembersPolicy {
         guard let header, node.hasRecord, !node.awaitsRecordSave,
             node.isInSameCluster(as: peer, header)
         else { return }
-        if !foreigners.isEmpty { foreigners[peer] = nil }
+        if !conflicts.isEmpty { conflicts[peer] = nil }
         if case .probeReply(let reply) = message {
             contacts[peer]?.probed = .init(reply: reply, at: now)
         }
@@ -114,7 +114,7 @@ extension MembersPolicy {
     /// membership record.
     package mutating func keepContacts(with ids: [NodeID]) {
         contacts = contacts.filter { ids.contains($0.key) }
-        foreigners = foreigners.filter { ids.contains($0.key) }
+        conflicts = conflicts.filter { ids.contains($0.key) }
     }
 
     /// Returns whether a datagram from `peer` has arrived within the maximum election timeout.

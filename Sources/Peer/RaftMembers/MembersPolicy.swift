@@ -26,10 +26,10 @@ package struct MembersPolicy: Hashable, Sendable {
     package internal(set) var contacts: [NodeID: Contact] = [:]
 
     /// The peers among the contacts that have shown a membership record from a different cluster.
-    var foreigners: [NodeID: Foreigner] = [:]
+    var conflicts: [NodeID: ClusterConflict] = [:]
 
     /// The machines that use this cluster's name, but whose messages this peer does not accept.
-    var sightings = Sightings<Rumour>()
+    var foreignPeerTable = ForeignPeerTable<ForeignPeerState>()
 
     /// The state of this peer's search for a leader, or `nil` while it has a leader.
     var search: Search?
@@ -162,8 +162,8 @@ package struct MembersPolicy: Hashable, Sendable {
         // has not said yet whether it is willing to lead.
         keepsLeading = node.hasOwnRecord ? node.record?.version.number != old?.version.number : nil
         guard node.record?.clusterID != old?.clusterID else { return }
-        sightings = Sightings()
-        foreigners = [:]
+        foreignPeerTable = ForeignPeerTable()
+        conflicts = [:]
         if old == nil { search = nil }
     }
 

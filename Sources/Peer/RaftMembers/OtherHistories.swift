@@ -6,7 +6,7 @@ package import RaftAddress
 // cluster.
 extension MembersPolicy {
     /// What the policy knows about one foreign peer.
-    struct Rumour: Hashable, Sendable {
+    struct ForeignPeerState: Hashable, Sendable {
         /// The disk id and cluster id that the foreign peer reported, or `nil` if it runs an
         /// earlier release.
         var standing: Standing?
@@ -17,13 +17,13 @@ extension MembersPolicy {
 
         /// The kind under which the foreign peer was last logged, or `nil` if it has not been
         /// logged.
-        var reported: Stranger.Kind?
+        var reported: ForeignPeer.Kind?
     }
 
     /// How long a foreign peer must have been heard before it is logged.
     ///
     /// An ordinary newcomer joins the cluster in less time, so it causes no warning.
-    private static let quietSighting = Duration.milliseconds(300)
+    private static let foreignPeerReportDelay = Duration.milliseconds(300)
 
     /// Records a datagram from a machine that uses this cluster's name but is not accepted as a
     /// peer, and returns an event if it should be logged.
@@ -34,30 +34,30 @@ extension MembersPolicy {
         _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
         _ node: RaftNode, _ now: Instant
     ) -> MembershipEvent? {
-        let known = sightings.sighting(of: id, at: source, now)
-        var state = known?.note ?? Rumour()
+        let known = foreignPeerTable.entry(for: id, at: source, now)
+        var state = known?.note ?? ForeignPeerState()
         state.standing = header
         if isAnswer { state.answeredUntil = now + Self.observationLifetime }
-        defer { sightings.keep(state, on: id, at: source, now) }
+        defer { foreignPeerTable.keep(state, on: id, at: source, now) }
         guard let kind = kind(of: id, state, node, at: now), kind != state.reported else {
             return nil
         }
         let firstHeard = known?.since ?? now
-        guard now < state.answeredUntil || now >= firstHeard + Self.quietSighting else {
+        guard now < state.answeredUntil || now >= firstHeard + Self.foreignPeerReportDelay else {
             return nil
         }
         state.reported = kind
         return kind == .elder && node.hasEntries
-            ? .otherCluster(id, yields: true) : .heard(Stranger(kind, id: id, at: "\(source)"))
+            ? .otherCluster(id, yields: true) : .heard(ForeignPeer(kind, id: id, at: "\(source)"))
     }
 
     /// Forgets all foreign peers, because their datagrams were authenticated with keys that have
     /// since been replaced.
-    package mutating func forgetStrangers() { sightings = Sightings() }
+    package mutating func forgetForeignPeers() { foreignPeerTable = ForeignPeerTable() }
 
     /// Returns why a foreign peer matters to this node, or `nil` if it does not matter.
-    private func kind(of id: NodeID, _ state: Rumour, _ node: RaftNode, at now: Instant)
-        -> Stranger.Kind?
+    private func kind(of id: NodeID, _ state: ForeignPeerState, _ node: RaftNode, at now: Instant)
+        -> ForeignPeer.Kind?
     {
         guard let record = node.record else {
             return node.durable.isEmpty || now < state.answeredUntil ? .elder : nil
@@ -74,10 +74,10 @@ extension MembersPolicy {
 
     /// Returns the foreign peers that matter to this node, in the order in which they were first
     /// heard.
-    package func strangers(_ node: RaftNode, at now: Instant) -> [Stranger] {
-        sightings.current(at: now).compactMap { entry in
+    package func foreignPeers(_ node: RaftNode, at now: Instant) -> [ForeignPeer] {
+        foreignPeerTable.current(at: now).compactMap { entry in
             kind(of: entry.id, entry.note, node, at: now).map {
-                Stranger($0, id: entry.id, at: "\(entry.source)")
+                ForeignPeer($0, id: entry.id, at: "\(entry.source)")
             }
         }
     }
@@ -85,15 +85,15 @@ extension MembersPolicy {
     /// Returns the foreign peers whose existing cluster keeps this peer from bootstrapping, or from
     /// continuing a cluster that has no membership record.
     private func elders(_ node: RaftNode, at now: Instant) -> [NodeID] {
-        node.hasRecord ? [] : strangers(node, at: now).map(\.id)
+        node.hasRecord ? [] : foreignPeers(node, at: now).map(\.id)
     }
 
     /// Returns a member that seems to be missing but is alive, because its disk is sending from an
     /// unknown address.
     ///
     /// The result is `nil` if no such member has been heard.
-    func livingMember(_ node: RaftNode, at now: Instant) -> Stranger? {
-        strangers(node, at: now).first { $0.kind == .member }
+    func livingMember(_ node: RaftNode, at now: Instant) -> ForeignPeer? {
+        foreignPeers(node, at: now).first { $0.kind == .member }
     }
 
     /// Returns whether a foreign peer has missed a recovery of this cluster, or has missed the
@@ -111,7 +111,7 @@ extension MembersPolicy {
 extension MembersPolicy {
     /// The state that is kept for a known peer that has shown a membership record from a different
     /// cluster.
-    struct Foreigner: Hashable, Sendable {
+    struct ClusterConflict: Hashable, Sendable {
         /// The time at which the conflict expires unless the peer shows its record again.
         let until: Instant
 
@@ -146,14 +146,15 @@ extension MembersPolicy {
                     && own[peer] == nil
             } ?? true
         defer {
-            foreigners[peer] = Foreigner(until: now + Self.observationLifetime, isRival: mustYield)
+            conflicts[peer] = ClusterConflict(
+                until: now + Self.observationLifetime, isRival: mustYield)
         }
         return isForeign(peer, at: now) ? nil : .otherCluster(peer, yields: mustYield)
     }
 
     /// Returns whether `peer` has recently shown a membership record from a different cluster.
     package func isForeign(_ peer: NodeID, at now: Instant) -> Bool {
-        guard let conflict = foreigners[peer] else { return false }
+        guard let conflict = conflicts[peer] else { return false }
         return now < conflict.until
     }
 
@@ -164,21 +165,21 @@ extension MembersPolicy {
     }
 
     func foreignPeers(at now: Instant) -> [NodeID] {
-        foreigners.isEmpty ? [] : foreigners.filter { now < $0.value.until }.keys.sorted()
+        conflicts.isEmpty ? [] : conflicts.filter { now < $0.value.until }.keys.sorted()
     }
 
     /// Returns whether the node must neither vote nor lead, because its cluster may not be the only
     /// one.
     func isBarred(_ node: RaftNode, at now: Instant) -> Bool {
         !elders(node, at: now).isEmpty || mayBeOutgrown(node, at: now)
-            || foreigners.values.contains { $0.isRival && now < $0.until }
+            || conflicts.values.contains { $0.isRival && now < $0.until }
     }
 
     /// Returns the next time at which one of the reasons for a quarantine expires, or `nil` if none
     /// is pending.
     func endOfBar(at now: Instant) -> Instant? {
-        let ends = sightings.current(at: now).flatMap { [$0.until, $0.note.answeredUntil] }
-        return (ends + foreigners.values.map(\.until) + [unsureUntil]).filter { $0 > now }.min()
+        let ends = foreignPeerTable.current(at: now).flatMap { [$0.until, $0.note.answeredUntil] }
+        return (ends + conflicts.values.map(\.until) + [unsureUntil]).filter { $0 > now }.min()
     }
 
     /// Returns whether this peer has just started as the only member, while other peers in its

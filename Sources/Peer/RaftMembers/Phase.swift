@@ -100,7 +100,7 @@ package enum MembershipEvent: Hashable, Sendable {
     case awaitsRecover
     /// This peer has heard from a machine that uses the cluster's name but is not accepted as a
     /// peer.
-    case heard(Stranger)
+    case heard(ForeignPeer)
     /// The given peer belongs to a different cluster.
     ///
     /// If `yields` is true, this peer stops voting and leading in favour of that cluster.

@@ -87,7 +87,7 @@ extension MembersPolicy {
     /// That is the case if it has a membership record and a leader, and knows of no learner,
     /// replaced disk, lost member or conflicting cluster.
     package func seeksNobody(_ node: RaftNode) -> Bool {
-        search == nil && foreigners.isEmpty && node.learners.isEmpty
+        search == nil && conflicts.isEmpty && node.learners.isEmpty
             && node.membership.vacancies.isEmpty
             && node.record?.members.allSatisfy { $0.part != .lost } == true
     }

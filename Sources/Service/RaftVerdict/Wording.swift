@@ -46,7 +46,7 @@ extension Verdict {
         case .secondCluster:
             (
                 "\(names) hear\(s) peer \(detail), which has another history of this cluster",
-                Stranger.Kind.foreign.remedy
+                ForeignPeer.Kind.foreign.remedy
             )
         case .twoLeaders:
             (
@@ -219,12 +219,12 @@ extension Verdict {
         case .clusterExists:
             (
                 "\(names) found\(s) no cluster, because peer \(detail) already belongs to one",
-                view.namingFile(in: Stranger.Kind.elder.remedy)
+                view.namingFile(in: ForeignPeer.Kind.elder.remedy)
             )
         case .memberHeard:
             (
                 "\(names) hear\(s) the missing member \(detail), so no recovery begins",
-                view.namingFile(in: Stranger.Kind.member.remedy)
+                view.namingFile(in: ForeignPeer.Kind.member.remedy)
             )
         case .waitsToJoin: ("\(names) wait\(s) to join, because of \(key)", "see raftctl members")
         case .membersChanging: ("the members are changing\(view.changeWait)", "see raftctl members")

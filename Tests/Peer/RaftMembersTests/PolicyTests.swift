@@ -99,14 +99,14 @@ struct PolicyTests {
     @Test(
         "a stranger matters by its disk and its history, and never stops a member",
         arguments: [
-            (Standing(disk: 2, clusterID: 7), Stranger.Kind.member),
+            (Standing(disk: 2, clusterID: 7), ForeignPeer.Kind.member),
             (Standing(disk: 9, clusterID: 7), nil),
             (Standing(disk: 9, clusterID: 8), .foreign),
-        ] as [(Standing, Stranger.Kind?)])
-    func strangers(_ standing: Standing, _ kind: Stranger.Kind?) {
+        ] as [(Standing, ForeignPeer.Kind?)])
+    func strangers(_ standing: Standing, _ kind: ForeignPeer.Kind?) {
         var bench = Bench()
         _ = bench.policy.sight(NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
-        #expect(bench.policy.strangers(bench.node, at: bench.now).first?.kind == kind)
+        #expect(bench.policy.foreignPeers(bench.node, at: bench.now).first?.kind == kind)
         #expect(bench.decide() == [])
         #expect(bench.node.abstention == nil)
     }

@@ -148,11 +148,11 @@ struct BeliefTests {
 
     @Test("the budget for strangers allows a burst plus 2,000 queries a second")
     func budget() {
-        var budget = StrangerBudget(at: .zero)
+        var budget = DatagramRateLimiter(at: .zero)
         let taken = (1...25_000).count { query in
             budget.spend(at: .zero + .microseconds(400 * query))
         }
-        #expect(taken == StrangerBudget.burst + 10 * 2_000)
+        #expect(taken == DatagramRateLimiter.burst + 10 * 2_000)
     }
 
     @Test("a page costs as much of a stranger's budget as four other queries")

@@ -187,7 +187,10 @@ struct FindingTests {
             (0, ["unchecked"], { $0.command?.isUnchecked = true }),
             (0, ["stateMachineBlocked"], { $0.stateMachineFault = .blocked }),
             (1, ["gateLost"], { $0.command?.lacksGate = true }),
-            (1, ["secondCluster"], { $0.stranger = Stranger(.foreign, id: NodeID(3), at: "a:1") }),
+            (
+                1, ["secondCluster"],
+                { $0.foreignPeer = ForeignPeer(.foreign, id: NodeID(3), at: "a:1") }
+            ),
         ]
         for (index, codes, change) in cases {
             #expect(try outages(ofPeerAt: index, change) == codes)
@@ -338,7 +341,7 @@ struct FindingTests {
     @Test("a second cluster at an unknown address fails both gates, but leaves the agreed leader")
     func secondCluster() throws {
         let view = try servingView {
-            $0[1].stranger = Stranger(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
+            $0[1].foreignPeer = ForeignPeer(.foreign, id: NodeID(1), at: "10.0.0.9:7001")
         }
         #expect(gates(view) == [false, false])
         #expect(view.verdict.hasOneLeader)

@@ -57,7 +57,7 @@ struct PrecedenceTests {
             }
             reports[1].configuration = new
             reports[1].leader = nil
-            reports[1].stranger = Stranger(.member, id: NodeID(1), at: "127.0.0.1:7001")
+            reports[1].foreignPeer = ForeignPeer(.member, id: NodeID(1), at: "127.0.0.1:7001")
         }
         #expect(view.texts == [text])
         view.configuration = new
@@ -77,7 +77,7 @@ struct PrecedenceTests {
             reports[3].members = []
             reports[3].leader = nil
             reports[3].mayVote = false
-            reports[3].stranger = Stranger(.elder, id: NodeID(1), at: "127.0.0.1:7001")
+            reports[3].foreignPeer = ForeignPeer(.elder, id: NodeID(1), at: "127.0.0.1:7001")
         }
         #expect(view.codes == [.awaitsReload])
         #expect(view.verdict.cell(of: view.peers[3]).text == "no member")

@@ -29,7 +29,9 @@ func faultyViews() throws -> [ClusterView] {
         { $0.isChanging = true }, { $0.refusal = "bad" }, { $0.restartKeys = "keyFile" },
         { $0.mayBootstrap = false }, { $0.peersWithOtherClusterID = [two] },
         { $0.commitIndex = LogIndex(3) },
-        { $0.stranger = Stranger([.elder, .member, .foreign][below(3)], id: two, at: "a:1") },
+        {
+            $0.foreignPeer = ForeignPeer([.elder, .member, .foreign][below(3)], id: two, at: "a:1")
+        },
         { ($0.role, $0.leader) = (.follower, nil) }, { ($0.role, $0.leader) = (.leader, $0.id) },
         { $0.members = [one, two] }, { give(&$0, ids: [one, two], Timing()) },
         { give(&$0, ids: $0.members, Timing()) },

@@ -168,7 +168,7 @@ struct StateWordingTests {
         for var view in try faultyViews().map(named) {
             view.waitingFor = "peer 1 is getting the log"
             // A peer of another cluster has no name in this file.
-            guard view.reports.allSatisfy({ $0.stranger == nil }) else { continue }
+            guard view.reports.allSatisfy({ $0.foreignPeer == nil }) else { continue }
             // So has a member that the file omits.
             guard view.peers.count > 1 else { continue }
             let text = view.table(plain).joined(separator: "\n")

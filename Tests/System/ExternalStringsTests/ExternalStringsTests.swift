@@ -82,7 +82,7 @@ private let pinnedStrings: [Strings] = [
     Strings(
         CommandEnd.Reason.self, ["itself", "lease", "ordered", "check", "address", "shutdown"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),
-    Strings(Stranger.Kind.self, ["elder", "member", "foreign"]),
+    Strings(ForeignPeer.Kind.self, ["elder", "member", "foreign"]),
     Strings(DockerCommand.Action.self, ["run", "create", "start", "update", "up"]),
     Strings(
         Counters.ChangeCause.self,

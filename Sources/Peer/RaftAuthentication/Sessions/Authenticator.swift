@@ -81,10 +81,10 @@ package struct Authenticator: Hashable, Sendable {
 
     /// Creates a separate session for a machine that uses the peer id `other` from an unknown
     /// address.
-    package func session(
-        withStranger other: UInt64, using generator: inout some RandomNumberGenerator
-    ) -> StrangerSession {
-        StrangerSession(newSessions(with: other, using: &generator))
+    package func makeSession(
+        withForeignPeer other: UInt64, using generator: inout some RandomNumberGenerator
+    ) -> ForeignPeerSession {
+        ForeignPeerSession(newSessions(with: other, using: &generator))
     }
 
     private func newSessions(

@@ -118,7 +118,7 @@ extension RaftServer {
         guard let record = node.record, record != old else { return }
         members.noteRecord(of: node, after: old)
         if record.clusterID != old?.clusterID {
-            exchange.strangers = Sightings()
+            exchange.foreignPeers = ForeignPeerTable()
             clusterIDQueries = [:]
             if let old, !record.ancestors.isEmpty { turn.note(.recovered(record, after: old)) }
         }
@@ -199,7 +199,7 @@ extension RaftServer {
             let refusal = reloads.refusal.map { "peer \(node.id) has refused its new file: \($0)" }
             return .first(
                 introduction, waitingFor: refusal ?? members.waitingFor,
-                members.strangers(node, at: now).first)
+                members.foreignPeers(node, at: now).first)
         }
         let size = MembershipRecord.pieceBytes
         guard let bytes = node.record?.bytes, offset < bytes.count, offset.isMultiple(of: size)

@@ -27,7 +27,7 @@ extension RaftServer {
         else { return }
         guard !node.isEmpty else { return sight(from, at: datagram.source, header, &turn) }
         guard to == node.id else { return }
-        var link = exchange.strangers.note(on: from, at: datagram.source, turn.now) ?? .init()
+        var link = exchange.foreignPeers.note(on: from, at: datagram.source, turn.now) ?? .init()
         let isAtOwnAddress = peers.peer(at: datagram.source) == from
         var isFresh = true
         if isAtOwnAddress {
@@ -37,7 +37,7 @@ extension RaftServer {
         {
             let session =
                 link.session
-                ?? authenticator.session(withStranger: from.number, using: &turn.secrets)
+                ?? authenticator.makeSession(withForeignPeer: from.number, using: &turn.secrets)
             guard session.hasSigned(datagram.bytes) else { return }
             link.session = session
             isFresh = false
@@ -48,7 +48,7 @@ extension RaftServer {
                 offerRecord(to: from, at: datagram.source, over: &link, &turn)
             }
         }
-        exchange.strangers.keep(link, on: from, at: datagram.source, turn.now)
+        exchange.foreignPeers.keep(link, on: from, at: datagram.source, turn.now)
         sight(from, at: datagram.source, header, &turn)
     }
 

@@ -35,16 +35,16 @@ struct RecordExchange: Hashable, Sendable {
         /// The signing session with the foreign peer.
         ///
         /// The value is `nil` if datagrams are not signed.
-        var session: StrangerSession?
+        var session: ForeignPeerSession?
     }
 
     var partners: [NodeID: Partner] = [:]
-    var strangers = Sightings<Link>()
+    var foreignPeers = ForeignPeerTable<Link>()
 
     /// Limits how many dropped datagrams are checked for signs of a foreign peer.
-    var budget: StrangerBudget
+    var budget: DatagramRateLimiter
 
-    init(at now: Instant) { budget = StrangerBudget(at: now) }
+    init(at now: Instant) { budget = DatagramRateLimiter(at: now) }
 }
 
 // Tells the Raft node and the membership policy which disk each message comes from, and spreads the
@@ -64,7 +64,7 @@ extension RaftServer {
         case .otherDisk:
             exchange.partners[peer] = .init()
             step(.met(peer, disk: file?.standing?.disk), &turn)
-        case .twin:
+        case .duplicate:
             if file?.standing != nil { offerRecord(to: peer, at: source, &turn) }
             throw .stranger
         }

@@ -115,8 +115,8 @@ extension RaftServer {
             complete(.probe(Probe(term: node.durable.term)), to: target.id, at: turn.now),
             configuration: introduction)
         guard let bytes = try? codec.encode(probe, maximumBytes: messageBytes) else { return }
-        var session = trust.authenticator?.session(
-            withStranger: target.id.number, using: &turn.secrets)
+        var session = trust.authenticator?.makeSession(
+            withForeignPeer: target.id.number, using: &turn.secrets)
         postAtOnce(session?.sign(bytes, at: turn.now - .zero) ?? bytes, to: target.endpoint, &turn)
     }
 }

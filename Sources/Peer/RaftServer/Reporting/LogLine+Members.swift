@@ -90,7 +90,7 @@ extension LogLine {
                 + "; raftctl state says how to keep either")
     }
 
-    static func heard(_ peer: Stranger) -> LogLine {
+    static func heard(_ peer: ForeignPeer) -> LogLine {
         switch peer.kind {
         case .elder: .foundingHeld(by: peer)
         case .member: .recoveryHeld(by: peer)
@@ -98,21 +98,21 @@ extension LogLine {
         }
     }
 
-    private static func foundingHeld(by peer: Stranger) -> LogLine {
+    private static func foundingHeld(by peer: ForeignPeer) -> LogLine {
         LogLine(
             .warning, "foundingHeld", [.other(peer.id), .text("address", peer.address)],
             "founds no cluster, because peer \(peer.id) at \(peer.address) already belongs to one; "
                 + "\(peer.kind.remedy)")
     }
 
-    private static func recoveryHeld(by member: Stranger) -> LogLine {
+    private static func recoveryHeld(by member: ForeignPeer) -> LogLine {
         LogLine(
             .warning, "recoveryHeld", [.other(member.id), .text("address", member.address)],
             "begins no recovery, because member \(member.id) runs at \(member.address); "
                 + "\(member.kind.remedy)")
     }
 
-    private static func secondCluster(_ other: Stranger) -> LogLine {
+    private static func secondCluster(_ other: ForeignPeer) -> LogLine {
         LogLine(
             .error, "secondCluster", [.other(other.id), .text("address", other.address)],
             "peer \(other.id) at \(other.address) has another history of this cluster; "

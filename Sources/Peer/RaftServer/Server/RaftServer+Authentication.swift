@@ -141,7 +141,7 @@ extension RaftServer {
             reply(.forbidden, to: client, &turn)
             return nil
         }
-        strangerBudget.giveBack()
+        unknownSenderLimiter.giveBack()
         return .store(request, client)
     }
 

@@ -40,7 +40,7 @@ extension RaftServer {
         // A query counts as a client's even if it comes from a peer's address, because peers ask
         // for each other's cluster id as clients.
         var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
-        guard sender != nil || strangerBudget.spend(at: turn.now) else { throw .tooMany }
+        guard sender != nil || unknownSenderLimiter.spend(at: turn.now) else { throw .tooMany }
         if receiveLeaderService(datagram) || takeAnswer(datagram, &turn) { return nil }
         sender = sender ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: sender, &turn) else { return nil }
@@ -95,8 +95,10 @@ extension RaftServer {
         case .query(let query, let sequence):
             // A query from a peer's address has not been charged to the rate limiter yet.
             let baseCost = sender == nil ? 0 : 1
-            let pageCost = query.asksForPage ? StrangerBudget.page : 0
-            guard strangerBudget.spend(baseCost + pageCost, at: turn.now) else { throw .tooMany }
+            let pageCost = query.asksForPage ? DatagramRateLimiter.page : 0
+            guard unknownSenderLimiter.spend(baseCost + pageCost, at: turn.now) else {
+                throw .tooMany
+            }
             guard let client = try admit(query, sequence, in: datagram, proof, &turn) else {
                 return nil
             }
@@ -243,8 +245,8 @@ struct Mismatches: Hashable, Sendable {
 /// cannot delay heartbeats.
 ///
 /// It allows an initial burst, and then a fixed rate.
-struct StrangerBudget: Hashable, Sendable {
-    private var left = StrangerBudget.burst
+struct DatagramRateLimiter: Hashable, Sendable {
+    private var left = DatagramRateLimiter.burst
     private var refilled: Instant
 
     /// The maximum number of tokens, which is how many datagrams a burst may have.

@@ -261,7 +261,7 @@ extension RaftServer {
         report.members = node.record?.ids ?? []
         report.moved = movedPeers(at: now)
         report.peersWithOtherClusterID = members.peersOfOtherClusters(node, at: now)
-        report.stranger = members.strangers(node, at: now).first
+        report.foreignPeer = members.foreignPeers(node, at: now).first
         report.mayBootstrap = settings.mayBootstrap
         report.isDrained = node.isDrained
         report.isPaused = isPaused
@@ -323,7 +323,7 @@ extension StateReport {
         {
             $0.key = nil
             $0.catchUp = nil
-            $0.stranger = nil
+            $0.foreignPeer = nil
         },
         {
             $0.priority = nil

@@ -39,7 +39,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var distances = Distances()
     var reloads = Reloads()
     var trust: PeerTrust
-    var strangerBudget: StrangerBudget
+    var unknownSenderLimiter: DatagramRateLimiter
     var mismatches = Mismatches()
     var requests = ClientRequests()
     var leaders = LeaderChanges()
@@ -133,7 +133,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         exchange = RecordExchange(at: now)
         wallClock = WallClock(seconds: 0, read: now)
         trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
-        strangerBudget = StrangerBudget(at: now)
+        unknownSenderLimiter = DatagramRateLimiter(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
         memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
         promise = SavedPromise(settings.promiseDuration)
@@ -200,8 +200,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         case .keysRead(let ring):
             reloads.areKeysRefused = false
             if node.hasRecord {
-                members.forgetStrangers()
-                exchange.strangers = Sightings()
+                members.forgetForeignPeers()
+                exchange.foreignPeers = ForeignPeerTable()
             }
             turn.note(trust.replaceKeys(ring, using: &turn.secrets))
         case .keysRefused(let reason):

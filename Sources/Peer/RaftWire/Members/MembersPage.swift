@@ -7,7 +7,7 @@ package enum MembersPage: Hashable, Sendable {
     /// It has the digest of the peer's cluster file, including the membership header. If the peer
     /// leads and a membership change is blocked, `waitingFor` says why. The last value is a machine
     /// that the peer hears from but does not work with, if there is one.
-    case first(ConfigurationDigest, waitingFor: String?, Stranger?)
+    case first(ConfigurationDigest, waitingFor: String?, ForeignPeer?)
 
     /// A later page, which holds a piece of the peer's membership record.
     case piece(Piece)
@@ -47,7 +47,7 @@ extension MembersPage: Report {
     init(_ fields: FieldReader) throws(WireError) {
         if let file = try fields.configuration() {
             self = .first(
-                file, waitingFor: try fields.textIfPresent("waitingFor"), try fields.stranger())
+                file, waitingFor: try fields.textIfPresent("waitingFor"), try fields.foreignPeer())
         } else {
             self = .piece(try MembershipRecord.piece(fields))
         }

@@ -33,16 +33,16 @@ extension FieldReader {
     /// but does not work with.
     ///
     /// Returns `nil` if the report has none, or if its kind is known only to a later release.
-    func stranger() throws(WireError) -> Stranger? {
+    func foreignPeer() throws(WireError) -> ForeignPeer? {
         guard contains("stranger") else { return nil }
         let fields = try object("stranger")
-        guard let kind = Stranger.Kind(rawValue: try fields.text("kind")) else { return nil }
-        return Stranger(kind, id: try fields.number("id"), at: try fields.text("address"))
+        guard let kind = ForeignPeer.Kind(rawValue: try fields.text("kind")) else { return nil }
+        return ForeignPeer(kind, id: try fields.number("id"), at: try fields.text("address"))
     }
 }
 
 extension FieldWriter {
-    mutating func writeIfPresent(_ foreignPeer: Stranger?) throws(WireError) {
+    mutating func writeIfPresent(_ foreignPeer: ForeignPeer?) throws(WireError) {
         guard let foreignPeer else { return }
         try write("stranger") { fields throws(WireError) in
             fields.write(foreignPeer.kind.rawValue, "kind")

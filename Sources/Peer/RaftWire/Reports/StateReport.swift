@@ -154,7 +154,7 @@ package struct StateReport: Hashable, Sendable {
     ///
     /// Such a machine either blocks a bootstrap or a recovery, or has a different cluster id. The
     /// value is `nil` if there is none.
-    package var stranger: Stranger?
+    package var foreignPeer: ForeignPeer?
 
     /// The `bootstrap` setting in the peer's cluster file, which allows the peers to create or
     /// recover a cluster without an operator.
@@ -292,7 +292,7 @@ extension StateReport: Report {
         members = try fields.numbers("members")
         moved = try fields.movedPeers()
         peersWithOtherClusterID = try fields.numbers("otherHistory")
-        stranger = try fields.stranger()
+        foreignPeer = try fields.foreignPeer()
         mayBootstrap = try fields.flagIfPresent("bootstrap", else: true)
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
@@ -329,7 +329,7 @@ extension StateReport: Report {
         fields.write(numbers: members, "members")
         fields.write(moved: moved)
         fields.write(numbers: peersWithOtherClusterID, "otherHistory")
-        try fields.writeIfPresent(stranger)
+        try fields.writeIfPresent(foreignPeer)
         if !mayBootstrap { fields.write(false, "bootstrap") }
         try fields.writeIfPresent(configuration)
         fields.writeIfPresent(key, "key")

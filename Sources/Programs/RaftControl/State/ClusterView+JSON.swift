@@ -67,11 +67,11 @@ extension StateReport {
         if !peersWithOtherClusterID.isEmpty {
             json.write(peersWithOtherClusterID.map(\.number), "otherHistory")
         }
-        if let stranger {
+        if let foreignPeer {
             json.writeObject("stranger") {
-                $0.write(stranger.kind.rawValue, "kind")
-                $0.write(stranger.id.number, "id")
-                $0.write(stranger.address, "address")
+                $0.write(foreignPeer.kind.rawValue, "kind")
+                $0.write(foreignPeer.id.number, "id")
+                $0.write(foreignPeer.address, "address")
             }
         }
         if !mayBootstrap { json.write(false, "bootstrap") }

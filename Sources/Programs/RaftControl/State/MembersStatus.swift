@@ -97,13 +97,13 @@ struct MembersStatus {
         // A peer with a new disk reports its old disk as a foreign peer. While there is a leader,
         // that does not hold up the recovery, so such a report is ignored.
         let relevantReports = reports.filter { report in
-            let hearsOldDisk = report.stranger?.kind == .member && hasNewDisk(report)
+            let hearsOldDisk = report.foreignPeer?.kind == .member && hasNewDisk(report)
             return !(hearsOldDisk && isLeaderHeard)
         }
         let misplaced = moved.filter { wanted.contains($0.id) }.map {
             "\(name($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
-        let foreignPeers = Stranger.findings(relevantReports.map { ($0.id, $0.stranger) })
+        let foreignPeers = ForeignPeer.findings(relevantReports.map { ($0.id, $0.foreignPeer) })
         let view = ClusterView(of: states, in: file)
         return foreignPeers.map(view.verdict.text) + unfinished(ignoring: uninvited) + misplaced
     }

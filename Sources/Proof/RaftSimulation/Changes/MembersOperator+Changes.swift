@@ -116,7 +116,7 @@ extension MembersOperator {
 
     private mutating func replaceMachine() {
         let old = pick(members)
-        if old != leader, beginsPlot() { return raceTwins(replacing: old) }
+        if old != leader, beginsPlot() { return raceDuplicateCandidates(replacing: old) }
         switch generator.below(isRough ? 4 : 2) {
         case 0: cluster.powerOff(old)
         case 1: break

@@ -25,7 +25,7 @@ extension MembersOperator {
     /// peer 3 are on one side and never see that record, so they can elect the old peer 3. On the
     /// other side, peer 1 hands over to the new peer 3. If the votes of peer 1 and the new peer 3
     /// were enough to win, the term would have two leaders.
-    mutating func raceTwins(replacing old: Int) {
+    mutating func raceDuplicateCandidates(replacing old: Int) {
         let leader = leader
         let id = id(of: old)
         cluster.areClientsIdle = true

@@ -69,7 +69,7 @@ extension SimulatedCluster {
             senderIncarnation: incarnation ?? peers[sender].incarnation)
         packet.senderID = peers[sender].id
         if let id = envelope?.to {
-            packet.twin =
+            packet.resolvedAddressee =
                 id == peers[receiver].id ? receiver : peers.lastIndex { $0.id == id } ?? receiver
         }
         packet.receiverIncarnation = peers[packet.addressee].incarnation

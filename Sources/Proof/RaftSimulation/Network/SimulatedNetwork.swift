@@ -238,13 +238,13 @@ struct Flight: Sendable {
     ///
     /// This differs from `receiver` if another machine has taken over the addressee's network
     /// address.
-    var addressee: Int { twin ?? envelope?.to.index ?? receiver }
+    var addressee: Int { resolvedAddressee ?? envelope?.to.index ?? receiver }
 
     /// The index of the addressee as determined when the packet was sent, which matters if several
     /// machines have had the same peer id.
     ///
     /// If this is `nil`, the addressee is derived from the envelope.
-    var twin: Int?
+    var resolvedAddressee: Int?
 
     /// The bytes of the datagram, or an empty array if the packet is a refusal.
     var bytes: [UInt8] { if case .datagram(let datagram) = input { datagram.bytes } else { [] } }

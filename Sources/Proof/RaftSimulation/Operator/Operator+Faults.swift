@@ -53,7 +53,7 @@ extension Operator {
         case .signal where isRunning: askToStop(victim)
         case .move where settings.usesNames && peers.count > 1: move(victim)
         case .query where isRunning: query(victim)
-        case .stranger where isRunning: strangerWrites(to: victim)
+        case .stranger where isRunning: deliverForeignDatagram(to: victim)
         case .adversary where settings.hasKeys: strikeWithAdversary()
         case .reload where isRunning: askToReadFiles(victim)
         case .drain where isRunning && cluster.guardPlan.service != .command && generator.oneIn(2):

@@ -103,13 +103,13 @@ extension Operator {
 
     /// Delivers a datagram that the peer must reject, such as a Raft message from a host outside
     /// the cluster.
-    mutating func strangerWrites(to victim: Int) {
-        let input = ServerInput.datagram(strangersDatagram(for: victim))
+    mutating func deliverForeignDatagram(to victim: Int) {
+        let input = ServerInput.datagram(makeForeignDatagram(for: victim))
         cluster.peers[victim].inbox.append(Flight(sender: -1, receiver: victim, input: input))
         cluster.runEventLoop(at: victim)
     }
 
-    private mutating func strangersDatagram(for victim: Int) -> ArrivedDatagram {
+    private mutating func makeForeignDatagram(for victim: Int) -> ArrivedDatagram {
         let other = generator.below(peers.count)
         let id = NodeID(at: other)
         let term = Term(peers[victim].node.durable.term.number + UInt64(generator.below(3)))

@@ -19,7 +19,7 @@ final class StoreSocket {
     private var service: StoreService
 
     /// The rejected clients whose connections are still open, oldest first.
-    private var strangers: [Stranger] = []
+    private var rejectedClients: [RejectedClient] = []
 
     /// The maximum number of rejected clients whose connections stay open.
     private static let maximumRejectedClients = 16
@@ -29,7 +29,7 @@ final class StoreSocket {
 
     /// The connection of a client that is not allowed to use the store, with the time at which to
     /// close it.
-    private final class Stranger {
+    private final class RejectedClient {
         let stream: FileDescriptor
         let until: Instant
 
@@ -64,8 +64,8 @@ final class StoreSocket {
     /// The latest time at which `receive(from:isCommand:at:)` must be called, even if no client
     /// sends anything.
     var deadline: Instant? {
-        (service.deadline ?? sockets.deadline ?? strangers.first?.until)?
-            .orEarlier(sockets.deadline).orEarlier(strangers.first?.until)
+        (service.deadline ?? sockets.deadline ?? rejectedClients.first?.until)?
+            .orEarlier(sockets.deadline).orEarlier(rejectedClients.first?.until)
     }
 
     // MARK: Receiving
@@ -80,7 +80,7 @@ final class StoreSocket {
         from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false },
         at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
-        strangers.removeAll { $0.until <= now }
+        rejectedClients.removeAll { $0.until <= now }
         // Any of the connections may have timed out, so all of them are checked at the deadline.
         let isDue = service.server.deadline.map { $0 <= now } ?? false
         var numbers = isDue ? service.server.numbers : []
@@ -108,8 +108,8 @@ final class StoreSocket {
         if let client = LocalClient(of: stream), isAdmitted(client) { return stream }
         _ = try? stream.write(StoreService.refusal[...])
         stream.endWriting()
-        if strangers.count == Self.maximumRejectedClients { strangers.removeFirst() }
-        strangers.append(Stranger(stream, until: now + Self.rejectedClientTimeout))
+        if rejectedClients.count == Self.maximumRejectedClients { rejectedClients.removeFirst() }
+        rejectedClients.append(RejectedClient(stream, until: now + Self.rejectedClientTimeout))
         return nil
     }
 

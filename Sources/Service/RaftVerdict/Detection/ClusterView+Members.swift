@@ -46,9 +46,11 @@ extension ClusterView {
         // A peer that has bootstrapped a cluster of its own and has log entries also lists the
         // older cluster's peer under a different cluster id. `splitClusterFindings` reports that
         // case, so such a peer is skipped here.
-        let heard = reports.filter(\.peersWithOtherClusterID.isEmpty).map { ($0.id, $0.stranger) }
+        let heard = reports.filter(\.peersWithOtherClusterID.isEmpty).map {
+            ($0.id, $0.foreignPeer)
+        }
         var found =
-            Stranger.findings(heard) + splitClusterFindings
+            ForeignPeer.findings(heard) + splitClusterFindings
             + find(.waitsToJoin, where: \.waitsToJoin)
         if hasOtherMembers { found.append(Finding(.otherMembers, members)) }
         if leaderReport?.isChanging == true { found.append(Finding(.membersChanging)) }
@@ -82,14 +84,14 @@ extension StateReport {
 
     /// Whether a new peer is waiting to join, because it may not bootstrap a cluster and has not
     /// heard from one.
-    fileprivate var waitsToJoin: Bool { !mayBootstrap && isEmpty && stranger == nil }
+    fileprivate var waitsToJoin: Bool { !mayBootstrap && isEmpty && foreignPeer == nil }
 }
 
-extension Stranger {
+extension ForeignPeer {
     /// Returns one finding for each kind of foreign peer that the given peers report.
     ///
     /// A foreign peer uses this cluster's name, but is not accepted as a member.
-    package static func findings(_ heard: [(peer: NodeID, stranger: Stranger?)]) -> [Finding] {
+    package static func findings(_ heard: [(peer: NodeID, stranger: ForeignPeer?)]) -> [Finding] {
         let codes: [Finding.Code] = [.secondCluster, .memberHeard, .clusterExists]
         return zip([Kind.foreign, .member, .elder], codes).compactMap { kind, code in
             let hearing = heard.filter { $0.stranger?.kind == kind }

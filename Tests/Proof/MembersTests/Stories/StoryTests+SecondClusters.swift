@@ -69,7 +69,7 @@ extension StoryTests {
         try settle(on: green)
         for id in 1...3 { world.reload(world[id], with: green) }
         #expect(world.run { world[1].logged("secondCluster") }, "\(world.story)")
-        #expect(state(1)?.stranger?.kind == .foreign)
+        #expect(state(1)?.foreignPeer?.kind == .foreign)
     }
 
     @Test(

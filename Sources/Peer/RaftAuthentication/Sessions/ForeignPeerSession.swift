@@ -2,7 +2,7 @@
 ///
 /// Such a machine may use the same id as a known peer. Giving it a separate session keeps it from
 /// disturbing the session with that peer.
-package struct StrangerSession: Hashable, Sendable {
+package struct ForeignPeerSession: Hashable, Sendable {
     private var sessions: PeerSessions
 
     init(_ sessions: PeerSessions) { self.sessions = sessions }

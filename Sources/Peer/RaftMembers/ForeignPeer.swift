@@ -3,7 +3,7 @@ package import Raft
 /// A machine that uses this cluster's name, but whose messages this peer does not accept.
 ///
 /// Its address may be unknown to this peer, or it may have different keys or a different timing.
-package struct Stranger: Hashable, Sendable {
+package struct ForeignPeer: Hashable, Sendable {
     /// The reason why a foreign peer matters to the peer that hears it.
     package enum Kind: String, Hashable, Sendable {
         /// The machine belongs to an existing cluster, so this peer must not bootstrap a new one.

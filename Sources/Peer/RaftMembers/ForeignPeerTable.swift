@@ -8,8 +8,8 @@ package import RaftAddress
 /// accept. Such machines are the evidence that bootstrapping or recovering would be wrong. Their
 /// addresses, keys or timing may be unknown, so they are tracked separately from the regular
 /// contacts.
-package struct Sightings<Value: Hashable & Sendable>: Hashable, Sendable {
-    struct Sighting: Hashable {
+package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable {
+    struct Entry: Hashable {
         let id: NodeID
         let source: SocketAddress
         let since: Instant
@@ -18,7 +18,7 @@ package struct Sightings<Value: Hashable & Sendable>: Hashable, Sendable {
     }
 
     /// The entries, ordered from the least recently heard to the most recently heard.
-    private var all: [Sighting] = []
+    private var all: [Entry] = []
 
     /// The maximum number of entries, so that datagrams with forged addresses cannot exhaust the
     /// memory.
@@ -28,18 +28,18 @@ package struct Sightings<Value: Hashable & Sendable>: Hashable, Sendable {
 
     /// Returns the entries that have not expired, in the order in which their machines were first
     /// heard.
-    func current(at now: Instant) -> [Sighting] {
+    func current(at now: Instant) -> [Entry] {
         all.isEmpty ? [] : all.filter { now < $0.until }.sorted { $0.since < $1.since }
     }
 
-    func sighting(of id: NodeID, at source: SocketAddress, _ now: Instant) -> Sighting? {
+    func entry(for id: NodeID, at source: SocketAddress, _ now: Instant) -> Entry? {
         all.first { $0.id == id && $0.source == source && now < $0.until }
     }
 
     /// Returns the value that is stored for a machine, or `nil` if the machine has not been heard
     /// recently.
     package func note(on id: NodeID, at source: SocketAddress, _ now: Instant) -> Value? {
-        sighting(of: id, at: source, now)?.note
+        entry(for: id, at: source, now)?.note
     }
 
     /// Stores the value for a machine that was just heard, evicting the least recently heard
@@ -47,11 +47,11 @@ package struct Sightings<Value: Hashable & Sendable>: Hashable, Sendable {
     package mutating func keep(
         _ value: Value, on id: NodeID, at source: SocketAddress, _ now: Instant
     ) {
-        let since = sighting(of: id, at: source, now)?.since ?? now
+        let since = entry(for: id, at: source, now)?.since ?? now
         all.removeAll { now >= $0.until }
         all.removeAll { $0.id == id && $0.source == source }
         if all.count == Self.capacity { all.removeFirst() }
         let until = now + MembersPolicy.observationLifetime
-        all.append(Sighting(id: id, source: source, since: since, until: until, note: value))
+        all.append(Entry(id: id, source: source, since: since, until: until, note: value))
     }
 }
