@@ -26,7 +26,7 @@ struct LogRepairTests {
         var members: [NodeID] = [0, 1, 2]
 
         /// What peer 2 says about itself, if that differs from the record.
-        var standing: Standing?
+        var membershipHeader: MembershipHeader?
 
         /// Expects these waits, or else that the peer votes only for logs that reach entry 9.
         func expect(
@@ -35,12 +35,13 @@ struct LogRepairTests {
         ) {
             var peer = Scenario(under: record, restoring: state)
             peer.reconfigure(.storage(.damaged))
-            if let standing { peer.reconfigure(.met(2, disk: standing.disk)) }
+            if let membershipHeader { peer.reconfigure(.met(2, disk: membershipHeader.disk)) }
             var node = peer.node
             var repair = LogRepair(at: peer.now)
             for question in repair.beginRound(of: node, at: peer.now) {
                 guard let reply = replies[question.to] else { continue }
-                let told = (question.to == 2 ? standing : nil) ?? record?.standing(of: question.to)
+                let told =
+                    (question.to == 2 ? membershipHeader : nil) ?? record?.standing(of: question.to)
                 repair.note(reply, from: question.to, told, question.sequence)
             }
             let memory = ClusterMemory(members: members, answers: [.init(1, in: 4)])
@@ -65,7 +66,8 @@ struct LogRepairTests {
     }
 
     private let newDisk = Damage(
-        record: .of(), standing: Standing(disk: 999, clusterID: 7, version: .init(4, 1)))
+        record: .of(),
+        membershipHeader: MembershipHeader(disk: 999, clusterID: 7, version: .init(4, 1)))
     private let whole = Probe.Reply.upTo(9)
     private let stranger = Probe.Reply.upTo(9, remembers: false)
 
@@ -124,7 +126,7 @@ struct LogRepairTests {
 
     @Test("without that leader, a member counts only with its whole log and the same record")
     func sameRecord() {
-        Damage(record: .of(), standing: MembershipRecord.of(number: 2).standing(of: 2))
+        Damage(record: .of(), membershipHeader: MembershipRecord.of(number: 2).standing(of: 2))
             .expect([1: whole, 2: whole], waits: [2: .changing])
         recorded().expect([1: whole, 2: .upTo(9, isWhole: false)], waits: [2: .incomplete])
     }
@@ -164,8 +166,11 @@ struct LogRepairTests {
 
     @Test("a reply from another history does not count")
     func otherHistory() {
-        Damage(record: .of(), standing: Standing(disk: 102, clusterID: 8, version: .init(4, 1)))
-            .expect([1: whole, 2: whole], waits: [2: .silent])
+        Damage(
+            record: .of(),
+            membershipHeader: MembershipHeader(disk: 102, clusterID: 8, version: .init(4, 1))
+        )
+        .expect([1: whole, 2: whole], waits: [2: .silent])
     }
 
     @Test("a reply to an earlier incarnation does not count")

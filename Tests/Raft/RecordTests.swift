@@ -166,8 +166,8 @@ struct RecordTests {
         let own = try #require(peer.node.record)
         var unsaved = own.standing(of: 1)
         unsaved.isUnsaved = true
-        for standing in [first.standing(of: 1), unsaved] {
-            peer.hear(reply(), from: 1, standing)
+        for membershipHeader in [first.standing(of: 1), unsaved] {
+            peer.hear(reply(), from: 1, membershipHeader)
             #expect(!peer.node.mayReplaceRecord(at: peer.now))
         }
         peer.hear(reply(), from: 1)

@@ -80,7 +80,7 @@ package struct ClusterView: Hashable, Sendable {
     /// cluster file.
     package var newestMembers: StateReport? {
         func version(_ report: StateReport) -> MembershipRecord.Version {
-            report.configuration?.standing?.version ?? .init(.zero, 0)
+            report.configuration?.membershipHeader?.version ?? .init(.zero, 0)
         }
         return reports.filter { !$0.members.isEmpty }.max { version($0) < version($1) }
     }

@@ -66,7 +66,7 @@ extension MembersPolicy {
     /// replying with a disk id and has no record yet.
     func hasDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
-            guard let header = contacts[peer]?.standing else { return false }
+            guard let header = contacts[peer]?.membershipHeader else { return false }
             return header.clusterID == nil && node.hears(peer, at: now)
         }
     }
@@ -257,7 +257,7 @@ extension Outlook {
         guard policy.wasHeard(peer, by: node, at: now) else {
             return "peer \(peer) does not answer"
         }
-        guard let header = digest(of: peer)?.standing else {
+        guard let header = digest(of: peer)?.membershipHeader else {
             return "peer \(peer) runs an earlier version"
         }
         return header.clusterID == node.record?.clusterID

@@ -21,7 +21,7 @@ package struct ConfigurationDigest: Hashable, Sendable {
     ///
     /// The value is `nil` if the sender runs an earlier release, or if the digest describes only a
     /// file.
-    package var standing: Standing?
+    package var membershipHeader: MembershipHeader?
 
     /// Creates a digest from the members, the timing, and the text of the remaining settings.
     ///

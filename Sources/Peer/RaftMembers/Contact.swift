@@ -32,7 +32,7 @@ package struct Contact: Hashable, Sendable {
         let at: Instant
     }
 
-    package var standing: Standing? { file?.standing }
+    package var membershipHeader: MembershipHeader? { file?.membershipHeader }
 
     /// Updates the contact from a datagram that has just arrived.
     ///
@@ -45,10 +45,11 @@ package struct Contact: Hashable, Sendable {
         self.source = source
         heard = now
         var reported = reported
-        if reported?.standing?.version == nil, reported?.standing?.clusterID == standing?.clusterID,
-            standing != nil
+        if reported?.membershipHeader?.version == nil,
+            reported?.membershipHeader?.clusterID == membershipHeader?.clusterID,
+            membershipHeader != nil
         {
-            reported?.standing = standing
+            reported?.membershipHeader = membershipHeader
         }
         file = reported
     }
@@ -75,14 +76,14 @@ extension MembersPolicy {
         _ now: Instant
     ) -> Meeting {
         if let index = contacts.index(forKey: peer),
-            contacts.values[index].standing?.disk == file?.standing?.disk
+            contacts.values[index].membershipHeader?.disk == file?.membershipHeader?.disk
         {
             contacts.values[index].hear(file, at: source, now, node.shortestBreak)
             return .sameDisk
         }
         if let known = contacts[peer], known.source != source,
             now < known.heard + node.contactTimeout,
-            node.record?.counts(peer, disk: known.standing?.disk) == true
+            node.record?.counts(peer, disk: known.membershipHeader?.disk) == true
         {
             return .duplicate
         }
@@ -97,7 +98,7 @@ extension MembersPolicy {
     /// Call this for every message whose sender has a contact, even if the node ignores the
     /// message.
     package mutating func note(
-        _ message: Message, from peer: NodeID, _ header: Standing?, _ node: RaftNode,
+        _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ node: RaftNode,
         _ now: Instant
     ) {
         if message.isFromLeader { contacts[peer]?.leadsUntil = now + Self.observationLifetime }
@@ -128,7 +129,7 @@ extension MembersPolicy {
     /// This peer itself counts only if it has the right to vote.
     func isPresent(_ peer: NodeID, to node: RaftNode, at now: Instant) -> Bool {
         let isOwn = peer == node.id
-        let disk = isOwn ? node.disk : contacts[peer]?.standing?.disk
+        let disk = isOwn ? node.disk : contacts[peer]?.membershipHeader?.disk
         guard node.record?.counts(peer, disk: disk) == true else { return false }
         return isOwn ? node.mayVote : wasHeard(peer, by: node, at: now)
     }

@@ -200,8 +200,8 @@ extension Outlook {
             return "peer \(peer) has other ids in its file; reload it"
         }
         let isSame =
-            contact.standing?.clusterID == node.record?.clusterID
-            && contact.standing?.version == node.record?.version
+            contact.membershipHeader?.clusterID == node.record?.clusterID
+            && contact.membershipHeader?.version == node.record?.version
         return isSame ? nil : "peer \(peer) knows other members"
     }
 

@@ -9,7 +9,7 @@ extension MembersPolicy {
     struct ForeignPeerState: Hashable, Sendable {
         /// The disk id and cluster id that the foreign peer reported, or `nil` if it runs an
         /// earlier release.
-        var standing: Standing?
+        var membershipHeader: MembershipHeader?
 
         /// The time until which the foreign peer is known to be at an address in the cluster file,
         /// because it replied to a query sent there.
@@ -31,12 +31,12 @@ extension MembersPolicy {
     /// `isAnswer` says whether the datagram is the reply to a query that was sent to an address in
     /// the cluster file.
     package mutating func sight(
-        _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
+        _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
         _ node: RaftNode, _ now: Instant
     ) -> MembershipEvent? {
         let known = foreignPeerTable.entry(for: id, at: source, now)
         var state = known?.note ?? ForeignPeerState()
-        state.standing = header
+        state.membershipHeader = header
         if isAnswer { state.answeredUntil = now + Self.observationLifetime }
         defer { foreignPeerTable.keep(state, on: id, at: source, now) }
         guard let kind = kind(of: id, state, node, at: now), kind != state.reported else {
@@ -62,12 +62,12 @@ extension MembersPolicy {
         guard let record = node.record else {
             return node.durable.isEmpty || now < state.answeredUntil ? .elder : nil
         }
-        if node.isLeaderless(at: now), record.counts(id, disk: state.standing?.disk),
+        if node.isLeaderless(at: now), record.counts(id, disk: state.membershipHeader?.disk),
             !isPresent(id, to: node, at: now)
         {
             return .member
         }
-        guard let clusterID = state.standing?.clusterID else { return nil }
+        guard let clusterID = state.membershipHeader?.clusterID else { return nil }
         let isOwnCluster = clusterID == record.clusterID || record.ancestors.contains(clusterID)
         return isOwnCluster ? nil : .foreign
     }
@@ -98,7 +98,9 @@ extension MembersPolicy {
 
     /// Returns whether a foreign peer has missed a recovery of this cluster, or has missed the
     /// change that removed it.
-    package static func isLeftBehind(_ id: NodeID, _ header: Standing, by node: RaftNode) -> Bool {
+    package static func isLeftBehind(_ id: NodeID, _ header: MembershipHeader, by node: RaftNode)
+        -> Bool
+    {
         guard let record = node.record, let clusterID = header.clusterID else { return false }
         guard clusterID == record.clusterID else { return record.ancestors.contains(clusterID) }
         let isOutdated = header.version.map { $0 < record.version } ?? true
@@ -192,7 +194,7 @@ extension MembersPolicy {
             record.phase == .settled
         else { return false }
         return node.learners.contains { peer in
-            guard let header = contacts[peer]?.standing else { return true }
+            guard let header = contacts[peer]?.membershipHeader else { return true }
             let mayBeNewer = header.version.map { $0 > record.version } ?? true
             return header.clusterID == record.clusterID && mayBeNewer
         }

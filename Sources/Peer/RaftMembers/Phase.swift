@@ -136,7 +136,7 @@ struct Outlook {
     ///
     /// The result is `nil` if the peer's disk id is not known.
     func member(_ peer: ClusterFile.Peer) -> MembershipRecord.Member? {
-        let disk = peer.id == node.id ? node.disk : policy.contacts[peer.id]?.standing?.disk
+        let disk = peer.id == node.id ? node.disk : policy.contacts[peer.id]?.membershipHeader?.disk
         return disk.map { .init(peer.id, disk: $0, address: peer.address, priority: peer.priority) }
     }
 }

@@ -99,7 +99,8 @@ extension MembersPolicy {
     package func lostPeers(_ node: RaftNode) -> [NodeID] {
         guard node.isLeader, let record = node.record else { return [] }
         return record.members.filter { member in
-            member.part == .lost && contacts[member.id]?.standing?.clusterID != record.clusterID
+            member.part == .lost
+                && contacts[member.id]?.membershipHeader?.clusterID != record.clusterID
         }.map(\.id)
     }
 
@@ -110,7 +111,7 @@ extension MembersPolicy {
     /// that its own cluster file omits.
     package func possibleFounders(_ node: RaftNode, _ file: ClusterFile) -> [NodeID] {
         let newcomers = node.learners.filter {
-            contacts[$0]?.standing?.clusterID != node.record?.clusterID
+            contacts[$0]?.membershipHeader?.clusterID != node.record?.clusterID
         }
         return node.isMember && newcomers.count > file.peers.count / 2 ? newcomers : []
     }

@@ -104,7 +104,7 @@ extension DatagramCodec {
         guard case .appendEntries(let request) = envelope.message else {
             return try bytes(of: envelope.message)
         }
-        configuration.standing?.version = nil
+        configuration.membershipHeader?.version = nil
         if let whole = try? bytes(of: envelope.message) { return whole }
         let bare = AppendEntries(
             term: request.term, leader: request.leader, previous: request.previous,

@@ -74,7 +74,7 @@ struct InFlightMessage: Hashable {
     /// The payload of a message between two peers.
     enum Content: Hashable {
         /// A Raft request or reply, with the sender's membership header if the sender has one.
-        case rpc(Message, Standing?)
+        case rpc(Message, MembershipHeader?)
         /// A copy of a membership record that a leader has written.
         case record(MembershipRecord)
     }

@@ -71,10 +71,10 @@ struct SuccessorGenerator {
         case .receive(let message):
             switch message.content {
             case .record(let record): return steps(.order(.take(record)))
-            case .rpc(let rpc, let standing):
+            case .rpc(let rpc, let membershipHeader):
                 return timeAbstraction.sequences(of: message, to: state).flatMap {
                     let event = Event.received(rpc, from: message.from, sequence: $0)
-                    return steps(.event(event, standing), answering: message)
+                    return steps(.event(event, membershipHeader), answering: message)
                 }
             }
         }
@@ -83,7 +83,7 @@ struct SuccessorGenerator {
     /// An input to a `RaftNode`, which is either an ordinary event or a request that concerns the
     /// membership.
     private enum Input {
-        case event(Event, Standing? = nil)
+        case event(Event, MembershipHeader? = nil)
         case order(Reconfiguration)
     }
 
@@ -91,8 +91,8 @@ struct SuccessorGenerator {
     private func give(_ input: Input, to node: inout RaftNode) -> Output {
         let now = TimeAbstraction.now
         return switch input {
-        case .event(.received(let message, let peer, let sequence), let standing?):
-            transition.receive(&node, message, peer, standing, sequence, now)
+        case .event(.received(let message, let peer, let sequence), let membershipHeader?):
+            transition.receive(&node, message, peer, membershipHeader, sequence, now)
         case .event(let event, _): transition.handle(&node, event, now)
         case .order(let request): transition.reconfigure(&node, request, now)
         }
@@ -302,15 +302,16 @@ extension InFlightMessage {
     /// version of the membership record, as it does on the wire.
     fileprivate init(_ message: Message, from node: RaftNode, to peer: NodeID, incarnation: Int) {
         var message = message
-        var standing = node.standing
+        var membershipHeader = node.membershipHeader
         if case .appendEntries(let request) = message {
-            standing?.version = nil
+            membershipHeader?.version = nil
             message = .appendEntries(
                 AppendEntries(
                     term: request.term, leader: request.leader, previous: request.previous,
                     entries: request.entries, commit: request.commit, snapshot: request.snapshot))
         }
         self.init(
-            from: node.id, to: peer, content: .rpc(message, standing), incarnation: incarnation)
+            from: node.id, to: peer, content: .rpc(message, membershipHeader),
+            incarnation: incarnation)
     }
 }

@@ -28,12 +28,14 @@ extension Explorer {
         /// Processes a message that carries its sender's membership header, as `RaftNode.receive`
         /// does.
         var receive:
-            @Sendable (inout RaftNode, Message, NodeID, Standing, UInt64, Instant) -> Output = {
-                node, message, peer, standing, sequence, now in
-                var generator = ConstantGenerator()
-                return node.receive(
-                    message, from: peer, standing, sequence: sequence, at: now, using: &generator)
-            }
+            @Sendable (inout RaftNode, Message, NodeID, MembershipHeader, UInt64, Instant) -> Output =
+                {
+                    node, message, peer, standing, sequence, now in
+                    var generator = ConstantGenerator()
+                    return node.receive(
+                        message, from: peer, standing, sequence: sequence, at: now,
+                        using: &generator)
+                }
 
         /// Processes a request that concerns the membership, as `RaftNode.reconfigure` does.
         var reconfigure: @Sendable (inout RaftNode, Reconfiguration, Instant) -> Output = {

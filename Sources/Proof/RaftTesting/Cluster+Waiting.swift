@@ -99,7 +99,7 @@ extension Cluster {
     /// Waits until every running peer has saved a membership record to its disk.
     package func waitUntilMembersAreSaved() throws {
         try wait(for: "all peers to save the members", upTo: .seconds(20)) { reports in
-            let headers = running.map { reports[$0]?.configuration?.standing }
+            let headers = running.map { reports[$0]?.configuration?.membershipHeader }
             return headers.allSatisfy { $0?.clusterID != nil && $0?.isUnsaved == false }
                 ? true : nil
         }

@@ -4,7 +4,7 @@ extension RaftNode {
     /// Handles a message like ``handle(_:at:using:)``, but first checks the sender's disk id,
     /// cluster id and record version.
     package mutating func receive(
-        _ message: Message, from peer: NodeID, _ header: Standing?, sequence: UInt64,
+        _ message: Message, from peer: NodeID, _ header: MembershipHeader?, sequence: UInt64,
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Output {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
@@ -18,7 +18,7 @@ extension RaftNode {
     ///
     /// Any other message gets no reply and does not change this peer's term.
     mutating func receive(
-        _ message: Message, from peer: NodeID, _ header: Standing?, _ step: inout Step
+        _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ step: inout Step
     ) {
         meet(peer, disk: header?.disk, &step)
         guard admits(message, from: peer, header), canAnswer(message) else { return }
@@ -30,7 +30,8 @@ extension RaftNode {
     ///
     /// A request for a vote must also come from a candidate with the same version of the membership
     /// record.
-    package func admits(_ message: Message, from peer: NodeID, _ header: Standing?) -> Bool {
+    package func admits(_ message: Message, from peer: NodeID, _ header: MembershipHeader?) -> Bool
+    {
         guard disk != nil else { return true }
         guard let record else {
             if header?.clusterID == nil { return true }
@@ -55,14 +56,14 @@ extension RaftNode {
     ///
     /// That is safe only if at least one of the two peers has a membership record. If both took
     /// their members from their files, their majorities might not overlap.
-    package func admitsOtherIDs(from header: Standing?) -> Bool {
+    package func admitsOtherIDs(from header: MembershipHeader?) -> Bool {
         guard disk != nil else { return false }
         return hasRecord || header?.clusterID != nil
     }
 
     /// Returns whether a peer has the same cluster id as this peer, or is an original member that
     /// has not received the first record yet.
-    package func isInSameCluster(as peer: NodeID, _ header: Standing) -> Bool {
+    package func isInSameCluster(as peer: NodeID, _ header: MembershipHeader) -> Bool {
         guard let record, header.clusterID == nil else {
             return header.clusterID == record?.clusterID
         }
@@ -106,7 +107,7 @@ extension RaftNode {
     ///
     /// The report is ignored if the peer is already in a later term than the record, because the
     /// peer may have voted in that term under the previous record before it saved this one.
-    private mutating func noteSaved(_ header: Standing, of peer: NodeID, in term: Term) {
+    private mutating func noteSaved(_ header: MembershipHeader, of peer: NodeID, in term: Term) {
         guard isLeader, let version = header.version, !header.isUnsaved, term <= version.term,
             header.clusterID == roster?.record?.clusterID,
             let index = roster?.senders.firstIndex(where: { $0.id == peer }),

@@ -164,9 +164,9 @@ extension RaftNode {
     /// The disk id, cluster id and record version that this peer sends with every message.
     ///
     /// The value is `nil` if this peer has no disk id.
-    package var standing: Standing? {
+    package var membershipHeader: MembershipHeader? {
         guard let disk else { return nil }
-        var header = Standing(
+        var header = MembershipHeader(
             disk: disk, clusterID: roster?.record?.clusterID, version: roster?.record?.version)
         header.isUnsaved = !isRecordSaved
         return header

@@ -40,7 +40,8 @@ extension LogRepair {
             if member.part == .replacing || node.membership.vacancies.contains(member.id) {
                 waits[member.id] = .replaced
             } else if let reply = replies[member.id] {
-                let isChanging = mayHaveLastCopy || reply.standing?.version != record.version
+                let isChanging =
+                    mayHaveLastCopy || reply.membershipHeader?.version != record.version
                 let isWhole = reply.message.hasWholeLog == true
                 if isChanging {
                     waits[member.id] = .changing

@@ -42,7 +42,7 @@ package struct LogRepair: Hashable, Sendable {
         /// The sender's disk id and membership record version at the time of the reply.
         ///
         /// The value is `nil` if the sender has no disk id.
-        let standing: Standing?
+        let membershipHeader: MembershipHeader?
 
         fileprivate let round: Round
     }
@@ -77,11 +77,11 @@ package struct LogRepair: Hashable, Sendable {
     /// Records a reply, provided that it answers a recent probe from this process and is not older
     /// than the peer's previous reply.
     package mutating func note(
-        _ reply: Probe.Reply, from peer: NodeID, _ header: Standing?, _ sequence: UInt64
+        _ reply: Probe.Reply, from peer: NodeID, _ header: MembershipHeader?, _ sequence: UInt64
     ) {
         guard let round = rounds.first(where: { $0.sequence == sequence }) else { return }
         if let previous = replies[peer], round.at < previous.round.at { return }
-        replies[peer] = Reply(message: reply, standing: header, round: round)
+        replies[peer] = Reply(message: reply, membershipHeader: header, round: round)
         if reply.isLeader { leadersLog = min(leadersLog ?? reply.lastLog, reply.lastLog) }
     }
 
@@ -92,8 +92,8 @@ package struct LogRepair: Hashable, Sendable {
     func answers(to node: RaftNode) -> [NodeID: Reply] {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
-            return reply.standing?.clusterID == record.clusterID
-                && record.counts(peer, disk: reply.standing?.disk)
+            return reply.membershipHeader?.clusterID == record.clusterID
+                && record.counts(peer, disk: reply.membershipHeader?.disk)
         }
     }
 

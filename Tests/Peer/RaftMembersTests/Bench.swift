@@ -71,13 +71,14 @@ struct Bench {
         _ message: Message, from id: UInt64, disk: UInt64? = nil, file: ClusterFile? = nil
     ) {
         var digest = (file ?? self.file).digest(with: node.timing)
-        digest.standing = node.standing
-        digest.standing?.disk = disk ?? id
+        digest.membershipHeader = node.membershipHeader
+        digest.membershipHeader?.disk = disk ?? id
         _ = policy.meet(NodeID(id), with: digest, at: Self.address(id), node, now)
-        policy.note(message, from: NodeID(id), digest.standing, node, now)
+        policy.note(message, from: NodeID(id), digest.membershipHeader, node, now)
         save(
             node.receive(
-                message, from: NodeID(id), digest.standing, sequence: node.sequence(at: now),
+                message, from: NodeID(id), digest.membershipHeader,
+                sequence: node.sequence(at: now),
                 at: now, using: &generator))
     }
 

@@ -57,7 +57,7 @@ struct PolicyTests {
     @Test("an empty peer founds nothing for 3 s after it has heard of any history")
     func founding() {
         var bench = Bench(isEmpty: true)
-        let elder = Standing(disk: 9, clusterID: 8)
+        let elder = MembershipHeader(disk: 9, clusterID: 8)
         _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         let end = bench.now + .seconds(3)
         while bench.now < end {
@@ -78,7 +78,7 @@ struct PolicyTests {
         var bench = Bench(isEmpty: true)
         bench.file.mayBootstrap = isAllowed
         if hearsHistory {
-            let elder = Standing(disk: 9, clusterID: 8)
+            let elder = MembershipHeader(disk: 9, clusterID: 8)
             _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         }
         #expect(bench.search(among: [:]) == (isAllowed ? [] : [.report(.awaitsCluster)]))
@@ -99,11 +99,11 @@ struct PolicyTests {
     @Test(
         "a stranger matters by its disk and its history, and never stops a member",
         arguments: [
-            (Standing(disk: 2, clusterID: 7), ForeignPeer.Kind.member),
-            (Standing(disk: 9, clusterID: 7), nil),
-            (Standing(disk: 9, clusterID: 8), .foreign),
-        ] as [(Standing, ForeignPeer.Kind?)])
-    func strangers(_ standing: Standing, _ kind: ForeignPeer.Kind?) {
+            (MembershipHeader(disk: 2, clusterID: 7), ForeignPeer.Kind.member),
+            (MembershipHeader(disk: 9, clusterID: 7), nil),
+            (MembershipHeader(disk: 9, clusterID: 8), .foreign),
+        ] as [(MembershipHeader, ForeignPeer.Kind?)])
+    func strangers(_ standing: MembershipHeader, _ kind: ForeignPeer.Kind?) {
         var bench = Bench()
         _ = bench.policy.sight(NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
         #expect(bench.policy.foreignPeers(bench.node, at: bench.now).first?.kind == kind)
@@ -201,7 +201,7 @@ struct PolicyTests {
     @Test("bootstrap false also ends a founding for which the operator has vouched")
     func vouchedFounding() {
         var bench = Bench(isEmpty: true)
-        let elder = Standing(disk: 9, clusterID: 8)
+        let elder = MembershipHeader(disk: 9, clusterID: 8)
         _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         #expect(bench.decide() == [])
         bench.vouch()
@@ -216,7 +216,7 @@ struct PolicyTests {
     func livingMember() {
         var bench = Bench(Bench.file([1]))
         #expect(bench.search(among: [:]) == [])
-        let member = Standing(disk: 2, clusterID: 7)
+        let member = MembershipHeader(disk: 2, clusterID: 7)
         _ = bench.policy.sight(NodeID(2), at: Bench.address(9), member, bench.node, bench.now)
         #expect(bench.recover(gone: [2, 3]) == .refused("peer 2 runs at 0.0.0.9:1"))
     }

@@ -117,7 +117,7 @@ struct DetachedRig {
 
     private mutating func hear(_ message: Message, from peer: NodeID, sequence: UInt64) {
         var introduction = server.peer.introduction
-        introduction.standing?.disk = Rig.disk(peer.number)
+        introduction.membershipHeader?.disk = Rig.disk(peer.number)
         let datagram = Datagram.peer(
             from: peer, to: NodeID(1), sequence: sequence, message, configuration: introduction)
         let bytes = (try? Rig.codec.encode(datagram, maximumBytes: .max)) ?? []

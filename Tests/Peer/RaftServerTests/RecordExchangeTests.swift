@@ -16,7 +16,8 @@ struct RecordExchangeTests {
         record.version = .init(Term(9), 2)
         record.members[0].part = .lost
         var file = Rig.settings().digest
-        file.standing = Standing(disk: Rig.disk(2), clusterID: 78, version: record.version)
+        file.membershipHeader = MembershipHeader(
+            disk: Rig.disk(2), clusterID: 78, version: record.version)
         for offset in Piece.offsets(of: record.bytes.count, in: MembershipRecord.pieceBytes) {
             let piece = Piece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
             let bytes = try Rig.codec.encode(

@@ -37,7 +37,8 @@ struct RepairTests {
 
     /// Lets the others answer every question for this long; a missing reply is silence.
     func answer(
-        _ replies: [UInt64: Probe.Reply], standings: [UInt64: Standing] = [:], to rig: inout Rig,
+        _ replies: [UInt64: Probe.Reply], standings: [UInt64: MembershipHeader] = [:],
+        to rig: inout Rig,
         seconds: Int = 2
     ) {
         rig.run(for: .seconds(seconds)) { rig in
@@ -46,7 +47,7 @@ struct RepairTests {
                     let reply = replies[sent.to]
                 else { continue }
                 var file = rig.server.peer.digest
-                file.standing = standings[sent.to]
+                file.membershipHeader = standings[sent.to]
                 rig.hear(
                     .probeReply(reply), from: sent.to, sequence: sent.sequence, configuration: file)
             }
@@ -55,7 +56,8 @@ struct RepairTests {
 
     func expectWait(
         _ replies: [UInt64: Probe.Reply], for peers: [UInt64], _ reason: LogRepair.Wait,
-        _ settings: ServerSettings = Rig.settings().fixed, standings: [UInt64: Standing] = [:],
+        _ settings: ServerSettings = Rig.settings().fixed,
+        standings: [UInt64: MembershipHeader] = [:],
         members: [UInt64] = [1, 2, 3]
     ) {
         var rig = damaged(settings, members: members)
@@ -101,7 +103,7 @@ struct RepairTests {
         let replies = [UInt64(2): Self.reply(9), 3: Self.reply(9)]
         expectWait([2: Self.reply(9)], for: [3], .silent)
         expectWait(replies, for: [2, 3], .leaderless, members: [1, 2, 3, 4])
-        var newDisk = try #require(Rig.settings().introduction(of: 3).standing)
+        var newDisk = try #require(Rig.settings().introduction(of: 3).membershipHeader)
         newDisk.disk = 999
         expectWait(replies, for: [3], .replaced, Rig.settings(), standings: [3: newDisk])
     }

@@ -14,14 +14,14 @@ extension Rig {
         -> ConfigurationDigest
     {
         var file = file
-        file.standing = file.standing ?? server.peer.node.record?.standing(of: id)
+        file.membershipHeader = file.membershipHeader ?? server.peer.node.record?.standing(of: id)
         return file
     }
 }
 
 extension MembershipRecord {
-    fileprivate func standing(of id: UInt64) -> Standing {
-        Standing(disk: Rig.disk(id), clusterID: clusterID, version: version)
+    fileprivate func standing(of id: UInt64) -> MembershipHeader {
+        MembershipHeader(disk: Rig.disk(id), clusterID: clusterID, version: version)
     }
 }
 
@@ -43,7 +43,7 @@ extension ServerSettings {
     /// What another peer with the same file and the same record says about itself.
     func introduction(of id: UInt64) -> ConfigurationDigest {
         var file = digest
-        file.standing = record?.standing(of: id)
+        file.membershipHeader = record?.standing(of: id)
         return file
     }
 

@@ -16,7 +16,7 @@ func servingView(of count: Int = 3, _ change: (inout [StateReport]) -> Void = { 
     var reports = try view([.leads(4)] + Array(repeating: .follows(1, 4), count: count - 1)).reports
     for index in reports.indices {
         reports[index].configuration = file.digest
-        reports[index].configuration?.standing = Standing(
+        reports[index].configuration?.membershipHeader = MembershipHeader(
             disk: 9, clusterID: 7, version: .init(Term(4), 1))
         reports[index].members = file.peers.map(\.id)
         reports[index].version = "0.3.0"
@@ -207,7 +207,7 @@ struct FindingTests {
         let view = try servingView { reports in
             reports[2].version = "0.2.0"
             reports[2].members = []
-            reports[2].configuration?.standing = nil
+            reports[2].configuration?.membershipHeader = nil
         }
         #expect(view.spare == 0)
         #expect(gates(view) == [false, false])
@@ -221,7 +221,8 @@ struct FindingTests {
         let view = try servingView { reports in
             for index in reports.indices {
                 reports[index].members = []
-                reports[index].configuration?.standing = index < earlier ? nil : Standing(disk: 9)
+                reports[index].configuration?.membershipHeader =
+                    index < earlier ? nil : MembershipHeader(disk: 9)
                 if index < earlier { reports[index].version = "0.2.0" }
             }
         }
@@ -371,7 +372,7 @@ struct FindingTests {
                 guard !hasRecord else { continue }
                 reports[index].term = .zero
                 reports[index].members = []
-                reports[index].configuration?.standing = Standing(disk: 9)
+                reports[index].configuration?.membershipHeader = MembershipHeader(disk: 9)
             }
         }
         let step =

@@ -24,7 +24,8 @@ struct JoinProgressTests {
             })
         let reports = try answering.map { id in
             var digest = try id == outdated ? cluster(of: 4).digest : file.digest
-            digest.standing = Standing(disk: id, clusterID: 7, version: record.version)
+            digest.membershipHeader = MembershipHeader(
+                disk: id, clusterID: 7, version: record.version)
             return MembersReport(
                 id: NodeID(id), file: digest, waitingFor: id == 1 ? leaderSays : nil,
                 record: members.contains(id) ? record : nil, stranger: nil)

@@ -15,9 +15,9 @@ func faultyViews() throws -> [ClusterView] {
         return Int(seed >> 33) % limit
     }
     func give(_ peer: inout StateReport, ids: [NodeID], _ timing: Timing) {
-        let standing = peer.configuration?.standing
+        let membershipHeader = peer.configuration?.membershipHeader
         peer.configuration = ConfigurationDigest(Membership(ids), timing, layout: [])
-        peer.configuration?.standing = standing
+        peer.configuration?.membershipHeader = membershipHeader
     }
     let one = NodeID(1)
     let two = NodeID(2)
@@ -38,7 +38,7 @@ func faultyViews() throws -> [ClusterView] {
         { give(&$0, ids: $0.members, Timing(shortestTimeout: .seconds(1))) },
         {
             $0.version = "0.2.0"
-            $0.configuration?.standing = nil
+            $0.configuration?.membershipHeader = nil
         },
         { $0.command = nil }, { $0.command?.state = CommandReport.State.allCases[below(7)] },
         { $0.command?.standby = .warming }, { $0.command?.standby = .ready },

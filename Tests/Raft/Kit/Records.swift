@@ -21,7 +21,8 @@ extension MembershipRecord {
     }
 
     /// What a member that has saved this record says about itself.
-    func standing(of id: NodeID) -> Standing {
-        Standing(disk: self[id]?.disk ?? Self.disk(of: id), clusterID: clusterID, version: version)
+    func standing(of id: NodeID) -> MembershipHeader {
+        MembershipHeader(
+            disk: self[id]?.disk ?? Self.disk(of: id), clusterID: clusterID, version: version)
     }
 }

@@ -81,7 +81,8 @@ struct Scenario {
     /// Delivers a message of a disk; by default, that of the peer's record, under that record.
     @discardableResult
     mutating func hear(
-        _ message: Message, from peer: NodeID, _ standing: Standing? = nil, asked: Instant? = nil
+        _ message: Message, from peer: NodeID, _ standing: MembershipHeader? = nil,
+        asked: Instant? = nil
     ) -> Outcome {
         let output = node.receive(
             message, from: peer, standing ?? node.record?.standing(of: peer),

@@ -127,8 +127,8 @@ enum Fixture {
         _ message: Message, from id: UInt64, _ sequence: UInt64 = 1
     ) -> ServerInput {
         var file = settings().digest
-        file.standing = settings().record.map {
-            Standing(disk: id, clusterID: $0.clusterID, version: $0.version)
+        file.membershipHeader = settings().record.map {
+            MembershipHeader(disk: id, clusterID: $0.clusterID, version: $0.version)
         }
         let bytes = try? codec.encode(
             .peer(from: NodeID(id), to: NodeID(1), sequence: sequence, message, configuration: file)

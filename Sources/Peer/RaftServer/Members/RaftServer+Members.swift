@@ -28,7 +28,7 @@ extension RaftServer {
     /// datagrams.
     var introduction: ConfigurationDigest {
         var advertised = digest
-        advertised.standing = node.standing
+        advertised.membershipHeader = node.membershipHeader
         return advertised
     }
 
@@ -67,7 +67,7 @@ extension RaftServer {
         switch decision {
         case .write(let record):
             use(.write(record), &turn)
-            for peer in peers.ids where members.contacts[peer]?.standing != nil {
+            for peer in peers.ids where members.contacts[peer]?.membershipHeader != nil {
                 sendRecord(to: peer, &turn)
             }
         case .skipAhead(let record): if skipAhead(&turn) { carryOut(.write(record), &turn) }
@@ -182,7 +182,7 @@ extension RaftServer {
             guard let contact = members.contacts[peer.id], contact.source != peer.endpoint,
                 members.wasHeard(peer.id, by: node, at: now),
                 !peers.resolves(peer, to: contact.source),
-                node.record?.counts(peer.id, disk: contact.standing?.disk) ?? true
+                node.record?.counts(peer.id, disk: contact.membershipHeader?.disk) ?? true
             else { return nil }
             return MovedPeer(peer.id, at: "\(contact.source)")
         }

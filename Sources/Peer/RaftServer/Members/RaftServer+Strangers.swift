@@ -58,7 +58,7 @@ extension RaftServer {
     /// `isAnswer` is true if the peer replied to a query that was sent to an address in the cluster
     /// file.
     mutating func sight(
-        _ id: NodeID, at source: SocketAddress, _ header: Standing?, isAnswer: Bool = false,
+        _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
         _ turn: inout ServerStep
     ) {
         let event = members.sight(id, at: source, header, isAnswer: isAnswer, node, turn.now)
@@ -110,10 +110,10 @@ extension Datagram {
     /// The sender, the receiver and the sender's membership header.
     ///
     /// The value is `nil` unless the datagram comes from a peer that has a cluster id.
-    fileprivate var origin: (from: NodeID, to: NodeID, standing: Standing)? {
+    fileprivate var origin: (from: NodeID, to: NodeID, standing: MembershipHeader)? {
         switch self {
         case .peer(let from, let to, _, _, let file?), .record(_, let from, let to, let file):
-            file.standing.flatMap { $0.clusterID == nil ? nil : (from, to, $0) }
+            file.membershipHeader.flatMap { $0.clusterID == nil ? nil : (from, to, $0) }
         case .peer, .query, .reply: nil
         }
     }

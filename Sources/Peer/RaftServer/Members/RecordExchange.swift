@@ -63,12 +63,12 @@ extension RaftServer {
         case .sameDisk: break
         case .otherDisk:
             exchange.partners[peer] = .init()
-            step(.met(peer, disk: file?.standing?.disk), &turn)
+            step(.met(peer, disk: file?.membershipHeader?.disk), &turn)
         case .duplicate:
-            if file?.standing != nil { offerRecord(to: peer, at: source, &turn) }
+            if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &turn) }
             throw .stranger
         }
-        if file?.standing != nil { recordSoleMembership(&turn) }
+        if file?.membershipHeader != nil { recordSoleMembership(&turn) }
     }
 
     /// Writes the first membership record of a single-peer cluster whose data directory comes from
@@ -88,7 +88,8 @@ extension RaftServer {
     /// If either peer has an outdated membership record, this also starts the exchange that updates
     /// it.
     mutating func admits(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, _ turn: inout ServerStep
+        _ message: Message, from peer: NodeID, _ standing: MembershipHeader?,
+        _ turn: inout ServerStep
     ) throws(DropReason) -> Bool {
         guard node.disk != nil else { return true }
         members.note(message, from: peer, standing, node, turn.now)
@@ -165,7 +166,7 @@ extension RaftServer {
     /// Adds a piece of another peer's membership record, and processes the record once all pieces
     /// have arrived.
     mutating func take(
-        _ piece: Piece, from peer: NodeID, _ standing: Standing?, _ turn: inout ServerStep
+        _ piece: Piece, from peer: NodeID, _ standing: MembershipHeader?, _ turn: inout ServerStep
     ) {
         guard let standing, exchange.partners[peer] != nil else { return }
         var incoming = exchange.partners[peer]?.incoming.take()

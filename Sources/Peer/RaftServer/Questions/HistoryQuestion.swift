@@ -32,7 +32,7 @@ extension RaftServer {
             turn.now < query.asked + MembersPolicy.observationLifetime,
             let (peer, report) = query.answer(in: datagram, codec)
         else { return false }
-        let header = report.configuration?.standing
+        let header = report.configuration?.membershipHeader
         let hasOtherFile = report.configuration.map { digest.difference(of: $0) != nil } ?? false
         // A cluster without a membership record has no cluster id, but a term above zero shows that
         // it exists.

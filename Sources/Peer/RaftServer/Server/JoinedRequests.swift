@@ -11,7 +11,7 @@ internal import RaftWire
 struct JoinedRequests {
     private let previous: LogPosition
     private var entries: [LogEntry]
-    let standing: Standing?
+    let membershipHeader: MembershipHeader?
 
     /// The most recent request that was fully decoded.
     private var last: AppendEntries
@@ -28,10 +28,13 @@ struct JoinedRequests {
     /// It is computed when first needed.
     private var frame: BurstFrame?
 
-    init(_ request: AppendEntries, _ standing: Standing?, sequence: UInt64, input: Int) {
+    init(
+        _ request: AppendEntries, _ membershipHeader: MembershipHeader?, sequence: UInt64,
+        input: Int
+    ) {
         previous = request.previous
         entries = request.entries
-        self.standing = standing
+        self.membershipHeader = membershipHeader
         last = request
         self.sequence = sequence
         self.input = input
@@ -91,7 +94,7 @@ extension RaftServer {
     /// Only entries from the known leader of the current term are batched, so batching never delays
     /// a change of term or role.
     mutating func deliver(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
+        _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
         in datagram: ArrivedDatagram,
         _ proof: Proof, _ turn: inout ServerStep
     ) {
@@ -116,7 +119,9 @@ extension RaftServer {
         guard let joined = turn.joined.take() else { return }
         let input = turn.input
         turn.input = joined.input
-        step(joined.message, from: joined.leader, joined.standing, sequence: joined.sequence, &turn)
+        step(
+            joined.message, from: joined.leader, joined.membershipHeader, sequence: joined.sequence,
+            &turn)
         noteCatchUp(after: joined.message)
         turn.input = input
     }

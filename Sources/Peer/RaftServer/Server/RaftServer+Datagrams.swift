@@ -57,15 +57,16 @@ extension RaftServer {
             try compare(configuration, of: from, &turn)
             try hear(from, with: configuration, at: datagram.source, &turn)
             noteCommand(of: from, in: message)
-            guard try admits(message, from: from, configuration?.standing, &turn) else {
+            guard try admits(message, from: from, configuration?.membershipHeader, &turn) else {
                 return nil
             }
             if case .probeReply(let reply) = message {
-                repair?.note(reply, from: from, configuration?.standing, sequence)
+                repair?.note(reply, from: from, configuration?.membershipHeader, sequence)
             }
             guard node.canAnswer(message) else { return nil }
             let rollback = memory.note(
-                message, from: from, disk: configuration?.standing?.disk, sequence, to: node,
+                message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
+                to: node,
                 at: turn.now)
             turn.note(rollback.map(LogLine.init))
             guard !forgetPromises(&turn) else { return nil }
@@ -74,7 +75,8 @@ extension RaftServer {
                 step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
             deliver(
-                message, from: from, configuration?.standing, sequence: sequence, in: datagram,
+                message, from: from, configuration?.membershipHeader, sequence: sequence,
+                in: datagram,
                 proof, &turn)
             noteCatchUp(after: message)
             return nil
@@ -88,7 +90,7 @@ extension RaftServer {
             // settings have changed since.
             if !node.hasRecord { try compare(configuration, of: from, &turn) }
             try hear(from, with: configuration, at: datagram.source, &turn)
-            take(piece, from: from, configuration.standing, &turn)
+            take(piece, from: from, configuration.membershipHeader, &turn)
             return nil
         case .query(.store(let request), let sequence):
             return try admit(request, sequence, in: datagram, proof, &turn)
@@ -130,8 +132,10 @@ extension RaftServer {
         _ turn: inout ServerStep
     ) throws(DropReason) {
         try meet(peer, with: file, at: source, &turn)
-        let isMember = node.record?.counts(peer, disk: file?.standing?.disk) ?? true
-        peers.hear(peer, with: file?.standing?.disk, from: source, isMember: isMember, at: turn.now)
+        let isMember = node.record?.counts(peer, disk: file?.membershipHeader?.disk) ?? true
+        peers.hear(
+            peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: turn.now
+        )
         paths.hear(peer)
         if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
     }
@@ -179,8 +183,8 @@ extension RaftServer {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
         if let difference = digest.difference(of: other) {
             let hasSameTiming = digest.hasSameTiming(as: other)
-            if hasSameTiming, other.standing != nil { recordSoleMembership(&turn) }
-            guard hasSameTiming, node.admitsOtherIDs(from: other.standing) else {
+            if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&turn) }
+            guard hasSameTiming, node.admitsOtherIDs(from: other.membershipHeader) else {
                 if mismatches.configurations.insert(peer).inserted {
                     turn.note(.otherConfiguration(peer, difference))
                 }

@@ -310,7 +310,7 @@ extension StateReport {
         },
         // A long list of members would crowd out everything else.
         { if $0.members.count > 9 { $0.members = [] } },
-        { $0.configuration?.standing = nil },
+        { $0.configuration?.membershipHeader = nil },
         { $0.refusingPeers = [] },
         {
             $0.command?.pathThatExposesRoot = nil

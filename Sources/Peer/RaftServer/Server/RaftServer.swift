@@ -293,7 +293,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
     /// Passes a peer's message to the Raft node, and processes the node's output.
     mutating func step(
-        _ message: Message, from peer: NodeID, _ standing: Standing?, sequence: UInt64,
+        _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
         _ turn: inout ServerStep
     ) {
         distances.note(message, from: peer, sequence: sequence, node, at: turn.now)

@@ -133,7 +133,7 @@ extension FieldReader {
         guard var digest = ConfigurationDigest(safety: safety, layout: layout) else {
             throw malformed("configuration")
         }
-        digest.standing = try standing()
+        digest.membershipHeader = try membershipHeader()
         return digest
     }
 }
@@ -143,6 +143,6 @@ extension FieldWriter {
     mutating func writeIfPresent(_ digest: ConfigurationDigest?) throws(WireError) {
         writeIfPresent(digest?.safety, "configuration")
         writeIfPresent(digest?.layout, "layout")
-        try writeIfPresent(digest?.standing)
+        try writeIfPresent(digest?.membershipHeader)
     }
 }

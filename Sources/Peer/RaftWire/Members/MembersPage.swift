@@ -37,7 +37,7 @@ extension MembersPage: Report {
     var nextPage: Query? {
         switch self {
         case .first(let file, _, _):
-            return file.standing?.clusterID == nil ? nil : .members(from: 0)
+            return file.membershipHeader?.clusterID == nil ? nil : .members(from: 0)
         case .piece(let piece):
             let end = piece.offset + piece.data.count
             return end < piece.wholeBytes ? .members(from: end) : nil

@@ -112,7 +112,9 @@ struct Traces {
     /// A peer that has missed its own removal still finds itself in its saved record, so the other
     /// peers may know better.
     func members(_ view: ClusterView?) -> [NodeID] {
-        if let report = view?.newestMembers, let version = report.configuration?.standing?.version {
+        if let report = view?.newestMembers,
+            let version = report.configuration?.membershipHeader?.version
+        {
             guard let record else { return report.members }
             if record.version < version, !report.isChanging { return report.members }
         }

@@ -124,7 +124,7 @@ struct MembersStatus {
         }
         let newDisks = reports.filter(hasNewDisk)
         let isCommitted = record.membership().isQuorum { id in
-            guard let header = report(of: id)?.file.standing else { return false }
+            guard let header = report(of: id)?.file.membershipHeader else { return false }
             return header.clusterID == record.clusterID && !header.isUnsaved
                 && header.version?.number == record.version.number
         }
@@ -192,14 +192,15 @@ struct MembersStatus {
     private var hasMajority: Bool {
         guard let record else { return false }
         return record.membership().isQuorum {
-            record.counts($0, disk: report(of: $0)?.file.standing?.disk)
+            record.counts($0, disk: report(of: $0)?.file.membershipHeader?.disk)
         }
     }
 
     /// Returns whether a voting member answers with a different disk than the membership record
     /// names, as it does after its disk was replaced.
     private func hasNewDisk(_ report: MembersReport) -> Bool {
-        record?[report.id].map { $0.votes && $0.disk != report.file.standing?.disk } ?? false
+        record?[report.id].map { $0.votes && $0.disk != report.file.membershipHeader?.disk }
+            ?? false
     }
 
     /// Whether the peers' reports show that the cluster has a leader.
@@ -242,7 +243,9 @@ struct MembersStatus {
     private func part(of id: NodeID) -> String {
         guard let record else { return isFixed ? "member" : "-" }
         guard let member = record[id], member.votes else { return "no member" }
-        if let disk = report(of: id)?.file.standing?.disk, disk != member.disk { return "new disk" }
+        if let disk = report(of: id)?.file.membershipHeader?.disk, disk != member.disk {
+            return "new disk"
+        }
         return member.part == .voter ? "member" : member.part.rawValue
     }
 
@@ -290,8 +293,8 @@ struct MembersStatus {
                 json.write(report(of: peer.id) != nil, "reachable")
                 guard let report = report(of: peer.id) else { return }
                 json.write(hasSameIDs(report), "sameIds")
-                json.write(report.file.standing?.disk, "disk")
-                json.write(report.file.standing?.clusterID, "history")
+                json.write(report.file.membershipHeader?.disk, "disk")
+                json.write(report.file.membershipHeader?.clusterID, "history")
                 if let remark = report.waitingFor { json.write(remark, "remark") }
             }
         }

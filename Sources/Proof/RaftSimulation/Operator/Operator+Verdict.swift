@@ -11,7 +11,7 @@ extension Operator {
     /// A fault that is injected into a healthy cluster and never healed.
     ///
     /// The raw value is the text for the trace.
-    private enum StandingFault: String, CaseIterable {
+    private enum PermanentFault: String, CaseIterable {
         case cut = "is cut off from one peer"
         case oneWayCut = "does not hear one peer"
         case deaf = "hears nothing"
@@ -77,7 +77,7 @@ extension Operator {
 
     private mutating func strikeForGood() {
         let victim = randomVictim()
-        let fault = generator.pick(StandingFault.allCases)
+        let fault = generator.pick(PermanentFault.allCases)
         let other = (victim + 1 + generator.below(max(1, peers.count - 1))) % peers.count
         cluster.record(.custom(.trial, fault.rawValue), at: victim)
         switch fault {

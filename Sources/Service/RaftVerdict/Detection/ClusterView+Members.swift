@@ -66,8 +66,8 @@ extension ClusterView {
         guard let reporter = reports.first(where: { !$0.peersWithOtherClusterID.isEmpty }) else {
             return []
         }
-        let clusterID = reporter.configuration?.standing?.clusterID
-        let sameSide = ids { $0.configuration?.standing?.clusterID == clusterID }
+        let clusterID = reporter.configuration?.membershipHeader?.clusterID
+        let sameSide = ids { $0.configuration?.membershipHeader?.clusterID == clusterID }
             .filter { !reporter.peersWithOtherClusterID.contains($0) }
         let otherSide = Set(reporter.peersWithOtherClusterID + ids { $0.lastLog != .zero })
             .subtracting(
@@ -80,7 +80,9 @@ extension ClusterView {
 
 extension StateReport {
     /// Whether the peer is completely new, with neither a term nor a membership record.
-    fileprivate var isEmpty: Bool { term == .zero && configuration?.standing?.clusterID == nil }
+    fileprivate var isEmpty: Bool {
+        term == .zero && configuration?.membershipHeader?.clusterID == nil
+    }
 
     /// Whether a new peer is waiting to join, because it may not bootstrap a cluster and has not
     /// heard from one.

@@ -60,7 +60,7 @@ extension ClusterView {
     /// The peers whose release is too old to use membership records, in a cluster that already has
     /// such a record.
     var outdatedPeers: [NodeID] {
-        let hasRecord = reports.contains { $0.configuration?.standing?.clusterID != nil }
+        let hasRecord = reports.contains { $0.configuration?.membershipHeader?.clusterID != nil }
         return hasRecord ? ids(where: \.isEarlierVersion) : []
     }
 
@@ -119,7 +119,8 @@ extension StateReport {
     ///
     /// A later release leaves that information out only if its reply has no room for it.
     var isEarlierVersion: Bool {
-        !isShortened && configuration?.standing == nil && (version == nil || version == "0.2.0")
+        !isShortened && configuration?.membershipHeader == nil
+            && (version == nil || version == "0.2.0")
     }
 
     fileprivate var takesWrites: Bool {

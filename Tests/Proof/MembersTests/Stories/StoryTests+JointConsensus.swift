@@ -76,7 +76,8 @@ extension StoryTests {
         try #require(world.run { !world[1].isUp })
         world.onRecord = { [world] machine in
             if machine.isLeader,
-                let version = machine.server?.state(at: world.now).configuration?.standing?.version
+                let version = machine.server?.state(at: world.now).configuration?.membershipHeader?
+                    .version
             {
                 versions.append(version)
             }

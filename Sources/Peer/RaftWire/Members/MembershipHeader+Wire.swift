@@ -6,9 +6,9 @@ extension FieldReader {
     /// of its membership record.
     ///
     /// Returns `nil` if the sender runs an earlier release that sends no such header.
-    func standing() throws(WireError) -> Standing? {
+    func membershipHeader() throws(WireError) -> MembershipHeader? {
         guard let disk: UInt64 = try numberIfPresent("disk") else { return nil }
-        var header = Standing(disk: disk, clusterID: try numberIfPresent("history"))
+        var header = MembershipHeader(disk: disk, clusterID: try numberIfPresent("history"))
         guard let term: Term = try numberIfPresent("membersTerm") else { return header }
         header.version = MembershipRecord.Version(term, try number("membersNumber"))
         header.isUnsaved = try flagIfPresent("membersUnsaved")
@@ -17,7 +17,7 @@ extension FieldReader {
 }
 
 extension FieldWriter {
-    mutating func writeIfPresent(_ header: Standing?) throws(WireError) {
+    mutating func writeIfPresent(_ header: MembershipHeader?) throws(WireError) {
         guard let header else { return }
         try write(header.disk, "disk")
         try writeIfPresent(header.clusterID, "history")

@@ -1,6 +1,6 @@
 /// The information that accompanies each message to identify the sender's disk and the membership
 /// record that the sender uses.
-package struct Standing: Hashable, Sendable {
+package struct MembershipHeader: Hashable, Sendable {
     /// The random id of the sender's data directory.
     package var disk: UInt64
 
