@@ -201,7 +201,7 @@ struct SuccessorGenerator {
     private func restart(_ state: PeerState) -> Outcome {
         var outcome = Outcome(
             state: start(state.node.id, state.disk, incarnation: state.incarnation),
-            messages: will(of: state) + unsavedCandidacy(of: state))
+            messages: lastWill(of: state) + unsavedCandidacy(of: state))
         keepVote(of: state, &outcome)
         return outcome
     }
@@ -215,7 +215,7 @@ struct SuccessorGenerator {
         let incarnation = min(state.incarnation + 1, bounds.wipes)
         var outcome = Outcome(
             state: startAnew(state.node.id, isEmpty: true, incarnation: incarnation),
-            messages: will(of: state) + unsavedCandidacy(of: state))
+            messages: lastWill(of: state) + unsavedCandidacy(of: state))
         // With a membership record, a vote belongs to a disk, so the new disk is not bound by the
         // old disk's vote.
         guard bounds.replacement == nil else { return outcome }
@@ -232,7 +232,7 @@ struct SuccessorGenerator {
     /// another peer to take over.
     ///
     /// Like any other message, each of them can arrive at any time, several times, or never.
-    private func will(of state: PeerState) -> [InFlightMessage] {
+    private func lastWill(of state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard node.isLeader else { return [] }
         let order = TimeoutNow(term: node.durable.term, leader: node.id, lease: nil)

@@ -95,7 +95,7 @@ extension RaftNode {
     /// the election, so the guard then sends a second one. This peer accepts it only in the very
     /// next term. No other leader can have come in between, so the request covers every earlier
     /// lease.
-    mutating func noteLaterWill(_ request: TimeoutNow, _ step: inout Step) {
+    mutating func shortenLeaseWait(_ request: TimeoutNow, _ step: inout Step) {
         guard request.isLeaderDead, request.term < durable.term, request.term.next == durable.term
         else { return }
         let wait = timing.leaseWait(after: request.lease)

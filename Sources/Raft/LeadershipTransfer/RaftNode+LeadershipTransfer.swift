@@ -242,7 +242,7 @@ extension RaftNode {
             shortenLease(request.lease, &step)
             startElection(request.cause, obeying: request, &step)
         }
-        noteLaterWill(request, &step)
+        shortenLeaseWait(request, &step)
         let reply = TimeoutNow.Reply(term: durable.term)
         step.answer(.timeoutNowReply(reply), to: peer)
     }

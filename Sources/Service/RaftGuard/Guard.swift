@@ -30,7 +30,7 @@ package struct Guard: Hashable, Sendable {
     let plan: GuardPlan
     var phase = Phase.idle
     var daemon = Daemon.alive
-    private var will = Will()
+    private var lastWill = LastWill()
     /// Whether the guard has reported to `raftd` that it is ready to start the service.
     private(set) var isReady = false
     /// The term of the last run, if the cleanup after that run has failed.
@@ -55,7 +55,7 @@ package struct Guard: Hashable, Sendable {
     ///
     /// At this deadline, the service's lease expires or the guard exits. The value is `nil` if no
     /// second sending is pending.
-    private var laterWillUntil: Instant?
+    private var resendWillUntil: Instant?
     /// Whether the guard has already retried a failed cleanup on its own, after `raftd` was gone.
     private var hasMadeLastAttempt = false
 
@@ -201,7 +201,7 @@ package struct Guard: Hashable, Sendable {
         limitRepeat(at: now, &actions)
         reportReadiness(&actions)
         makeLastAttempt(at: now, &actions)
-        carryOutWill(at: now, &actions)
+        sendLastWillAndExit(at: now, &actions)
         return actions
     }
 
@@ -242,7 +242,7 @@ package struct Guard: Hashable, Sendable {
         case .pause(let isPaused):
             units.pause(isPaused, at: now)
             restartChecks(at: now)
-        case .will(let will): self.will = will
+        case .lastWill(let lastWill): self.lastWill = lastWill
         case .quit:
             daemon = .gone(since: now)
             // A standby has no lease to limit its stop, so it gets the time that a service has when
@@ -278,7 +278,7 @@ package struct Guard: Hashable, Sendable {
         case .gone(let since): sparedUnitLimit ?? since + plan.longestWillDelay
         case .sendingLastWill(_, _, _, isDone: true): exitLimit
         case .sendingLastWill(_, let startedAt, let sentUpTo, isDone: false):
-            will.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? laterWillUntil
+            lastWill.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? resendWillUntil
         }
     }
 
@@ -289,13 +289,13 @@ package struct Guard: Hashable, Sendable {
     /// has ended, so that the next leader does not have to wait for the lease to expire. It does
     /// not send again if the cleanup has failed, so that the rest of the lease remains for retries
     /// of the cleanup.
-    private mutating func carryOutWill(at now: Instant, _ actions: inout [GuardAction]) {
+    private mutating func sendLastWillAndExit(at now: Instant, _ actions: inout [GuardAction]) {
         // The last will was sent while the service was still running. Start over if the service has
         // ended since.
-        if let until = laterWillUntil, case .sendingLastWill(let since, _, _, _) = daemon,
+        if let until = resendWillUntil, case .sendingLastWill(let since, _, _, _) = daemon,
             hasCommandEnded || now >= until
         {
-            laterWillUntil = nil
+            resendWillUntil = nil
             if hasCommandEnded, uncleanedTerm == nil { daemon = .gone(since: since) }
         }
         // A unit that is finishing its `ExecStop=` holds the last will back. If the unit takes too
@@ -311,7 +311,7 @@ package struct Guard: Hashable, Sendable {
             daemon = .sendingLastWill(
                 goneSince: since, startedAt: now, sentUpTo: .microseconds(-1), isDone: false)
             if !hasCommandEnded, let run {
-                laterWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
+                resendWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
             }
         }
         guard case .sendingLastWill(let since, let startedAt, let sentUpTo, let wasDone) = daemon
@@ -320,14 +320,14 @@ package struct Guard: Hashable, Sendable {
         }
         let elapsed = now - startedAt
         if !wasDone {
-            let due = will.due(after: sentUpTo, upTo: elapsed)
+            let due = lastWill.due(after: sentUpTo, upTo: elapsed)
             for message in due {
                 guard let bytes = message.datagram(at: now, hasEnded: hasCommandEnded) else {
                     continue
                 }
                 actions.append(.send(bytes, to: message.address))
             }
-            let isDone = will.nextDelay(after: elapsed) == nil && laterWillUntil == nil
+            let isDone = lastWill.nextDelay(after: elapsed) == nil && resendWillUntil == nil
             daemon = .sendingLastWill(
                 goneSince: since, startedAt: startedAt, sentUpTo: elapsed, isDone: isDone)
             if isDone { actions.append(.closeSocket) }
@@ -339,7 +339,7 @@ package struct Guard: Hashable, Sendable {
     }
 }
 
-extension Will {
+extension LastWill {
     /// Returns the messages that have a delay longer than `sentUpTo` and at most `elapsed`, in
     /// their original order.
     fileprivate func due(after sentUpTo: Duration, upTo elapsed: Duration) -> [Message] {

@@ -73,7 +73,7 @@ package enum GuardOrder: Hashable, Sendable {
     /// Replace the last will, which the guard sends after `raftd` has died.
     ///
     /// An empty last will revokes the previous one.
-    case will(Will)
+    case lastWill(LastWill)
 
     /// Stop the service if it is running, send the last will, and exit.
     ///
@@ -93,7 +93,7 @@ extension GuardOrder: GuardLine {
         case .releaseAddress: "release-address"
         case .announceAddress: "announce-address"
         case .cleanUp(let term): "clean-up \(term)"
-        case .will(let will): (["will"] + will.words).joined(separator: " ")
+        case .lastWill(let will): (["will"] + will.words).joined(separator: " ")
         case .checkMachine(let isOn): isOn ? "check-on" : "check-off"
         case .keepGrace(let isOn): isOn ? "keep-grace-on" : "keep-grace-off"
         case .pause(let isPaused): isPaused ? "pause" : "resume"
@@ -123,7 +123,7 @@ extension GuardOrder: GuardLine {
         case "release-address": return .releaseAddress
         case "announce-address": return .announceAddress
         case "clean-up": return words.number().map { .cleanUp(after: Term($0)) }
-        case "will": return Will(&words).map { .will($0) }
+        case "will": return LastWill(&words).map { .lastWill($0) }
         case "check-on": return .checkMachine(true)
         case "check-off": return .checkMachine(false)
         case "keep-grace-on": return .keepGrace(true)

@@ -42,7 +42,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// immediately is not restarted in a tight loop.
     private var earliestRestartTime = Instant.zero
     /// The current last will, which is kept so that it can be given to a replacement guard.
-    private var will = Will()
+    private var lastWill = LastWill()
     /// When `raftd` stops waiting for the guard during a shutdown.
     ///
     /// The value is `nil` unless `raftd` is shutting down.
@@ -209,7 +209,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// Passes an order on to the guard, unless no guard is running or the guard is not in a state
     /// to accept it.
     private mutating func give(_ order: GuardOrder, at now: Instant) -> [Action] {
-        if case .will(let will) = order { self.will = will }
+        if case .lastWill(let lastWill) = order { self.lastWill = lastWill }
         guard case .present(let watchdog) = phase else { return [] }
         // An order to start that was meant for a failed guard must not reach its replacement.
         if case .start(let term, _) = order {
@@ -261,7 +261,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         earliestRestartTime = now + Self.restartDelay
         phase = .present(LeaseWatchdog(plan, at: now, isCleaningUp: uncleanedTerm != nil))
         return [.start(cleaningUpAfter: uncleanedTerm)]
-            + (will.messages.isEmpty ? [] : [.sendOrder(.will(will))])
+            + (lastWill.messages.isEmpty ? [] : [.sendOrder(.lastWill(lastWill))])
     }
 
     /// Completes the shutdown of `raftd`, unless the cleanup after the service has yet to run.

@@ -115,7 +115,7 @@ struct LeaseWatchdog: Hashable, Sendable {
             // The retry of a cleanup has no lease, so only the cleanup's timeout limits it.
             let limit = now + GuardPlan.longestCleanup + Self.deadlineTolerance
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
-        case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.will, _), (.quit, _),
+        case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.lastWill, _), (.quit, _),
             (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _), (.releaseAddress, _),
             (.announceAddress, _), (.keepGrace, _):
             break

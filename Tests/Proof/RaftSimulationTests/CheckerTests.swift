@@ -151,9 +151,9 @@ struct LeaseCheckerTests {
         var checker = LeaseChecker(peers: 1)
         #expect(checker.note(0, [leader], at: now) == [])
         checker.recordAdvertisedLease(.microseconds(200), of: 0, at: now)
-        checker.noteWill(of: 0, in: Term(term.number - 1), at: now)
+        checker.recordLastWill(of: 0, in: Term(term.number - 1), at: now)
         #expect(checker.isRunning(for: 0, at: now + 202), "it is of another term")
-        checker.noteWill(of: 0, in: term, at: now)
+        checker.recordLastWill(of: 0, in: term, at: now)
         #expect(checker.isRunning(for: 0, at: now + 200))
         #expect(!checker.isRunning(for: 0, at: now + 202))
     }

@@ -187,13 +187,14 @@ struct GuardProcessTests {
                 let daemon = CInt(directory.read("daemon").dropLast()).flatMap(ProcessID.init)
             else { throw Unexpected() }
             let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            let message = Will.Message(
+            let message = LastWill.Message(
                 to: Array("\(peer.localAddress)".utf8), after: [.zero],
                 versions: [.init([7], needsEnd: false)])
             var pair = try Channel()
             let ours = pair.takeFirst()
             for order in [
-                GuardOrder.will(Will([message])), .start(Term(7), leaseUntil: .now + .seconds(60)),
+                GuardOrder.lastWill(LastWill([message])),
+                .start(Term(7), leaseUntil: .now + .seconds(60)),
             ] {
                 _ = try ours.write(order.bytes[...])
             }

@@ -40,7 +40,7 @@ struct CleanupTests {
     /// A guard whose clean-up has failed, and that has a will.
     private func afterFailure() -> GuardStory {
         var story = afterEnd()
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.happens(.taskEnded(.cleanup, .status(2)))
         return story
     }
@@ -121,7 +121,7 @@ struct CleanupTests {
     /// A clean-up that was killed at 290 ms, and is still there.
     private func killedCleanup() -> GuardStory {
         var story = GuardStory(GuardPlan(hasCleanup: true))
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.runs(until: 300)
         story.happens(.taskEnded(.command, .status(0)))
         story.happens(.descendantsGone)

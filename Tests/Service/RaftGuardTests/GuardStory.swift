@@ -83,16 +83,16 @@ struct GuardStory {
 /// This many milliseconds on the machine's clock.
 func instant(_ milliseconds: UInt64) -> Instant { Instant(microseconds: milliseconds * 1_000) }
 
-extension Will {
+extension LastWill {
     /// A will for peer 2 at 0 and 5 ms, and for peer 3 at 40 ms.
     ///
     /// It says "free" from `freeFrom` on if the command has ended, and "wait" otherwise.
-    static func example(freeFrom: UInt64 = 0) -> Will {
+    static func example(freeFrom: UInt64 = 0) -> LastWill {
         let versions = [
             Version(Array("free".utf8), validFrom: instant(freeFrom), needsEnd: true),
             Version(Array("wait".utf8), needsEnd: false),
         ]
-        return Will([
+        return LastWill([
             Message(
                 to: Array("2".utf8), after: [.zero, .milliseconds(5)], versions: versions),
             Message(to: Array("3".utf8), after: [.milliseconds(40)], versions: versions),

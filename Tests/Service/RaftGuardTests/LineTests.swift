@@ -5,20 +5,21 @@ import Testing
 
 @Suite("The line protocol between the daemon and its guard")
 struct LineTests {
-    static let will = Will([
-        Will.Message(
+    static let will = LastWill([
+        LastWill.Message(
             to: Array("127.0.0.1:7001".utf8), after: [.zero, .milliseconds(5)],
             versions: [
-                Will.Version([0, 255, 16], validFrom: Instant(microseconds: 9), needsEnd: true),
-                Will.Version([], needsEnd: false),
+                LastWill.Version(
+                    [0, 255, 16], validFrom: Instant(microseconds: 9), needsEnd: true),
+                LastWill.Version([], needsEnd: false),
             ]),
-        Will.Message(to: [], after: [], versions: []),
+        LastWill.Message(to: [], after: [], versions: []),
     ])
 
     static let orders: [GuardOrder] = [
         .start(Term(7), leaseUntil: Instant(microseconds: 12)),
-        .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .will(will),
-        .will(Will()), .quit, .cleanUp(after: Term(7)), .releaseAddress, .announceAddress,
+        .extend(until: Instant(microseconds: 1 << 53)), .stop(by: .zero), .lastWill(will),
+        .lastWill(LastWill()), .quit, .cleanUp(after: Term(7)), .releaseAddress, .announceAddress,
         .keepGrace(true), .keepGrace(false),
     ]
 

@@ -9,7 +9,7 @@ struct LongLeaseTests {
 
     private func running(check: CheckPlan? = nil, until: UInt64 = 3_000) -> GuardStory {
         var story = GuardStory(GuardPlan(check: check, electionTimeout: .seconds(3)))
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.runs(until: until)
         return story
     }
@@ -55,7 +55,7 @@ struct LongLeaseTests {
     @Test("the will does not release the lease after a clean-up that was killed for its time")
     func slowCleanup() {
         var story = GuardStory(GuardPlan(hasCleanup: true, electionTimeout: .seconds(3)))
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.runs(until: 3_000)
         story.happens(.daemonDied)
         story.happens(.taskEnded(.command, .signal(9)))

@@ -9,7 +9,7 @@ struct StandbyTests {
 
     private func standingBy(_ plan: GuardPlan = GuardPlan()) -> GuardStory {
         var story = GuardStory(plan)
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         #expect(story.ordered(.standBy(run: 9)) == [.spawnStandby(run: 9)])
         #expect(
             story.happens(.spawned(.command, process: 812))

@@ -6,8 +6,8 @@ import Testing
 @Suite("The daemon's side of its guard")
 struct SupervisorTests {
     private let start = GuardOrder.start(Term(7), leaseUntil: instant(300))
-    private let will = GuardOrder.will(
-        Will([.init(to: [49], after: [.zero], versions: [.init([7], needsEnd: false)])]))
+    private let will = GuardOrder.lastWill(
+        LastWill([.init(to: [49], after: [.zero], versions: [.init([7], needsEnd: false)])]))
 
     private typealias Input = GuardSupervisor.Input
 

@@ -164,7 +164,7 @@ import Testing
     @Test(arguments: [true, false])
     mutating func noWillIsSentBeforeASparedUnitHasStopped(stopsInTime: Bool) {
         story.happens(.unit(.answered([spared(.active)])))
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.happens(.daemonDied)
         answer(spared(.changing, hasJob: true))
         story.passes(to: 500)

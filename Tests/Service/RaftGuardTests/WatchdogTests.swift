@@ -124,7 +124,7 @@ struct WatchdogTests {
         watchdog.note(.ready, at: instant(1))
         watchdog.note(.stop(by: .zero), at: instant(2))
         watchdog.note(.extend(until: .zero), at: instant(2))
-        watchdog.note(.will(Will()), at: instant(2))
+        watchdog.note(.lastWill(LastWill()), at: instant(2))
         #expect(watchdog.deadline == nil)
     }
 }

@@ -5,9 +5,9 @@ import Testing
 
 @Suite("What a guard does when its daemon is dead")
 struct WillTests {
-    private func story(_ will: Will = .example(), runsCommand: Bool = false) -> GuardStory {
+    private func story(_ will: LastWill = .example(), runsCommand: Bool = false) -> GuardStory {
         var story = GuardStory()
-        story.ordered(.will(will))
+        story.ordered(.lastWill(will))
         if runsCommand { story.runs(until: 10_000) }
         story.passes(to: 100)
         #expect(story.sent == [])
@@ -27,7 +27,7 @@ struct WillTests {
 
     @Test("without a will, the guard closes the socket and exits at once")
     func nothing() {
-        var story = story(Will())
+        var story = story(LastWill())
         #expect(story.happens(.daemonDied) == [.closeSocket, .exit])
     }
 
@@ -63,17 +63,17 @@ struct WillTests {
     @Test("a new will replaces the previous will, and an empty will revokes it")
     func revoked() {
         var story = story()
-        story.ordered(.will(Will()))
+        story.ordered(.lastWill(LastWill()))
         story.happens(.daemonDied)
         story.passes(to: 2_000)
         #expect(story.sent == [])
         story = self.story()
         story.ordered(
-            .will(
-                Will([
-                    Will.Message(
+            .lastWill(
+                LastWill([
+                    LastWill.Message(
                         to: Array("9".utf8), after: [.zero],
-                        versions: [Will.Version(Array("new".utf8), needsEnd: false)])
+                        versions: [LastWill.Version(Array("new".utf8), needsEnd: false)])
                 ])))
         story.happens(.daemonDied)
         story.passes(to: 2_000)
@@ -85,7 +85,7 @@ struct WillTests {
         var story = story()
         story.happens(.daemonDied)
         #expect(story.ordered(.start(Term(9), leaseUntil: instant(9_000))) == [])
-        story.ordered(.will(Will()))
+        story.ordered(.lastWill(LastWill()))
         story.passes(to: 2_000)
         #expect(story.sent.count == 3)
     }
@@ -93,7 +93,7 @@ struct WillTests {
     @Test("on quit, the command may exit gracefully within the lease, and then the will is sent")
     func quit() {
         var story = GuardStory()
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.runs(until: 300)
         #expect(story.ordered(.quit) == [.terminateAll])
         story.passes(to: 15)
@@ -116,7 +116,7 @@ struct WillTests {
     @Test("the will waits up to 100 ms for the clean-up")
     func cleanup() {
         var story = GuardStory(GuardPlan(hasCleanup: true))
-        story.ordered(.will(.example()))
+        story.ordered(.lastWill(.example()))
         story.runs(until: 10_000)
         story.happens(.daemonDied)
         story.happens(.taskEnded(.command, .signal(9)))
@@ -127,7 +127,7 @@ struct WillTests {
         story.happens(.taskEnded(.cleanup, .status(0)))
         #expect(story.sent == ["60: free to 2"])
         var slow = GuardStory(GuardPlan(hasCleanup: true))
-        slow.ordered(.will(.example()))
+        slow.ordered(.lastWill(.example()))
         slow.runs(until: 10_000)
         slow.happens(.daemonDied)
         slow.passes(to: 101)

@@ -13,7 +13,7 @@ typealias RigActions = ServiceActions
 extension Rig {
     /// What the service has done since the start.
     struct Work {
-        var wills: [Will] = []
+        var wills: [LastWill] = []
 
         /// All other orders to the guard.
         var orders: [GuardOrder] = []
@@ -24,7 +24,11 @@ extension Rig {
         /// Notes the actions of a turn, and returns the results of its jobs.
         mutating func note(_ actions: ServiceActions) -> [ServiceInput] {
             for order in actions.guardOrders {
-                if case .will(let will) = order { wills.append(will) } else { orders.append(order) }
+                if case .lastWill(let will) = order {
+                    wills.append(will)
+                } else {
+                    orders.append(order)
+                }
             }
             for case .run(let notice) in actions.hook { notices.append(notice) }
             return actions.listingJob.map { [$0.run()] } ?? []
@@ -32,7 +36,7 @@ extension Rig {
     }
 
     var metrics: PrometheusText { server.prometheus(at: now) }
-    var wills: [Will] { work.wills }
+    var wills: [LastWill] { work.wills }
     var orders: [GuardOrder] { work.orders }
     var notices: [ChangeNotice] { work.notices }
 

@@ -31,7 +31,7 @@ struct WillTests {
         #expect(first == [.zero, .milliseconds(100)], "two at the same time would split the votes")
     }
 
-    private func addresses(in will: Will?) -> [String]? {
+    private func addresses(in will: LastWill?) -> [String]? {
         will?.messages.map { String(decoding: $0.address, as: UTF8.self) }
     }
 

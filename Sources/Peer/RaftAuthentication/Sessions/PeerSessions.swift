@@ -57,7 +57,7 @@ struct PeerSessions: Hashable, Sendable {
     /// advance to announce the peer's death.
     ///
     /// It is `nil` if none has arrived in the current session.
-    private var willAcceptedAt: Duration?
+    private var lastWillAcceptTime: Duration?
     /// The number of sessions with the peer that have begun so far.
     private(set) var count: UInt64 = 0
 
@@ -103,7 +103,7 @@ struct PeerSessions: Hashable, Sendable {
     private mutating func replaceCurrent(by session: Session) {
         // The peer may still challenge the datagrams that were sent under the old session id.
         if let last = sent.last { handshakes.add(current.mine, at: last.time) }
-        willAcceptedAt = nil
+        lastWillAcceptTime = nil
         current = session
         offered = nil
         sent = []
@@ -140,7 +140,7 @@ extension PeerSessions {
         switch relation {
         case .fresh:
             current.take(claims.counter)
-            if claims.counter >= Session.firstCounterAhead { willAcceptedAt = now }
+            if claims.counter >= Session.firstCounterAhead { lastWillAcceptTime = now }
             return Reception(.accepted)
         case .begins(var session):
             session.take(claims.counter)
@@ -206,8 +206,8 @@ extension PeerSessions {
         var isExpected = false
         if claims.kind == .challenge {
             isExpected = handshakes.contains(claims.receiver, at: now)
-        } else if claims.counter >= Session.firstCounterAhead, let willAcceptedAt {
-            isExpected = now - willAcceptedAt < RecentHandshakes.gracePeriod
+        } else if claims.counter >= Session.firstCounterAhead, let lastWillAcceptTime {
+            isExpected = now - lastWillAcceptTime < RecentHandshakes.gracePeriod
         }
         return Reception(
             .dropped(.replayed), isExpectedReplay: isExpected && keys.verify(signature))

@@ -92,7 +92,7 @@ struct CommandChecker: Sendable {
         case .stop:
             stopped.insert(index)
             return []
-        case .cleanUp, .will, .quit, .checkMachine, .pause, .releaseAddress, .announceAddress,
+        case .cleanUp, .lastWill, .quit, .checkMachine, .pause, .releaseAddress, .announceAddress,
             .keepGrace:
             return []
         }

@@ -137,7 +137,7 @@ struct LeaseChecker: Sendable {
     ///
     /// If the leader reported the lease to a client, the lease still lasts as long as that client
     /// may rely on it.
-    mutating func noteWill(of index: Int, in term: Term, at now: TrueTime) {
+    mutating func recordLastWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
         noteEnd(of: index, at: max(now, advertisedEnds[index]))
     }

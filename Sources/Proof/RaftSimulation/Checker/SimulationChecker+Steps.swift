@@ -205,13 +205,13 @@ extension SimulationChecker {
     ///
     /// The last will consists of the datagrams that the guard process sends after the daemon has
     /// died.
-    mutating func noteWill(
+    mutating func checkLastWill(
         _ order: TimeoutNow, of index: Int, _ peer: SimulatedPeer, at now: TrueTime
     )
         -> [String]
     {
         guard order.lease != nil else { return [] }
-        leases.noteWill(of: index, in: order.term, at: now)
+        leases.recordLastWill(of: index, in: order.term, at: now)
         if peer.guardian?.subject.isBusy == true,
             peer.guardian?.subject.isRepeating == false,
             peer.unit.hasProcesses || peer.address != nil,

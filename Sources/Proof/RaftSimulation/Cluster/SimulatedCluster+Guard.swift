@@ -111,7 +111,7 @@ extension SimulatedCluster {
         case .report(let report):
             if case .started(let term, _) = report { noteLease(ofStandbyOf: index, in: term) }
             say(.report(report), to: index)
-        case .send(let bytes, let address): sendWill(bytes, to: address, from: index)
+        case .send(let bytes, let address): sendLastWill(bytes, to: address, from: index)
         case .closeSocket: peers[index].guardian?.holdsSocket = false
         case .exit: noteGuardEnd(of: index)
         }
@@ -120,15 +120,15 @@ extension SimulatedCluster {
 
     /// Sends one datagram of the last will, which the guard sends on behalf of a daemon that has
     /// died.
-    private mutating func sendWill(_ bytes: [UInt8], to address: [UInt8], from index: Int) {
+    private mutating func sendLastWill(_ bytes: [UInt8], to address: [UInt8], from index: Int) {
         guard let receiver = network.addresses.peer(at: address),
             let guardian = peers[index].guardian
         else { return }
         let envelope = Wire.envelope(in: bytes)
         if case .timeoutNow(let order)? = envelope?.message {
             statistics[.wills] += 1
-            record(.willSent(to: peers[receiver].node.id), at: index)
-            report(checker.noteWill(order, of: index, peers[index], at: now), by: index)
+            record(.lastWillSent(to: peers[receiver].node.id), at: index)
+            report(checker.checkLastWill(order, of: index, peers[index], at: now), by: index)
         }
         launch(bytes, envelope, from: index, to: receiver, inIncarnation: guardian.peerIncarnation)
     }

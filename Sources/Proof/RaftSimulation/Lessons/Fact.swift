@@ -101,7 +101,8 @@ struct Fact: Sendable {
     /// over.
     static func guardOrders(of leader: Int, to peer: Int) -> Fact {
         Fact(words: "the guard of peer \(leader) orders peer \(peer) to take over") { scene in
-            scene.last(of: leader) { $0.cause == .world(.willSent(to: NodeID(UInt64(peer)))) }?.time
+            scene.last(of: leader) { $0.cause == .world(.lastWillSent(to: NodeID(UInt64(peer)))) }?
+                .time
         }
     }
 

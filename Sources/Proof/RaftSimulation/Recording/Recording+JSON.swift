@@ -97,7 +97,8 @@ extension WorldEvent {
         case .partitioned(let shape, let end):
             [("shape", shape.quoted), ("until", "\(end.microseconds)")]
         case .linksCut(let links): [("links", list(links.map { list([$0.x, $0.y]) }))]
-        case .willSent, .commandStarted, .commandEnded, .custom: [("text", account.words.quoted)]
+        case .lastWillSent, .commandStarted, .commandEnded, .custom:
+            [("text", account.words.quoted)]
         }
     }
 }

@@ -101,7 +101,11 @@ extension Trace.Occurrence: CustomStringConvertible {
         switch self {
         case .observed(let observation): "\(observation)"
         case .world(let event):
-            if case .willSent = event { event.account.words } else { "* \(event.account.words)" }
+            if case .lastWillSent = event {
+                event.account.words
+            } else {
+                "* \(event.account.words)"
+            }
         }
     }
 }

@@ -11,7 +11,7 @@ enum WorldEvent: Hashable, Sendable {
     case linksCut([SIMD2<Int>])
     case linksMended
     /// The guard process of a dead leader has ordered this peer to take over.
-    case willSent(to: NodeID)
+    case lastWillSent(to: NodeID)
     /// The service's command has started on the leader of this term.
     case commandStarted(Term)
     case commandEnded
@@ -33,7 +33,7 @@ enum WorldEvent: Hashable, Sendable {
         case .partitioned(let shape, let end): (.partition, "falls apart (\(shape)) until \(end)")
         case .linksCut: (.linksCut, "loses links")
         case .linksMended: (.linksMended, "has all its links again")
-        case .willSent(let peer): (.willSent, "'s guard orders peer \(peer) to take over")
+        case .lastWillSent(let peer): (.willSent, "'s guard orders peer \(peer) to take over")
         case .commandStarted(let term): (.command, "'s command starts in term \(term)")
         case .commandEnded: (.command, "'s command has ended")
         case .custom(let kind, let words): (kind, words)

@@ -208,7 +208,8 @@ extension GuardOrder {
         switch self {
         case .start(let term, _): .leadership(term)
         case .standBy(let run): .standby(run: run)
-        case .lead, .extend, .stop, .cleanUp, .will, .quit, .checkMachine, .pause, .releaseAddress,
+        case .lead, .extend, .stop, .cleanUp, .lastWill, .quit, .checkMachine, .pause,
+            .releaseAddress,
             .announceAddress, .keepGrace:
             nil
         }

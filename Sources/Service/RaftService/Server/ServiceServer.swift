@@ -29,7 +29,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     /// The state of the user's service, or `nil` if this peer has no service configured.
     var command: LeaderCommand?
     var storeHandler = StoreRequestHandler()
-    private var will = WillWriter()
+    private var lastWillWriter = LastWillWriter()
 
     /// The scheduler of the `--on-change` hook, or `nil` if no hook is configured.
     var notifier: ChangeNotifier?
@@ -129,7 +129,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         advanceShutdown(&turn)
         storeHandler.serve(by: &peer, &turn)
         if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
-        will.update(for: &peer, &turn)
+        lastWillWriter.update(for: &peer, &turn)
         return turn.peer.end(adding: turn.actions)
     }
 

@@ -7,10 +7,10 @@ internal import RaftWire
 extension ClusterView {
     /// The number of peers that the cluster can lose while keeping a majority and a peer that is
     /// willing to lead.
-    package var spare: Int { min(spareVoters, max(0, willing.count - 1)) }
+    package var spare: Int { min(spareVoters, max(0, electablePeers.count - 1)) }
 
     /// The followers that could be elected if the leader were lost.
-    var successors: [StateReport] { willing.filter { !$0.isLeader } }
+    var successors: [StateReport] { electablePeers.filter { !$0.isLeader } }
 
     /// The number of working voters beyond those that a majority needs.
     var spareVoters: Int { max(0, voters().count - quorum) }
@@ -18,7 +18,9 @@ extension ClusterView {
     /// The working voters that are willing to lead and could win an election.
     ///
     /// A peer that is catching up is excluded, because it cannot win until it has the log.
-    private var willing: [StateReport] { voters().filter { $0.wouldLead && $0.catchUp == nil } }
+    private var electablePeers: [StateReport] {
+        voters().filter { $0.wouldLead && $0.catchUp == nil }
+    }
 
     /// Returns the members that follow the agreed leader, are able to vote, and can all reach each
     /// other.

@@ -157,12 +157,12 @@ final class GuardStage {
     /// A will with the message "free" if the command has ended, otherwise "wait"; it is sent twice.
     var will: GuardOrder {
         let versions = [
-            Will.Version(Array("free".utf8), needsEnd: true),
-            Will.Version(Array("wait".utf8), needsEnd: false),
+            LastWill.Version(Array("free".utf8), needsEnd: true),
+            LastWill.Version(Array("wait".utf8), needsEnd: false),
         ]
-        return .will(
-            Will([
-                Will.Message(
+        return .lastWill(
+            LastWill([
+                LastWill.Message(
                     to: Array("\(inbox.localAddress)".utf8), after: [.zero, .milliseconds(5)],
                     versions: versions)
             ]))

@@ -136,7 +136,7 @@ extension RealProcesses {
             try stage.order(stage.will)
             let processes = try stage.start(writing: "command")
             stage.send(.stop)
-            try stage.order(.will(Will()))
+            try stage.order(.lastWill(LastWill()))
             try stage.order(stage.will)
             try stage.killDaemon()
             #expect(try stage.received(within: .milliseconds(100)) == [])
@@ -149,7 +149,7 @@ extension RealProcesses {
         func revoked() throws {
             let stage = try GuardStage("sleep 1000")
             try stage.order(stage.will)
-            try stage.order(.will(Will()))
+            try stage.order(.lastWill(LastWill()))
             try stage.killDaemon()
             #expect(try stage.received(within: .milliseconds(200)) == [])
             try stage.waitForEnd()

@@ -22,12 +22,12 @@ internal import RaftServer
 ///    lease of an earlier leader is still running. The successor waits for that time.
 /// 3. Nothing is promised, for example because the service has not exited yet. The successor waits
 ///    for the full lease.
-struct WillWriter: Hashable, Sendable {
+struct LastWillWriter: Hashable, Sendable {
     /// The inputs from which the current last will was made.
     private var written = Subject()
     /// The longest round trip to a successor in `term`, rounded up to a multiple of
     /// `roundTripIncrement`.
-    private var roundTrip = WillWriter.step
+    private var roundTrip = LastWillWriter.step
     private var term = Term.zero
 
     /// All the values that the last will depends on.
@@ -73,15 +73,15 @@ struct WillWriter: Hashable, Sendable {
         let inputs = subject(of: peer, peer.node, at: turn.now)
         guard inputs != written else { return }
         written = inputs
-        var messages: [Will.Message] = []
+        var messages: [LastWill.Message] = []
         for (successor, address) in zip(inputs.successors, inputs.addresses) {
             guard let address else { continue }
             messages.append(
-                Will.Message(
+                LastWill.Message(
                     to: Array("\(address)".utf8), after: delays(of: successor, inputs),
                     versions: versions(for: successor, inputs, by: &peer, at: turn.now)))
         }
-        turn.actions.guardOrders.append(.will(Will(messages)))
+        turn.actions.guardOrders.append(.lastWill(LastWill(messages)))
     }
 
     /// Collects the current values that the last will depends on.
@@ -131,17 +131,17 @@ struct WillWriter: Hashable, Sendable {
     private func versions<Machine>(
         for successor: NodeID, _ inputs: Subject, by peer: inout RaftServer<Machine>,
         at now: Instant
-    ) -> [Will.Version] {
+    ) -> [LastWill.Version] {
         let leaseLeft = inputs.freeFrom - now
         // The best version is signed last. A successor that has accepted one version rejects all
         // that were signed before it, so this order lets a better version follow a worse one.
         let unknown = peer.order(to: successor, lease: nil, at: now)
-            .map { Will.Version($0, needsEnd: false) }
+            .map { LastWill.Version($0, needsEnd: false) }
         let running =
             (leaseLeft > .zero ? peer.order(to: successor, lease: leaseLeft, at: now) : nil)
-            .map { Will.Version($0, needsEnd: true) }
+            .map { LastWill.Version($0, needsEnd: true) }
         let free = peer.order(to: successor, lease: .zero, at: now)
-            .map { Will.Version($0, validFrom: inputs.freeFrom, needsEnd: true) }
+            .map { LastWill.Version($0, validFrom: inputs.freeFrom, needsEnd: true) }
         return [free, running, unknown].compactMap(\.self)
     }
 }

@@ -9,7 +9,7 @@ package import Raft
 /// What may safely be said depends on the situation at the time of sending. For example, a datagram
 /// may say that the lease is free only if the service has ended. So each message has several
 /// versions with conditions, and the guard sends the first version whose conditions hold.
-package struct Will: Hashable, Sendable {
+package struct LastWill: Hashable, Sendable {
     /// The messages to send.
     ///
     /// Their order does not matter, because each message has its own schedule.
@@ -62,7 +62,7 @@ package struct Will: Hashable, Sendable {
     }
 }
 
-extension Will.Message {
+extension LastWill.Message {
     /// Returns the first version of the message that may be sent now, or `nil` if there is none.
     ///
     /// `hasEnded` says whether the service has ended.
@@ -75,7 +75,7 @@ extension Will.Message {
     }
 }
 
-extension Will {
+extension LastWill {
     /// The last will encoded as words, for the line that carries it from `raftd` to the guard.
     var words: [String] { messages.flatMap(\.words) }
 
@@ -90,7 +90,7 @@ extension Will {
     }
 }
 
-extension Will.Message {
+extension LastWill.Message {
     fileprivate var words: [String] {
         let times = delays.map { "\($0.microseconds)" }.joined(separator: ",")
         return ["message", address.hexadecimal, times.isEmpty ? "never" : times]
@@ -101,9 +101,9 @@ extension Will.Message {
         guard words.next() == "message", let address = words.bytes(),
             let delays = words.next().flatMap(Self.delays)
         else { return nil }
-        var versions: [Will.Version] = []
+        var versions: [LastWill.Version] = []
         while words.peek == "version" {
-            guard let version = Will.Version(&words) else { return nil }
+            guard let version = LastWill.Version(&words) else { return nil }
             versions.append(version)
         }
         self.init(to: address, after: delays, versions: versions)
@@ -117,7 +117,7 @@ extension Will.Message {
     }
 }
 
-extension Will.Version {
+extension LastWill.Version {
     fileprivate var words: [String] {
         ["version", "\(validFrom.microseconds)", needsEnd ? "ended" : "always", bytes.hexadecimal]
     }
