@@ -23,7 +23,7 @@ struct ClusterMemoryTests {
     func terms() {
         var memory = ClusterMemory()
         let areLater = [(NodeID(2), Term(4)), (2, 3), (2, 4), (3, 4)].map { peer, term in
-            memory.note(peer, answeringIn: term)
+            memory.recordReply(from: peer, in: term)
         }
         #expect(areLater == [true, false, false, true])
         #expect(memory.latestTerm(of: 2) == 4)

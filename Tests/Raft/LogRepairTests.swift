@@ -44,7 +44,7 @@ struct LogRepairTests {
                     (question.to == 2 ? membershipHeader : nil) ?? record?.standing(of: question.to)
                 repair.note(reply, from: question.to, told, question.sequence)
             }
-            let memory = ClusterMemory(members: members, answers: [.init(1, in: 4)])
+            let memory = ClusterMemory(members: members, lastReplies: [.init(1, in: 4)])
             #expect(repair.waits(of: node, memory) == waits, sourceLocation: line)
             let rights = state.votingRights.map { _ in VotingRights(floor: 0, log: .at(9, term: 4))
             }

@@ -22,7 +22,7 @@ package enum Agreement: Hashable, Sendable {
     /// Fewer than a majority of the members replied.
     ///
     /// The value is the number that did.
-    case tooFewAnswer(Int)
+    case tooFewReplies(Int)
     /// None of the members that replied knows a leader.
     case nobodyNamed
     /// A majority names a leader, but that leader did not reply.
@@ -49,7 +49,7 @@ extension ClusterView {
         let members = members
         let reports = reports.filter { members.contains($0.id) }
         let quorum = members.count / 2 + 1
-        guard reports.count >= quorum else { return .tooFewAnswer(reports.count) }
+        guard reports.count >= quorum else { return .tooFewReplies(reports.count) }
         if let conflict = doubled { return conflict }
         let named = reports.compactMap(\.leadership)
         if let agreed = reports.leadership(namedBy: quorum) {

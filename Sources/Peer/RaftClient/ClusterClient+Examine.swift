@@ -76,7 +76,7 @@ extension ClusterView {
         let probeDuration = .milliseconds(200) + slowestRoundTrip * 3
         for (index, target) in query.targets.enumerated() {
             guard var report = peers[index].report, let last = target.replies.last else { continue }
-            let wasTried = last.asked >= start + probeDuration
+            let wasTried = last.requestTime >= start + probeDuration
             let cut = report.untried.filter { wasTried || report.isLeader || $0 == report.leader }
             report.unheard = (report.unheard + cut).sorted()
             report.untried.removeAll(where: cut.contains)
@@ -86,5 +86,5 @@ extension ClusterView {
 }
 
 extension PeerQuery.Target {
-    fileprivate var roundTrip: Duration? { replies.last.map { $0.at - $0.asked } }
+    fileprivate var roundTrip: Duration? { replies.last.map { $0.at - $0.requestTime } }
 }

@@ -13,11 +13,11 @@ extension ClusterClient {
     {
         var long = RetryPolicy(retries: [.milliseconds(100)], repetition: nil)
         long.shortens = false
-        let silent = Set(indices).subtracting(try answering(among: indices, long, timeout))
-        return try answering(among: indices.filter(silent.contains), .once, timeout)
+        let silent = Set(indices).subtracting(try respondingPeers(among: indices, long, timeout))
+        return try respondingPeers(among: indices.filter(silent.contains), .once, timeout)
     }
 
-    private func answering(
+    private func respondingPeers(
         among indices: [Int], _ policy: RetryPolicy, _ timeout: Duration
     ) throws -> [Int] {
         guard !indices.isEmpty else { return [] }

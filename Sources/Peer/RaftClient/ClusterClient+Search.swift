@@ -40,7 +40,7 @@ extension ClusterClient {
             guard let index = index(of: peer.id), let address = SocketAddress(text: peer.address)
             else { return nil }
             // A loopback address is useful only if the reporting peer is on this machine.
-            let isUsable = !address.isLoopback || transport.peerAddresses.answersHere(sender)
+            let isUsable = !address.isLoopback || transport.peerAddresses.lastRepliedLocally(sender)
             guard isUsable, transport.peerAddresses.note(index, elsewhere: address, at: .now)
             else { return nil }
             return index

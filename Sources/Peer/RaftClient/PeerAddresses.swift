@@ -206,7 +206,7 @@ struct PeerAddresses {
     ///
     /// After a failed lookup, the peer keeps its previous addresses.
     private mutating func finishLookup(of index: Int) -> Bool {
-        guard let answer = entries[index].lookup?.answer() else { return false }
+        guard let answer = entries[index].lookup?.takeResult() else { return false }
         entries[index].lookup = nil
         switch answer {
         case .success(let addresses): take(addresses, of: index)
@@ -230,7 +230,9 @@ extension PeerAddresses {
     func isPinned(_ index: Int) -> Bool { entries[index].isPinned }
 
     /// Returns whether a peer's latest reply came from an address of this machine.
-    func answersHere(_ index: Int) -> Bool { entries[index].source?.isLocal(among: own) ?? false }
+    func lastRepliedLocally(_ index: Int) -> Bool {
+        entries[index].source?.isLocal(among: own) ?? false
+    }
 
     /// Records another address at which to try a peer, and returns whether that changed anything.
     ///

@@ -22,7 +22,7 @@ extension PeerQuery {
                 // to another peer. So the client also relies on the refusals that the peers report.
                 let isRefused =
                     statuses[index] == .unreachable(.noAnswer) && refusing.contains(peer.id)
-                    && now - targets[index].asked >= Self.directReplyTimeout
+                    && now - targets[index].firstSendTime >= Self.directReplyTimeout
                 return PeerView(
                     peer: peer, status: isRefused ? .unreachable(.refused) : statuses[index])
             }, configuration: configuration.digest, hasKeys: configuration.keyFile != nil,
@@ -48,7 +48,7 @@ extension PeerQuery.Target {
         else { return .unreachable(.noAnswer) }
         if let limit, now - received.at > limit { return .unreachable(.noAnswer) }
         report.electionTimer = report.electionTimer.map { max(.zero, $0 - (now - received.at)) }
-        report.lease = report.lease.map { max(.zero, $0 - (now - received.asked)) }
+        report.lease = report.lease.map { max(.zero, $0 - (now - received.requestTime)) }
         return .answered(report)
     }
 
@@ -62,6 +62,6 @@ extension PeerQuery.Target {
         guard let received = replies.last, case .state(let report) = received.reply,
             let lease = report.lease
         else { return false }
-        return now - received.asked < lease
+        return now - received.requestTime < lease
     }
 }

@@ -35,7 +35,7 @@ package struct PeerQuery: Sendable {
         /// The time at which the current request was first sent.
         ///
         /// Retries do not change it.
-        fileprivate(set) var asked: Instant
+        fileprivate(set) var firstSendTime: Instant
 
         /// The peer's replies so far.
         ///
@@ -52,7 +52,7 @@ package struct PeerQuery: Sendable {
         fileprivate mutating func request(to index: Int, _ policy: RetryPolicy, at now: Instant)
             -> Request
         {
-            if attempt == 0 { asked = now }
+            if attempt == 0 { firstSendTime = now }
             // Some network paths lose only long datagrams, so a long request is retried as a short
             // one.
             if query.asksForPage, attempt > 0, policy.shortens { isNarrow = true }
@@ -68,7 +68,7 @@ package struct PeerQuery: Sendable {
     package struct Received: Hashable, Sendable {
         package let reply: Reply
         package let at: Instant
-        package let asked: Instant
+        package let requestTime: Instant
     }
 
     /// A request that is due to be sent to one peer.
@@ -114,7 +114,7 @@ package struct PeerQuery: Sendable {
     init(of peers: Int, _ query: Query, _ policy: RetryPolicy, sequence: UInt64, at now: Instant) {
         self.policy = policy
         targets = (0..<peers).map { index in
-            Target(query: query, sequence: sequence + UInt64(index), next: now, asked: now)
+            Target(query: query, sequence: sequence + UInt64(index), next: now, firstSendTime: now)
         }
         lastSequence = sequence + UInt64(peers) - 1
     }
@@ -142,7 +142,7 @@ package struct PeerQuery: Sendable {
         switch event {
         case .reply(let reply, let index, let sequence):
             guard targets[index].sequence == sequence, targets[index].attempt > 0,
-                targets[index].next != nil, reply.answers(targets[index].query)
+                targets[index].next != nil, reply.matches(targets[index].query)
             else { return }
             handle(reply, from: index, at: now)
         case .unreachable(let reason, let index): handle(reason, of: index, at: now)
@@ -157,9 +157,9 @@ package struct PeerQuery: Sendable {
     private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
         if case .state(let report) = reply, report.isShortened, !targets[index].isWide {
             targets[index].isWide = true
-            return ask(targets[index].query, index, from: now)
+            return schedule(targets[index].query, index, at: now)
         }
-        let received = Received(reply: reply, at: now, asked: targets[index].asked)
+        let received = Received(reply: reply, at: now, requestTime: targets[index].firstSendTime)
         if policy.repetition == nil {
             targets[index].replies.append(received)
         } else {
@@ -171,7 +171,7 @@ package struct PeerQuery: Sendable {
                 targets[index].replies = []
                 return handle(.endless, of: index, at: now)
             }
-            ask(query, index, from: now)
+            schedule(query, index, at: now)
         } else {
             repeatOrEnd(index, now)
         }
@@ -217,10 +217,10 @@ package struct PeerQuery: Sendable {
             targets[index].next = nil
             return
         }
-        ask(targets[index].query, index, from: now + repetition)
+        schedule(targets[index].query, index, at: now + repetition)
     }
 
-    private mutating func ask(_ query: Query, _ index: Int, from instant: Instant) {
+    private mutating func schedule(_ query: Query, _ index: Int, at instant: Instant) {
         lastSequence += 1
         targets[index].query = query
         targets[index].sequence = lastSequence

@@ -25,7 +25,7 @@ struct AddressSearch {
     private let isAlone: Bool
     private let limit = Instant.now + lookupTimeout
     private var lookups: [PeerAddress: NameLookup] = [:]
-    private var answers: [PeerAddress: NameLookup.Answer] = [:]
+    private var answers: [PeerAddress: NameLookup.LookupResult] = [:]
 
     /// Starts resolving the host names.
     ///
@@ -65,7 +65,7 @@ struct AddressSearch {
     ///   cannot be resolved.
     mutating func outcome(at now: Instant) throws(HostFailure) -> Outcome? {
         for (address, lookup) in lookups {
-            guard let answer = lookup.answer() else { continue }
+            guard let answer = lookup.takeResult() else { continue }
             answers[address] = answer
             lookups[address] = nil
         }

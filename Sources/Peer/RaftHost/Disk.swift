@@ -17,7 +17,7 @@ internal import RaftStorage
 /// still in progress.
 struct Disk {
     /// The result of one write to the data directory.
-    enum Answer: Sendable {
+    enum SaveResult: Sendable {
         /// The change to the Raft state is on disk.
         ///
         /// If the disk is full, the outcome says so, and only the log entries are missing.
@@ -44,7 +44,7 @@ struct Disk {
     }
 
     fileprivate struct Report: Sendable {
-        let answer: Answer?
+        let result: SaveResult?
         let events: [DiskEvent]
         let isInspection: Bool
     }
@@ -92,15 +92,15 @@ struct Disk {
     func close() { worker.finish() }
 
     /// Returns the result of the next finished write, or `nil` if no write has finished.
-    mutating func nextAnswer() throws(HostFailure) -> Answer? {
+    mutating func nextResult() throws(HostFailure) -> SaveResult? {
         let worker = worker
-        while let report = try HostFailure.calling(worker.answer) {
+        while let report = try HostFailure.calling(worker.nextResult) {
             pendingEvents += report.events
             if report.isInspection {
                 if inspection == .late { pendingEvents.append(.inspection(isLate: false)) }
                 inspection = .due(.now + Self.inspectionInterval)
             }
-            if let answer = report.answer { return answer }
+            if let result = report.result { return result }
         }
         return nil
     }
@@ -157,12 +157,12 @@ private final class StorageKeeper: @unchecked Sendable {
             // Space runs out only if the log grows or another program writes. Inspections catch the
             // latter.
             let events = collectEvents(measuringSpace: room != nil || storage.logCapacity != size)
-            return Disk.Report(answer: answer, events: events, isInspection: false)
+            return Disk.Report(result: answer, events: events, isInspection: false)
         case .remember(let memory):
-            return Disk.Report(answer: save(memory), events: [], isInspection: false)
+            return Disk.Report(result: save(memory), events: [], isInspection: false)
         case .record(let record, let setsLogAside):
             let answer = save(record: record, settingLogAside: setsLogAside)
-            return Disk.Report(answer: answer, events: [], isInspection: false)
+            return Disk.Report(result: answer, events: [], isInspection: false)
         case .inspect:
             if waiting == nil { storage.inspect() }
             if .now >= lastWrite + Self.probeInterval {
@@ -170,11 +170,11 @@ private final class StorageKeeper: @unchecked Sendable {
                 lastWrite = .now
             }
             let answer = waiting.take().flatMap { save($0) }
-            return Disk.Report(answer: answer, events: collectEvents(), isInspection: true)
+            return Disk.Report(result: answer, events: collectEvents(), isInspection: true)
         }
     }
 
-    private func save(_ change: DurableChange) -> Disk.Answer? {
+    private func save(_ change: DurableChange) -> Disk.SaveResult? {
         lastWrite = .now
         do throws(StorageError) {
             try storage.save(change)
@@ -187,12 +187,12 @@ private final class StorageKeeper: @unchecked Sendable {
         }
     }
 
-    private func save(_ memory: ClusterMemory) -> Disk.Answer {
+    private func save(_ memory: ClusterMemory) -> Disk.SaveResult {
         do throws(SystemError) { try storage.save(memory) } catch { return .remembered(error) }
         return .remembered(nil)
     }
 
-    private func save(record: [UInt8], settingLogAside: Bool) -> Disk.Answer {
+    private func save(record: [UInt8], settingLogAside: Bool) -> Disk.SaveResult {
         do throws(StorageError) {
             return .recorded(
                 copy: try storage.save(record: record, settingLogAside: settingLogAside))

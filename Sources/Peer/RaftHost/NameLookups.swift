@@ -31,10 +31,10 @@ struct NameLookups {
     }
 
     /// Removes the lookups that have finished, and returns their results as inputs for the server.
-    mutating func answers() -> [ServerInput] {
+    mutating func collectResults() -> [ServerInput] {
         var answers: [ServerInput] = []
         underWay.removeAll { entry in
-            switch entry.lookup.answer() {
+            switch entry.lookup.takeResult() {
             case .success(let addresses):
                 answers.append(.resolved(entry.id, addresses))
             case .failure(let error): answers.append(.lookupFailed(entry.id, error.reason))

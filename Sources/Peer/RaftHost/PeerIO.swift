@@ -80,7 +80,7 @@ package struct PeerIO: ~Copyable {
         let now = Instant.now
         let findings = addresses?.look(heard: sockets.lastHeard, at: now) ?? []
         var inputs = findings.compactMap { act(on: $0) }
-        inputs += lookups.answers() + disk.advance(to: now)
+        inputs += lookups.collectResults() + disk.advance(to: now)
         if let input = recordSaved.take() { inputs.append(input) }
         if now >= nextWallClock {
             nextWallClock = now + .seconds(10)
@@ -162,7 +162,7 @@ package struct PeerIO: ~Copyable {
     /// state if one has finished.
     package mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
         guard watched.isReady(disk.descriptor) else { return nil }
-        while let answer = try disk.nextAnswer() {
+        while let answer = try disk.nextResult() {
             switch answer {
             case .saved(let outcome): return outcome
             case .failed(let error): throw .storage(error)
@@ -236,7 +236,7 @@ package struct Jobs<Job: Sendable, Result: Sendable> {
     }
 
     /// Returns the result of the next finished job, or `nil` if no job has finished.
-    package func next() -> Result? { try? worker?.answer() }
+    package func next() -> Result? { try? worker?.nextResult() }
 }
 
 extension ServerInput {

@@ -177,7 +177,7 @@ extension Outlook {
         // Ignore the files of peers whose disks are not members. Otherwise a machine that was
         // replaced could vote itself back in.
         let vacancies = node.membership.vacancies
-        let layouts = file.ids.filter { answers($0) && !vacancies.contains($0) }
+        let layouts = file.ids.filter { isResponsive($0) && !vacancies.contains($0) }
             .map { digest(of: $0)?.layout }
         func isMajority(_ layout: String?) -> Bool {
             layouts.count { $0 == layout } > file.peers.count / 2
@@ -212,7 +212,7 @@ extension Outlook {
         guard !isDisputed, !circumstances.misplaced.contains(peer) else {
             return "most files have another address for the new disk of peer \(peer)"
         }
-        return node.membership.isQuorum(where: answers)
+        return node.membership.isQuorum(where: isResponsive)
             ? nil : "too few members answer to give the new disk of peer \(peer) a vote"
     }
 
@@ -229,7 +229,7 @@ extension Outlook {
         if let reason = new.lazy.compactMap(lack).first { return reason }
         let staying = wanted.count { agrees($0) && !node.membership.vacancies.contains($0) }
         guard node.membership.isQuorum(where: agrees), staying > wanted.count / 2 else {
-            guard let peer = (old + wanted).filter({ answers($0) && !agrees($0) }).min() else {
+            guard let peer = (old + wanted).filter({ isResponsive($0) && !agrees($0) }).min() else {
                 return "too few peers answer to decide on the file of peer \(node.id)"
             }
             return "peer \(peer) has other ids in its file than peer \(node.id), the leader"
@@ -267,8 +267,10 @@ extension Outlook {
     /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's
     /// file.
     private func agrees(_ peer: NodeID) -> Bool {
-        answers(peer) && digest(of: peer)?.hasSameIDs(as: circumstances.digest) == true
+        isResponsive(peer) && digest(of: peer)?.hasSameIDs(as: circumstances.digest) == true
     }
 
-    private func answers(_ peer: NodeID) -> Bool { peer == node.id || node.hears(peer, at: now) }
+    private func isResponsive(_ peer: NodeID) -> Bool {
+        peer == node.id || node.hears(peer, at: now)
+    }
 }

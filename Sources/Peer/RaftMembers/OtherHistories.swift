@@ -13,7 +13,7 @@ extension MembersPolicy {
 
         /// The time until which the foreign peer is known to be at an address in the cluster file,
         /// because it replied to a query sent there.
-        var answeredUntil = Instant.zero
+        var confirmedUntil = Instant.zero
 
         /// The kind under which the foreign peer was last logged, or `nil` if it has not been
         /// logged.
@@ -37,13 +37,13 @@ extension MembersPolicy {
         let known = foreignPeerTable.entry(for: id, at: source, now)
         var state = known?.note ?? ForeignPeerState()
         state.membershipHeader = header
-        if isAnswer { state.answeredUntil = now + Self.observationLifetime }
+        if isAnswer { state.confirmedUntil = now + Self.observationLifetime }
         defer { foreignPeerTable.keep(state, on: id, at: source, now) }
         guard let kind = kind(of: id, state, node, at: now), kind != state.reported else {
             return nil
         }
         let firstHeard = known?.since ?? now
-        guard now < state.answeredUntil || now >= firstHeard + Self.foreignPeerReportDelay else {
+        guard now < state.confirmedUntil || now >= firstHeard + Self.foreignPeerReportDelay else {
             return nil
         }
         state.reported = kind
@@ -60,7 +60,7 @@ extension MembersPolicy {
         -> ForeignPeer.Kind?
     {
         guard let record = node.record else {
-            return node.durable.isEmpty || now < state.answeredUntil ? .elder : nil
+            return node.durable.isEmpty || now < state.confirmedUntil ? .elder : nil
         }
         if node.isLeaderless(at: now), record.counts(id, disk: state.membershipHeader?.disk),
             !isPresent(id, to: node, at: now)
@@ -180,7 +180,7 @@ extension MembersPolicy {
     /// Returns the next time at which one of the reasons for a quarantine expires, or `nil` if none
     /// is pending.
     func endOfBar(at now: Instant) -> Instant? {
-        let ends = foreignPeerTable.current(at: now).flatMap { [$0.until, $0.note.answeredUntil] }
+        let ends = foreignPeerTable.current(at: now).flatMap { [$0.until, $0.note.confirmedUntil] }
         return (ends + conflicts.values.map(\.until) + [unsureUntil]).filter { $0 > now }.min()
     }
 

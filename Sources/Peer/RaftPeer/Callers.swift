@@ -94,7 +94,7 @@ struct Callers {
             }
         }
         var unqueued = actions.jobs[...]
-        for answer in actions.answers { take(answer, after: &unqueued) }
+        for answer in actions.responses { take(answer, after: &unqueued) }
         jobs += unqueued.lazy.map { .server($0) }
         return admit()
     }
@@ -104,7 +104,7 @@ struct Callers {
     ///
     /// Jobs that must run before the call completes are moved from `unqueued` to the queue first.
     private mutating func take(
-        _ answer: ClientAnswer, after unqueued: inout ArraySlice<StateMachineJob>
+        _ answer: ClientResponse, after unqueued: inout ArraySlice<StateMachineJob>
     ) {
         let error = PeerError(answer.outcome)
         if let reader = reads.removeValue(forKey: answer.ticket) {
@@ -167,7 +167,7 @@ struct Callers {
 
 extension PeerError {
     /// Creates the error for a failed proposal or read, or returns `nil` if the request succeeded.
-    fileprivate init?(_ outcome: ClientAnswer.Outcome) {
+    fileprivate init?(_ outcome: ClientResponse.Outcome) {
         switch outcome {
         case .applied, .readable: return nil
         case .refused(.notLeader(let leader)): self = .notLeader(leader)

@@ -92,7 +92,7 @@ final class Mailbox: Sendable {
     func post(_ request: Request) -> Bool { post(request, mayWait: true) != .stopped }
 
     /// Posts a request to the peer's thread, or throws if the peer is not running.
-    func ask(_ request: Request) throws {
+    func postIfRunning(_ request: Request) throws {
         switch post(request, mayWait: false) {
         case .prepared: throw PeerError.notLeader(nil)
         case .running: break
@@ -140,7 +140,7 @@ final class Mailbox: Sendable {
 
     /// Whether a request to stop is waiting in the mailbox, because the task that called
     /// `Peer.run()` was cancelled.
-    var isAskedToStop: Bool {
+    var hasStopRequest: Bool {
         state.withLock {
             $0.requests.contains { if case .input(.stop) = $0 { true } else { false } }
         }

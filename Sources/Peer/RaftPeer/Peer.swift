@@ -185,7 +185,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     public func propose(_ command: [UInt8]) async throws -> [UInt8] {
         let proposal = Proposal(command)
         if Task.isCancelled { proposal.cancel() }
-        try mailbox.ask(.propose(proposal))
+        try mailbox.postIfRunning(.propose(proposal))
         return try await proposal.response.value { proposal.cancel() }
     }
 
@@ -200,7 +200,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (Machine) throws -> Value
     ) async throws -> Value {
         let result = Promise<Value>()
-        try mailbox.ask(
+        try mailbox.postIfRunning(
             .read { machine in
                 if !result.isResolved {
                     result.resolve(Result { try body(Self.own(machine.get())) })

@@ -53,7 +53,7 @@ struct PeerThread: Host, ~Copyable {
     ) throws {
         guard
             let binding = try Binding.bind(
-                files, listening: listening, timeout: .zero, unless: { mailbox.isAskedToStop })
+                files, listening: listening, timeout: .zero, unless: { mailbox.hasStopRequest })
         else { return }
         var settings = files.settings
         var generator = SystemGenerator()

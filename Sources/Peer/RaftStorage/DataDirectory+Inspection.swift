@@ -69,10 +69,10 @@ extension DataDirectory {
             return
         }
         do throws(StorageError) {
-            let lost = try asking { () throws(SystemError) in try lostFiles() }
+            let lost = try withStorageErrors { () throws(SystemError) in try lostFiles() }
             if !lost.isEmpty { try reclaimDirectory() }
             stale.formUnion(lost)
-            try asking { () throws(SystemError) in try rewriteStaleFiles() }
+            try withStorageErrors { () throws(SystemError) in try rewriteStaleFiles() }
             rewritten += lost.map(\.rawValue)
             obstacle = nil
         } catch {
@@ -116,13 +116,13 @@ extension DataDirectory {
     /// meantime.
     private mutating func reclaimDirectory() throws(StorageError) {
         var opener = self.place
-        let isAtPath = try asking { () throws(SystemError) in
+        let isAtPath = try withStorageErrors { () throws(SystemError) in
             try opener.files.status(of: opener.path)?.id == opener.directory.status().id
         }
         if !isAtPath {
             guard try opener.read(.state) == nil else { throw .moved(directory: opener.path) }
             opener = try DirectoryOpener(opener.path, of: opener.owner, in: opener.files)
-            try asking { () throws(SystemError) in
+            try withStorageErrors { () throws(SystemError) in
                 try Path(opener.path).flushParents(in: opener.files)
             }
         }

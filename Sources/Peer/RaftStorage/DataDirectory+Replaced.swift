@@ -14,7 +14,7 @@ extension DataDirectory {
     func copyLog() throws(StorageError) -> String? {
         guard log.last != .zero else { return nil }
         let bytes = LogImage(owner: place.owner).copy(of: snapshot, log)
-        return try asking { () throws(SystemError) in
+        return try withStorageErrors { () throws(SystemError) in
             let name = try keep(bytes)
             // Flush even if the copy already existed, because the process that wrote it may have
             // been killed before it reached this flush.

@@ -209,7 +209,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         if let obstacle { throw obstacle }
         let copy = settingLogAside ? try copyLog() : nil
         let bytes = IdentityImage(owner: place.owner).encoded(with: record)
-        try asking { () throws(SystemError) in _ = try replace(.identity, by: bytes) }
+        try withStorageErrors { () throws(SystemError) in _ = try replace(.identity, by: bytes) }
         self.record = record
         return copy
     }

@@ -70,9 +70,9 @@ struct PeersImage {
         bytes.append(number: memory.leadership?.leader.number ?? 0)
         bytes.append(number: memory.leadership?.sequence ?? 0)
         bytes.append(number: UInt32(memory.members.count))
-        bytes.append(number: UInt32(memory.answers.count))
+        bytes.append(number: UInt32(memory.lastReplies.count))
         for id in memory.members { bytes.append(number: id.number) }
-        for answer in memory.answers {
+        for answer in memory.lastReplies {
             bytes.append(number: answer.peer.number)
             bytes.append(number: answer.term.number)
         }
@@ -103,7 +103,7 @@ struct PeersImage {
         let answersStart = Self.headSize + 8 * members
         let memory = ClusterMemory(
             members: (0..<members).map { id(Self.headSize + 8 * $0) },
-            answers: (0..<answers).map { index in
+            lastReplies: (0..<answers).map { index in
                 let offset = answersStart + 16 * index
                 return .init(id(offset), in: Term(slot.number(at: offset + 8)))
             }, leadership: leadership(in: slot))

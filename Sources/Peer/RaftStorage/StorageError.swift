@@ -155,6 +155,7 @@ extension SystemError {
 }
 
 /// Runs `body`, and wraps any `SystemError` that it throws in a `StorageError`.
-func asking<Value>(_ body: () throws(SystemError) -> Value) throws(StorageError) -> Value {
+func withStorageErrors<Value>(_ body: () throws(SystemError) -> Value) throws(StorageError) -> Value
+{
     do { return try body() } catch { throw .failed(error) }
 }

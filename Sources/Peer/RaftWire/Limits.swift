@@ -48,7 +48,7 @@ package enum Limits {
     /// The maximum size in bytes of a response from the key-value store.
     ///
     /// It is twice the capacity of the whole store.
-    package static let answerBytes = 8 << 20
+    package static let storeResponseBytes = 8 << 20
 
     /// The maximum number of pages that a client accepts for one reply.
     ///

@@ -36,7 +36,7 @@ package enum Reply: Hashable, Sendable {
     case store(StoreReply)
 
     /// Returns whether this reply belongs to the same RPC as the query.
-    package func answers(_ query: Query) -> Bool { wire.rpc.name == query.rpc.name }
+    package func matches(_ query: Query) -> Bool { wire.rpc.name == query.rpc.name }
 
     /// The query that fetches the next page of this reply.
     ///

@@ -22,7 +22,7 @@ struct LinearizationSearch {
         var refused: Int?
         /// The value that this operation writes, or `nil` if it leaves the key unchanged.
         var written: Int?
-        var isAnswered: Bool
+        var hasResponse: Bool
 
         /// Returns whether this operation can take effect while the key has the given value.
         func isPossible(at value: Int) -> Bool {
@@ -47,7 +47,7 @@ struct LinearizationSearch {
     }
 
     /// The request or the response of the operation with the given index.
-    private enum Moment { case question(Int), answer(Int) }
+    private enum Moment { case request(Int), response(Int) }
 
     /// The number that stands for all values that no response depends on, since the search need not
     /// tell them apart.
@@ -72,7 +72,7 @@ struct LinearizationSearch {
 
     /// The indexes of the operations whose request has been processed, and whose response is still
     /// to come.
-    private var asked: [Int] = []
+    private var pendingOperations: [Int] = []
 
     /// The indexes of the writes that have been requested but never get a response, oldest first.
     ///
@@ -86,16 +86,16 @@ struct LinearizationSearch {
         numbers[nil] = Self.missing
         let order = observed.indices.flatMap { index in
             let operation = observed[index]
-            let request = [(operation.start, 0, Moment.question(index))]
-            return request + (operation.end.map { [($0, 1, .answer(index))] } ?? [])
+            let request = [(operation.start, 0, Moment.request(index))]
+            return request + (operation.end.map { [($0, 1, .response(index))] } ?? [])
         }
         // If a request and a response have the same time, the request comes first, so that the two
         // operations count as concurrent.
         moments = order.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
         operations = observed.map { Operation($0, numbers) }
         for written in operations.compactMap(\.written) { writers[written, default: 0] += 1 }
-        for case (let now, .question(let index)) in moments.enumerated()
-        where operations[index].isAnswered {
+        for case (let now, .request(let index)) in moments.enumerated()
+        where operations[index].hasResponse {
             if let needed = operations[index].needed { lastNeeded[needed] = now }
         }
         hasRefusals = operations.contains { $0.refused != nil }
@@ -105,10 +105,10 @@ struct LinearizationSearch {
     mutating func findsOrder() -> Bool {
         for (now, moment) in moments.enumerated() {
             switch moment {
-            case .question(let index): ask(index)
-            case .answer(let index):
-                states = states(afterAnswerTo: index, now)
-                asked.removeAll { $0 == index }
+            case .request(let index): processRequest(index)
+            case .response(let index):
+                states = states(afterResponseTo: index, now)
+                pendingOperations.removeAll { $0 == index }
                 forgetWhatIsCertain()
                 if states.isEmpty { return false }
             }
@@ -117,9 +117,9 @@ struct LinearizationSearch {
     }
 
     /// Makes an operation available to the search, because its request has now been sent.
-    private mutating func ask(_ index: Int) {
+    private mutating func processRequest(_ index: Int) {
         let operation = operations[index]
-        guard !operation.isAnswered else { return asked.append(index) }
+        guard !operation.hasResponse else { return pendingOperations.append(index) }
         // Skip a write whose effect no client can observe.
         guard let written = operation.written, operation.needed != Self.unseen,
             written != Self.unseen || hasRefusals
@@ -129,7 +129,7 @@ struct LinearizationSearch {
 
     /// Returns every state that is reachable from the current states, and in which the given
     /// operation has taken effect.
-    private func states(afterAnswerTo index: Int, _ now: Int) -> Set<State> {
+    private func states(afterResponseTo index: Int, _ now: Int) -> Set<State> {
         var found = Set<State>()
         var seen = Set<State>()
         var open = Array(states)
@@ -149,7 +149,7 @@ struct LinearizationSearch {
     /// Applies every pending operation that writes nothing and is consistent with the key's value
     /// in the given state.
     private func applyReads(to state: inout State) {
-        for index in asked
+        for index in pendingOperations
         where operations[index].written == nil && operations[index].isPossible(at: state.value)
             && !state.applied.contains(index)
         {
@@ -167,7 +167,7 @@ struct LinearizationSearch {
     /// Returns the writes that are worth applying next in a state, on the way to completing the
     /// operation at `index`.
     private func changes(of state: State, for index: Int, _ now: Int) -> [Int] {
-        let answered = asked.filter { other in
+        let answered = pendingOperations.filter { other in
             guard let written = operations[other].written, !state.applied.contains(other),
                 operations[other].isPossible(at: state.value)
             else { return false }
@@ -185,7 +185,7 @@ struct LinearizationSearch {
     /// Returns whether writing the given value would make a waiting operation possible.
     private func helps(_ value: Int, in state: State) -> Bool {
         unanswered[value] != nil
-            || asked.contains { other in
+            || pendingOperations.contains { other in
                 !operations[other].isPossible(at: state.value)
                     && operations[other].isPossible(at: value) && !state.applied.contains(other)
             }
@@ -203,7 +203,7 @@ struct LinearizationSearch {
     private func after(_ index: Int, in state: State) -> State {
         var state = state
         if operations[index].needed == nil {
-            for other in asked
+            for other in pendingOperations
             where other != index && isBlind(other) && !state.applied.contains(other) {
                 state.apply(other, writing: nil)
             }
@@ -217,7 +217,7 @@ struct LinearizationSearch {
     private mutating func forgetWhatIsCertain() {
         guard let first = states.first else { return }
         let certain = first.applied.filter { index in
-            !operations[index].isAnswered && states.allSatisfy { $0.applied.contains(index) }
+            !operations[index].hasResponse && states.allSatisfy { $0.applied.contains(index) }
         }
         guard !certain.isEmpty else { return }
         for index in certain {
@@ -260,7 +260,7 @@ struct LinearizationSearch {
 
 extension LinearizationSearch.Operation {
     fileprivate init(_ operation: KeyOperation, _ numbers: [String?: Int]) {
-        isAnswered = operation.end != nil
+        hasResponse = operation.end != nil
         switch operation.condition {
         case .anything: break
         case .value(let value): needed = numbers[value] ?? LinearizationSearch.unseen

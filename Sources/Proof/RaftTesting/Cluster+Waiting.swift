@@ -41,8 +41,8 @@ extension Cluster {
     /// Returns the time at which the query that a peer answered most recently was sent.
     ///
     /// The result is `nil` if the peer has not replied yet, or if no wait is in progress.
-    package func lastAsked(_ id: NodeID) -> Instant? {
-        ids.firstIndex(of: id).flatMap { queries.first?.targets[$0].replies.last?.asked }
+    package func lastQueryTime(of id: NodeID) -> Instant? {
+        ids.firstIndex(of: id).flatMap { queries.first?.targets[$0].replies.last?.requestTime }
     }
 
     /// Polls the peers until `condition` returns a result for their reports, and returns that

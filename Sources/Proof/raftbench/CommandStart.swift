@@ -30,7 +30,7 @@ struct CommandStart {
     static func announceAndWait(readsCursor: Bool) throws -> Never {
         let socket = Environment.inherited["RAFT_SOCKET"] ?? ""
         if readsCursor {
-            _ = try HTTPClient(at: socket).ask(HTTPClient.request(.get, "/store/cursor"))
+            _ = try HTTPClient(at: socket).fetch(HTTPClient.request(.get, "/store/cursor"))
         }
         let now = Instant.now
         let term = Environment.inherited["RAFT_TERM"] ?? ""

@@ -7,7 +7,7 @@ import RaftTesting
 final class HTTPClient {
     private let connection: FileDescriptor
     private var received: [UInt8] = []
-    private var askedAt = Instant.zero
+    private var requestTime = Instant.zero
 
     /// The longest time that the client waits for a response.
     private static let responseTimeout = Duration.seconds(10)
@@ -29,7 +29,7 @@ final class HTTPClient {
     /// Sends a request, waits for the response, and returns its body.
     ///
     /// - Throws: `Timeout` if no response arrives in time, or if its status is neither 2xx nor 404.
-    func ask(_ request: [UInt8]) throws -> [UInt8] {
+    func fetch(_ request: [UInt8]) throws -> [UInt8] {
         try send(request)
         while true {
             guard try !Poll.wait(for: [connection.rawValue], until: limit)[0].isEmpty
@@ -60,15 +60,16 @@ final class HTTPClient {
     /// The clients run concurrently, and each sends its next request as soon as it has a response.
     /// If `abandonsLastRequests` is `true`, the method returns without waiting for the requests
     /// that are in flight when the time is up.
-    static func ask(
-        _ clients: [HTTPClient], for duration: Duration, _ requests: [[UInt8]], isLeft: Bool = false
+    static func generateLoad(
+        _ clients: [HTTPClient], for duration: Duration, _ requests: [[UInt8]],
+        abandonsLastRequests: Bool = false
     ) throws -> [Duration] {
         let end = Instant.now + duration
         let descriptors = clients.map { $0.connection.rawValue }
         var latencies: [Duration] = []
         var waiting = clients.count
         for (client, request) in zip(clients, requests) { try client.send(request) }
-        while waiting > 0, !isLeft || Instant.now < end {
+        while waiting > 0, !abandonsLastRequests || Instant.now < end {
             let states = try Poll.wait(for: descriptors, until: end + responseTimeout)
             guard states.contains(where: { !$0.isEmpty }) else {
                 throw Timeout("\(waiting) clients have no answer within \(responseTimeout)")
@@ -92,14 +93,14 @@ final class HTTPClient {
         -> (perSecond: Int, count: Int)
     {
         let start = Instant.now
-        let count = try ask(clients, for: duration, requests).count
+        let count = try generateLoad(clients, for: duration, requests).count
         return (count * 1_000_000 / Int((Instant.now - start).wholeMicroseconds), count)
     }
 
-    private var limit: Instant { askedAt + Self.responseTimeout }
+    private var limit: Instant { requestTime + Self.responseTimeout }
 
     private func send(_ request: [UInt8]) throws {
-        askedAt = .now
+        requestTime = .now
         var rest = request[...]
         while !rest.isEmpty {
             guard case .written(let count) = try connection.write(rest) else { throw Self.closed }
@@ -121,7 +122,7 @@ final class HTTPClient {
         guard 200..<300 ~= response.status || response.status == 404 else {
             throw Timeout("the answer is \(String(decoding: received, as: UTF8.self))")
         }
-        return (response.body, Instant.now - askedAt)
+        return (response.body, Instant.now - requestTime)
     }
 
     private static let closed = Timeout("the connection was closed")

@@ -119,7 +119,7 @@ struct Log {
         var rates: [Int] = []
         var costs: [Duration] = []
         try progress.rounds(rounds, "commands, round") {
-            single += try HTTPClient.ask([clients[0]], for: .milliseconds(100), changes)
+            single += try HTTPClient.generateLoad([clients[0]], for: .milliseconds(100), changes)
             proposals += try library.propose(bytes, for: .milliseconds(100))
             let before = try processorTime()
             let (rate, count) = try HTTPClient.rate(
@@ -144,8 +144,9 @@ struct Log {
         var durations = (leader: [Duration](), command: [Duration]())
         try progress.rounds(rounds, "failover, round") {
             let old = try cluster.waitUntilCalm()
-            _ = try HTTPClient.ask(
-                try connect(Self.writers), for: .milliseconds(100), changes, isLeft: true)
+            _ = try HTTPClient.generateLoad(
+                try connect(Self.writers), for: .milliseconds(100), changes,
+                abandonsLastRequests: true)
             let (next, start) = try cluster.replace(old, by: .signal(.kill, withGuard: false))
             durations.leader.append(next.duration)
             var client = StoreClient(
@@ -163,7 +164,7 @@ struct Log {
         let (leader, follower) = try roles()
         let client = try connect(1)[0]
         for number in 10..<10 + Self.writers {
-            _ = try client.ask(HTTPClient.request(.delete, "/store/k\(number)"))
+            _ = try client.fetch(HTTPClient.request(.delete, "/store/k\(number)"))
         }
         for number in 0..<Self.values { try fill(number, client) }
         var result = (durations: [Duration](), lateHeartbeats: 0)
@@ -192,7 +193,7 @@ struct Log {
 
     private func fill(_ number: Int, _ client: HTTPClient) throws {
         let value = String(repeating: "x", count: 65_536)
-        _ = try client.ask(HTTPClient.request(.put, "/store/s\(number)", value))
+        _ = try client.fetch(HTTPClient.request(.put, "/store/s\(number)", value))
     }
 
     /// Returns the total number of late heartbeats in the metrics of the running peers.

@@ -84,7 +84,7 @@ struct ServiceGap {
             reports -> (LeaderAndTerm, ProcessID)? in
             guard let leadership = reports.values.leadership(namedBy: cluster.ids.count),
                 reports.values.allSatisfy({ $0.command?.standby != .warming }),
-                let answer = ask(leadership.leader), answer.term == leadership.term
+                let answer = queryService(on: leadership.leader), answer.term == leadership.term
             else { return nil }
             return (leadership, answer.process)
         }
@@ -96,9 +96,9 @@ struct ServiceGap {
     /// its response.
     ///
     /// The result is `nil` if the service is not listening.
-    private func ask(_ id: NodeID) -> (term: Term, process: ProcessID)? {
+    private func queryService(on id: NodeID) -> (term: Term, process: ProcessID)? {
         let body = try? HTTPClient(at: cluster.directory.file("service-\(id)"))
-            .ask(HTTPClient.request(.get, "/"))
+            .fetch(HTTPClient.request(.get, "/"))
         let numbers = String(decoding: body ?? [], as: UTF8.self).split(separator: " ")
         guard numbers.count == 2, let term = UInt64(numbers[0]),
             let process = CInt(numbers[1]).flatMap(ProcessID.init)
@@ -118,7 +118,7 @@ struct ServiceGap {
         var exitTime: Duration?
         func hasSuccessorResponded() -> Bool {
             cluster.ids.contains { id in
-                guard id != old.leader, let response = ask(id) else { return false }
+                guard id != old.leader, let response = queryService(on: id) else { return false }
                 return response.term > old.term
             }
         }

@@ -92,7 +92,7 @@ private struct Contender {
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
         let value = String(repeating: "x", count: bytes)
         changes = clients.indices.map { HTTPClient.request(.put, "/store/k\($0)", value) }
-        _ = try clients[0].ask(HTTPClient.request(.put, "/store/read", Self.shortValue))
+        _ = try clients[0].fetch(HTTPClient.request(.put, "/store/read", Self.shortValue))
         reads = clients.map { _ in HTTPClient.request(.get, "/store/read") }
     }
 
@@ -108,17 +108,17 @@ private struct Contender {
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
         }
         let short = Base64.text(of: Array(Self.shortValue.utf8))
-        _ = try clients[0].ask(
+        _ = try clients[0].fetch(
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"read","value":"\#(short)"}"#))
         reads = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#) }
     }
 
     /// Measures writes and reads, each first with a single client and then with all clients.
     mutating func perform() throws {
-        writeLatencies += try HTTPClient.ask([clients[0]], for: .milliseconds(60), changes)
+        writeLatencies += try HTTPClient.generateLoad([clients[0]], for: .milliseconds(60), changes)
         writeRates.append(
             try HTTPClient.rate(of: clients, for: .milliseconds(100), changes).perSecond)
-        readLatencies += try HTTPClient.ask([clients[0]], for: .milliseconds(30), reads)
+        readLatencies += try HTTPClient.generateLoad([clients[0]], for: .milliseconds(30), reads)
         readRates.append(try HTTPClient.rate(of: clients, for: .milliseconds(60), reads).perSecond)
     }
 
@@ -188,7 +188,7 @@ private final class Etcd {
         while Instant.now < end {
             for number in 1...3 {
                 let path = directory.file("m\(number):1")
-                let status = try? HTTPClient(at: path).ask(
+                let status = try? HTTPClient(at: path).fetch(
                     HTTPClient.request(.post, "/v3/maintenance/status", "{}"))
                 let words = String(decoding: status ?? [], as: UTF8.self)
                     .split(whereSeparator: #"{}:,""#.contains)

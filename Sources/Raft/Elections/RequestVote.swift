@@ -92,7 +92,7 @@ extension RaftNode {
         let reply = RequestVote.Reply(
             term: durable.term, isGranted: refusal == nil,
             lease: refusal == nil ? acknowledgedLease(at: step.now) : nil)
-        step.answer(.requestVoteReply(reply), to: peer)
+        step.sendReply(.requestVoteReply(reply), to: peer)
     }
 
     /// Returns the reason to refuse a vote request, or `nil` if this peer grants its vote.

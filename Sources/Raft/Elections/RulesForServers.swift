@@ -78,12 +78,12 @@ extension RaftNode {
             makeCandidateWithNewTimer(
                 from: follower, cause: cause, transfer: transfer, at: step.now))
         // "Send RequestVote RPCs to all other servers"
-        askForVotes(&step)
+        sendVoteRequests(&step)
         settleElection(&step)
     }
 
     /// Sends a vote request to every peer that has not replied yet, and schedules a retry.
-    mutating func askForVotes(_ step: inout Step) {
+    mutating func sendVoteRequests(_ step: inout Step) {
         guard let candidate = role.candidate else { return }
         role.candidate?.campaign.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
@@ -131,7 +131,7 @@ extension RaftNode {
     /// Repeats the unanswered vote requests, or gives up on an election that has timed out.
     mutating func advanceCandidate(_ candidate: Candidate, _ step: inout Step) {
         if step.now < candidate.electionDeadline {
-            if step.now >= candidate.campaign.requests.next { askForVotes(&step) }
+            if step.now >= candidate.campaign.requests.next { sendVoteRequests(&step) }
         } else if candidate.campaign.result(in: membership) == .won {
             // The candidate has a majority, and is only waiting for its disk to save its own vote.
             role.candidate?.electionDeadline = step.now + timing.electionTimeout.upperBound

@@ -96,7 +96,7 @@ extension Follower {
         timer.slot?.date(.stand, mapping)
         timer.yieldedUntil?.date(.stand, mapping)
         preVote?.date(mapping)
-        inquiry?.requests.date(mapping)
+        restartQuery?.requests.date(mapping)
     }
 }
 

@@ -139,7 +139,7 @@ extension Follower {
     mutating func hear(at now: Instant, _ timing: Timing) {
         if let lastContact { learnJitter(from: now - lastContact, timing.heartbeatPeriod) }
         lastContact = now
-        inquiry = nil
+        restartQuery = nil
         isNeeded = false
         failureDetector = timing.isProbing ? .trusting(until: dueAt(timing, after: now)) : .off
     }

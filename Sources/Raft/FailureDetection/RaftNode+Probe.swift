@@ -6,8 +6,8 @@ extension RaftNode {
             term: durable.term, isLeader: isLeader, isEmpty: durable.isEmpty, lastLog: log.last,
             isLeaderless: isLeaderless(at: step.now))
         if probe.isLogDamaged { reply.hasWholeLog = hasWholeLog && storage == .writable }
-        step.answer(.probeReply(reply), to: peer)
-        if recovery?.asksBack(peer, at: step.now) ?? false { self.probe(peer, &step) }
+        step.sendReply(.probeReply(reply), to: peer)
+        if recovery?.shouldProbeInReturn(peer, at: step.now) ?? false { self.probe(peer, &step) }
         if probe.isLeaderLate, probe.term == durable.term { verifyLeader(&step) }
     }
 
@@ -19,7 +19,8 @@ extension RaftNode {
     /// Uses the reply to a probe to find the current leader, or to learn whether the known leader
     /// still leads.
     mutating func handleProbeReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
-        guard let follower = role.follower, reply.term == durable.term, let sendTime = step.asked
+        guard let follower = role.follower, reply.term == durable.term,
+            let sendTime = step.requestSendTime
         else { return }
         noteAfterRestart(peer, isLeaderless: reply.isLeaderless, asked: sendTime, &step)
         let isRecent = step.now < sendTime + timing.electionTimeout.lowerBound

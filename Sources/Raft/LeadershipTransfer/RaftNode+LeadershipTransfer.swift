@@ -213,7 +213,7 @@ extension RaftNode {
     ) {
         guard let leader = role.leader, let transfer = leader.transfer,
             transfer.target == peer, reply.term == transfer.order.term,
-            let sendTime = step.asked, sendTime >= leader.since
+            let sendTime = step.requestSendTime, sendTime >= leader.since
         else { return }
         handleRefusedOrder(by: peer, &step)
         guard role.leader?.transfer?.target == peer else { return }
@@ -244,7 +244,7 @@ extension RaftNode {
         }
         shortenLeaseWait(request, &step)
         let reply = TimeoutNow.Reply(term: durable.term)
-        step.answer(.timeoutNowReply(reply), to: peer)
+        step.sendReply(.timeoutNowReply(reply), to: peer)
     }
 }
 

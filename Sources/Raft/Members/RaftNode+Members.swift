@@ -173,8 +173,8 @@ extension RaftNode {
         if !all.starts(with: previousPeers) { heartbeats.align() }
         if !hasSameQuorums {
             restartCampaign(&step)
-            role.follower?.inquiry?.missing = others
-            earlierPromise?.inquiry?.missing = others
+            role.follower?.restartQuery?.missing = others
+            earlierPromise?.query?.missing = others
             if durable.isEmpty {
                 recovery = Recovery(at: step.now)
                 isBootstrapping = false

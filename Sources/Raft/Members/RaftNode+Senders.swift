@@ -21,7 +21,7 @@ extension RaftNode {
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ step: inout Step
     ) {
         meet(peer, disk: header?.disk, &step)
-        guard admits(message, from: peer, header), canAnswer(message) else { return }
+        guard admits(message, from: peer, header), storageAllowsHandling(message) else { return }
         if let header { noteSaved(header, of: peer, in: message.term) }
         receive(message, from: peer, &step)
     }
@@ -76,7 +76,7 @@ extension RaftNode {
     /// that could change its term or its vote, because all later replies would have to wait for
     /// that write. Such a peer keeps working in its current term, so if it is the leader, its store
     /// can still be exported.
-    package func canAnswer(_ message: Message) -> Bool {
+    package func storageAllowsHandling(_ message: Message) -> Bool {
         guard storage == .unwritable else { return storage == .writable }
         switch message {
         case .requestVote, .requestVoteReply, .timeoutNow: return false

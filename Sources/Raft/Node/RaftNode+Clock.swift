@@ -2,8 +2,8 @@ extension RaftNode {
     /// Does all the work whose deadline has passed, such as sending heartbeats, repeating requests
     /// or starting an election.
     mutating func advanceClock(_ step: inout Step) {
-        askForRecovery(&step)
-        askAfterRestart(&step)
+        probeForVotingRights(&step)
+        probeAfterRestart(&step)
         watchEarlierPromise(&step)
         reportGap(&step)
         switch role {
@@ -19,7 +19,7 @@ extension RaftNode {
         if let due = follower.failureDetector.deadline, step.now >= due { watchLeader(&step) }
         // Advancing the failure detector may have won the pre-vote, so the role is read again.
         if let preVote = role.follower?.preVote, step.now >= preVote.requests.next {
-            askForPreVotes(&step)
+            sendPreVoteRequests(&step)
         }
     }
 

@@ -35,7 +35,7 @@ extension RaftNode {
     mutating func handleRequestVoteReply(
         _ reply: RequestVote.Reply, from peer: NodeID, _ step: inout Step
     ) {
-        guard let sendTime = step.asked, membership.contains(peer) else { return }
+        guard let sendTime = step.requestSendTime, membership.contains(peer) else { return }
         if reply.isPreVote {
             countPreVote(reply, from: peer, sendTime, &step)
         } else {

@@ -218,7 +218,8 @@ public struct RaftNode: Hashable, Sendable {
         var follower = Follower(electionDeadline: now + random.draw(from: timing.electionTimeout))
         follower.lastContact = durable.isEmpty ? nil : now
         if timing.isProbing, durable.votingRights != nil {
-            follower.inquiry = RestartInquiry(requests: RequestSchedule(at: now), missing: others)
+            follower.restartQuery = RestartQuery(
+                requests: RequestSchedule(at: now), missing: others)
         }
         role = .follower(follower)
         lastAcknowledged = now

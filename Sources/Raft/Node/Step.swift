@@ -32,14 +32,14 @@ struct Step {
         self.now = now
         self.incarnation = incarnation
         self.generator = generator
-        oldestRequest = now - timing.answerLimit
+        oldestRequest = now - timing.maxRequestAge
     }
 
     /// The time at which this peer sent the request that the current message replies to.
     ///
     /// It is `nil` if the reply must be ignored, because the request came from an earlier run of
     /// the process, appears to lie in the future, or is too old to matter.
-    var asked: Instant? {
+    var requestSendTime: Instant? {
         let instant = incarnation.instant(of: sequence)
         return oldestRequest <= instant && instant <= now ? instant : nil
     }
@@ -59,7 +59,7 @@ struct Step {
     /// Adds a reply to the output.
     ///
     /// The reply is sent only after the step's state has been saved.
-    mutating func answer(_ reply: Message, to peer: NodeID) {
+    mutating func sendReply(_ reply: Message, to peer: NodeID) {
         output.promises.replies.append(Envelope(to: peer, sequence: sequence, message: reply))
     }
 

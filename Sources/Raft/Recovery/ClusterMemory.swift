@@ -9,7 +9,7 @@ package struct ClusterMemory: Hashable, Sendable {
     package private(set) var members: [NodeID]
 
     /// The latest term in which each of the other peers has replied to this peer.
-    package private(set) var answers: [Answer]
+    package private(set) var lastReplies: [LastReply]
 
     /// The most recent leader that this peer has heard from, which may be this peer itself.
     ///
@@ -17,7 +17,7 @@ package struct ClusterMemory: Hashable, Sendable {
     package private(set) var leadership: ObservedLeadership?
 
     /// The latest term in which one particular peer has replied.
-    package struct Answer: Hashable, Sendable {
+    package struct LastReply: Hashable, Sendable {
         package let peer: NodeID
         package var term: Term
 
@@ -29,10 +29,10 @@ package struct ClusterMemory: Hashable, Sendable {
 
     /// Creates a memory with the given contents, which are empty for a new peer.
     package init(
-        members: [NodeID] = [], answers: [Answer] = [], leadership: ObservedLeadership? = nil
+        members: [NodeID] = [], lastReplies: [LastReply] = [], leadership: ObservedLeadership? = nil
     ) {
         self.members = members
-        self.answers = answers
+        self.lastReplies = lastReplies
         self.leadership = leadership
     }
 }
@@ -61,23 +61,25 @@ extension ClusterMemory {
     package mutating func note(_ membership: Membership) {
         guard members != membership.members else { return }
         members = membership.members
-        answers.removeAll { !membership.contains($0.peer) }
+        lastReplies.removeAll { !membership.contains($0.peer) }
     }
 
     /// Records that a peer has replied in the given term, and returns whether that term is later
     /// than any recorded for the peer before.
-    package mutating func note(_ peer: NodeID, answeringIn term: Term) -> Bool {
-        guard let index = answers.firstIndex(where: { $0.peer == peer }) else {
-            answers.append(Answer(peer, in: term))
+    package mutating func recordReply(from peer: NodeID, in term: Term) -> Bool {
+        guard let index = lastReplies.firstIndex(where: { $0.peer == peer }) else {
+            lastReplies.append(LastReply(peer, in: term))
             return true
         }
-        guard term > answers[index].term else { return false }
-        answers[index].term = term
+        guard term > lastReplies[index].term else { return false }
+        lastReplies[index].term = term
         return true
     }
 
     /// Returns the latest term in which `peer` has replied, or `nil` if no reply is remembered.
-    package func latestTerm(of peer: NodeID) -> Term? { answers.first { $0.peer == peer }?.term }
+    package func latestTerm(of peer: NodeID) -> Term? {
+        lastReplies.first { $0.peer == peer }?.term
+    }
 
     /// Records a leadership, and returns the previously recorded one if the two are different but
     /// have the same term.

@@ -24,7 +24,7 @@ extension LogRepair {
     // MARK: With a membership record
 
     private func waits(of node: RaftNode, under record: MembershipRecord) -> [NodeID: Wait] {
-        let replies = answers(to: node)
+        let replies = validReplies(for: node)
         // It is enough that one member has every entry committed up to the damaged peer's term.
         guard
             !replies.values.contains(where: { $0.message.hasAllCommitted(upTo: node.durable.term) })
@@ -61,7 +61,7 @@ extension LogRepair {
     ///
     /// Every other peer must reply that it has its whole log, even if there is a leader.
     private func waits(ofFixed node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
-        let replies = answers(to: node).mapValues(\.message)
+        let replies = validReplies(for: node).mapValues(\.message)
         // A leader of this peer's term or a later term has every entry that this peer helped to
         // commit.
         let hasLeader = replies.values.contains { $0.isLeader && $0.term >= node.durable.term }
@@ -72,7 +72,7 @@ extension LogRepair {
         // A peer without voting rights acknowledges nothing, so the other peers may have no reason
         // to remember it.
         let isRemembered =
-            memory.answers.isEmpty || node.durable.votingRights == nil
+            memory.lastReplies.isEmpty || node.durable.votingRights == nil
             || replies.values.contains { $0.rememberedTerm != nil }
         for peer in node.others {
             if !isRemembered {

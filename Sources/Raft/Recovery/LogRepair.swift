@@ -89,7 +89,7 @@ package struct LogRepair: Hashable, Sendable {
     ///
     /// If there is a membership record, a reply counts only if it has this cluster's id and comes
     /// from the disk that the record lists for that member.
-    func answers(to node: RaftNode) -> [NodeID: Reply] {
+    func validReplies(for node: RaftNode) -> [NodeID: Reply] {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
             return reply.membershipHeader?.clusterID == record.clusterID

@@ -92,7 +92,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     ///
     /// The server has to probe them itself, because the node stops its own startup probes when it
     /// hears from a leader.
-    package func peersToAsk(at now: Instant) -> [NodeID] {
+    package func peersToProbe(at now: Instant) -> [NodeID] {
         probeDeadlines.isEmpty ? [] : probeDeadlines.filter { now < $0.value }.keys.sorted()
     }
 
@@ -129,7 +129,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     ) -> Rollback? {
         // A reply from a different disk under the same id says nothing about the member's own disk.
         let isOtherDisk = node.record?[peer].map { $0.disk != disk } ?? false
-        if message.isPromise, !isOtherDisk, memory.note(peer, answeringIn: message.term) {
+        if message.isPromise, !isOtherDisk, memory.recordReply(from: peer, in: message.term) {
             heard[peer] = now
         }
         // Do not probe again right after startup, because the replies to the first probes may still

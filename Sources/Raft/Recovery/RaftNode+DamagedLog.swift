@@ -39,7 +39,7 @@ extension RaftNode {
     {
         precondition(log.last == .zero, "a peer that has lost its log has no entries")
         guard repair.waits(of: self, memory).isEmpty else { return nil }
-        let newest = repair.answers(to: self).map(\.value.message.lastLog).max() ?? .zero
+        let newest = repair.validReplies(for: self).map(\.value.message.lastLog).max() ?? .zero
         let narrowed = durable.votingRights.map {
             VotingRights(floor: $0.floor, log: max($0.log, newest))
         }

@@ -20,9 +20,9 @@ struct EarlierPromise: Hashable, Sendable {
     ///
     /// If they all reply with this peer's timing, the wait ends early. The value is `nil` if the
     /// timeout was saved.
-    var inquiry: RestartInquiry?
+    var query: RestartQuery?
 
-    var deadline: Instant { end.orEarlier(inquiry?.requests.next) }
+    var deadline: Instant { end.orEarlier(query?.requests.next) }
 }
 
 extension RaftNode {
@@ -50,7 +50,7 @@ extension RaftNode {
         requests.backoff = RequestSchedule.startupBackoff
         requests.scheduleRetry(after: now, maxBackoff: timing.heartbeatInterval)
         earlierPromise = EarlierPromise(
-            end: now + duration, inquiry: RestartInquiry(requests: requests, missing: others))
+            end: now + duration, query: RestartQuery(requests: requests, missing: others))
     }
 
     /// Whether this peer neither votes nor starts elections, because it may have had a longer
@@ -62,15 +62,15 @@ extension RaftNode {
     ///
     /// Such a peer does not reply to probes. A peer without a saved timeout would take the reply as
     /// a sign that no such lease remains.
-    var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.inquiry == nil }
+    var knowsEarlierPromise: Bool { earlierPromise != nil && earlierPromise?.query == nil }
 
     /// Lets this peer vote again if its promise from before the restart has expired, and otherwise
     /// repeats any probes that are due.
     mutating func watchEarlierPromise(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endEarlierPromise(&step) }
-        guard let query = promise.inquiry, step.now >= query.requests.next else { return }
-        earlierPromise?.inquiry?.requests.scheduleRetry(
+        guard let query = promise.query, step.now >= query.requests.next else { return }
+        earlierPromise?.query?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
         for peer in query.missing { probe(peer, &step) }
     }
@@ -82,10 +82,10 @@ extension RaftNode {
     /// other peers have replied. No leader with a longer lease can be left at that point. Replies
     /// to probes from before the restart do not count.
     mutating func noteSameTiming(of peer: NodeID, _ step: inout Step) {
-        guard let query = earlierPromise?.inquiry, let sendTime = step.asked,
+        guard let query = earlierPromise?.query, let sendTime = step.requestSendTime,
             sendTime >= query.requests.started
         else { return }
-        earlierPromise?.inquiry?.missing.removeAll { $0 == peer }
+        earlierPromise?.query?.missing.removeAll { $0 == peer }
         if query.missing == [peer] { endEarlierPromise(&step) }
     }
 

@@ -25,7 +25,7 @@ struct Recovery: Hashable, Sendable {
 
     /// The peers that have probed this peer since its last round of probes, and were probed in
     /// return.
-    private var askedBack: Set<NodeID> = []
+    private var probedInReturn: Set<NodeID> = []
 
     /// The peers whose machines have refused a probe, because no process was listening.
     var refusing: Set<NodeID> = []
@@ -59,14 +59,14 @@ struct Recovery: Hashable, Sendable {
     ///
     /// The peer may have started only after this peer's last probe was sent. It is probed in return
     /// at most once per round, or two distant peers could keep probing each other forever.
-    mutating func asksBack(_ peer: NodeID, at now: Instant) -> Bool {
+    mutating func shouldProbeInReturn(_ peer: NodeID, at now: Instant) -> Bool {
         let mayBeLost =
             refusing.contains(peer) || now >= requests.started + RequestSchedule.initialBackoff
-        return lacks(peer) && mayBeLost && askedBack.insert(peer).inserted
+        return lacks(peer) && mayBeLost && probedInReturn.insert(peer).inserted
     }
 
     mutating func noteSent(at now: Instant) {
-        askedBack = []
+        probedInReturn = []
         requests.scheduleRetry(after: now, maxBackoff: Timing.maxRecoveryBackoff)
     }
 
@@ -107,7 +107,7 @@ struct Recovery: Hashable, Sendable {
 extension RaftNode {
     /// Probes the peers whose replies are still needed for the voting rights, if the next round is
     /// due.
-    mutating func askForRecovery(_ step: inout Step) {
+    mutating func probeForVotingRights(_ step: inout Step) {
         guard let recovery, step.now >= recovery.requests.next else { return }
         reportAwaitedPeers(&step)
         self.recovery?.noteSent(at: step.now)
@@ -127,7 +127,7 @@ extension RaftNode {
 
     /// Returns whether the node is waiting for `peer` to reply to a probe, which the node repeats
     /// on its own.
-    package func isAsking(_ peer: NodeID) -> Bool { recovery?.lacks(peer) ?? false }
+    package func awaitsProbeReply(from peer: NodeID) -> Bool { recovery?.lacks(peer) ?? false }
 
     /// Reports the peers that have not replied, first after about a second and then whenever the
     /// list changes.
@@ -167,7 +167,8 @@ extension RaftNode {
     /// Counts a probe reply towards this peer's voting rights, unless it answers a probe that was
     /// sent before this peer began to recover them.
     mutating func handleRecoveryReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
-        guard let recovery, let sendTime = step.asked, sendTime >= recovery.requests.started
+        guard let recovery, let sendTime = step.requestSendTime,
+            sendTime >= recovery.requests.started
         else { return }
         self.recovery?.replies[peer] = Recovery.Reply(
             term: reply.term, lastLog: reply.lastLog, isEmpty: reply.isEmpty)
@@ -191,7 +192,7 @@ extension RaftNode {
             // If all peers have replied, start an election soon, because there is no leader to wait
             // for. If a peer is missing, give it an election timeout to bootstrap as well. After
             // the first election, it would need replies from *all* other peers.
-            if !others.contains(where: isAsking) {
+            if !others.contains(where: awaitsProbeReply) {
                 recovery = nil
                 let slot = electionSlot(after: nil, &step)
                 role.follower?.timer.slot = slot
@@ -292,6 +293,6 @@ extension RaftNode {
         abandonCampaign(&step)
         durable.narrowVotingRights(to: nil)
         recovery = Recovery(at: step.now)
-        askForRecovery(&step)
+        probeForVotingRights(&step)
     }
 }

@@ -1,6 +1,6 @@
 /// Tracks the probes that a peer sends to all other peers after a restart, for example to learn
 /// whether they have a leader.
-struct RestartInquiry: Hashable, Sendable {
+struct RestartQuery: Hashable, Sendable {
     /// The schedule for repeating the probes, which begins when the peer starts.
     var requests: RequestSchedule
 
@@ -15,18 +15,18 @@ extension RaftNode {
     /// A restarted peer assumes that it heard from a leader just before it stopped, and so refuses
     /// to vote for a minimum election timeout. The probes can end that wait early, and they stop
     /// when the wait is over.
-    mutating func askAfterRestart(_ step: inout Step) {
-        guard let query = role.follower?.inquiry, step.now >= query.requests.next else {
+    mutating func probeAfterRestart(_ step: inout Step) {
+        guard let query = role.follower?.restartQuery, step.now >= query.requests.next else {
             return
         }
         guard isLeaderAlive(at: step.now) else {
-            role.follower?.inquiry = nil
+            role.follower?.restartQuery = nil
             return
         }
-        role.follower?.inquiry?.requests.scheduleRetry(
+        role.follower?.restartQuery?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
         for peer in query.missing { probe(peer, &step) }
-        settleInquiry(&step)
+        endRestartWaitIfLeaderless(&step)
     }
 
     /// Handles a reply to a probe sent after a restart, recording whether the sender has a leader
@@ -34,27 +34,27 @@ extension RaftNode {
     mutating func noteAfterRestart(
         _ peer: NodeID, isLeaderless: Bool, asked: Instant, _ step: inout Step
     ) {
-        guard let follower = role.follower, let query = follower.inquiry,
+        guard let follower = role.follower, let query = follower.restartQuery,
             asked >= query.requests.started
         else { return }
         noteRoundTrip(max(follower.roundTrip ?? .zero, step.now - asked))
-        if isLeaderless { role.follower?.inquiry?.missing.removeAll { $0 == peer } }
-        settleInquiry(&step)
+        if isLeaderless { role.follower?.restartQuery?.missing.removeAll { $0 == peer } }
+        endRestartWaitIfLeaderless(&step)
     }
 
     /// Ends the wait after a restart and schedules an election, once every other peer has said that
     /// it has no leader.
     ///
     /// If a leader were alive, it would be one of those peers and would have said so.
-    private mutating func settleInquiry(_ step: inout Step) {
-        guard let follower = role.follower, follower.inquiry?.missing.isEmpty ?? false else {
+    private mutating func endRestartWaitIfLeaderless(_ step: inout Step) {
+        guard let follower = role.follower, follower.restartQuery?.missing.isEmpty ?? false else {
             return
         }
         // Other peers that have restarted are probing at the same time, so the election slots are
         // spaced by an additional round trip.
         let roundTrip = follower.roundTrip ?? .zero
         let slot = electionSlot(after: nil, &step) + roundTrip * membership.rank(of: id, after: nil)
-        role.follower?.inquiry = nil
+        role.follower?.restartQuery = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
         role.follower?.timer.slot = slot
     }

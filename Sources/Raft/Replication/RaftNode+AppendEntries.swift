@@ -24,7 +24,7 @@ extension RaftNode {
     ) {
         guard request.term == durable.term else {
             // "1. Reply false if term < currentTerm (§5.1)."
-            return answer(false, to: peer, &step)
+            return replyToAppendEntries(false, to: peer, &step)
         }
         guard !isLeader, leader == nil || leader == peer, !contradictsCommitted(request) else {
             return step.observe(.contradicted(by: peer, request.term))
@@ -45,7 +45,7 @@ extension RaftNode {
             }
             guard !keepsEarly(request) else { return noteGap(isInSnapshot: false, &step) }
             let conflict = log.firstConflict(before: request.previous.index, committed: commitIndex)
-            return answer(false, conflict: conflict, to: peer, &step)
+            return replyToAppendEntries(false, conflict: conflict, to: peer, &step)
         }
         let request = joiningEarlyEntries(request)
         let hasNewEntries = store(request.entries, &step)
@@ -94,7 +94,7 @@ extension RaftNode {
 
     /// Sends the reply to an AppendEntries request, adding this peer's willingness and fitness to
     /// lead.
-    func answer(
+    func replyToAppendEntries(
         _ isSuccess: Bool, conflict: LogIndex? = nil, match: LogIndex? = nil, received: Int? = nil,
         isAhead: Bool = false, to peer: NodeID, _ step: inout Step
     ) {
@@ -103,7 +103,7 @@ extension RaftNode {
             isWilling: isWilling(at: step.now), match: match, received: received, isAhead: isAhead)
         reply.fitness = fitness
         if step.held >= .milliseconds(1) { reply.held = step.held }
-        step.answer(.appendEntriesReply(reply), to: peer)
+        step.sendReply(.appendEntriesReply(reply), to: peer)
     }
 
     /// Accepts `peer` as the leader of the current term, and resets the election timer.
@@ -124,7 +124,7 @@ extension RaftNode {
     /// Stores a measured round-trip time in the follower's state, capped at the age beyond which
     /// replies are ignored.
     mutating func noteRoundTrip(_ roundTrip: Duration?) {
-        if let roundTrip { role.follower?.roundTrip = min(roundTrip, timing.answerLimit) }
+        if let roundTrip { role.follower?.roundTrip = min(roundTrip, timing.maxRequestAge) }
     }
 
     /// Records that the leader is alive, and resets the election timer.

@@ -66,9 +66,10 @@ extension RaftNode {
         guard votingRights != nil else { return }
         step.resume(gap.request)
         if gap.isInSnapshot {
-            answer(false, received: incoming?.data.count ?? 0, to: following.leader, &step)
+            replyToAppendEntries(
+                false, received: incoming?.data.count ?? 0, to: following.leader, &step)
         } else {
-            answer(false, conflict: log.last.index.next, to: following.leader, &step)
+            replyToAppendEntries(false, conflict: log.last.index.next, to: following.leader, &step)
         }
     }
 }

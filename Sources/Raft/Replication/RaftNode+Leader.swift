@@ -91,7 +91,7 @@ extension RaftNode {
         _ reply: AppendEntries.Reply, from peer: NodeID, _ step: inout Step
     ) {
         guard let leader = role.leader, reply.term == durable.term,
-            let sendTime = step.asked, sendTime >= leader.since
+            let sendTime = step.requestSendTime, sendTime >= leader.since
         else { return }
         let previousQuorumContact = answeredByMajority(leader, at: step.now)
         let linkQueueDelay = leader.followers.reduce(Int64(0)) {

@@ -128,7 +128,7 @@ extension RaftNode {
         let saved = min(persisted, max(last, role.follower?.following?.agreed ?? last))
         let match = min(saved, lastAcceptable ?? saved)
         let known = max(log.last, votingRights?.log ?? .zero)
-        answer(
+        replyToAppendEntries(
             match >= last, conflict: match >= last ? nil : match.next, match: match,
             isAhead: last == .zero && known.index > .zero, to: peer, &step)
     }

@@ -88,13 +88,15 @@ extension RaftNode {
         _ piece: SnapshotPiece, of last: LogPosition, from peer: NodeID, _ step: inout Step
     ) {
         if incoming?.last != last {
-            guard piece.offset == 0 else { return answer(false, received: 0, to: peer, &step) }
+            guard piece.offset == 0 else {
+                return replyToAppendEntries(false, received: 0, to: peer, &step)
+            }
             incoming = IncomingSnapshot(last: last, total: piece.total)
         }
         guard incoming?.add(piece) == true else { return noteGap(isInSnapshot: true, &step) }
         closeGap(isAnotherOpen: incoming?.early.isEmpty == false, &step)
         let count = incoming?.data.count ?? 0
-        answer(false, received: count, to: peer, &step)
+        replyToAppendEntries(false, received: count, to: peer, &step)
         guard count == piece.total, let data = incoming?.data else { return }
         install(Snapshot(last: last, data: data), &step)
         oweReply(upTo: last.index, &step)

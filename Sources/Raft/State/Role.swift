@@ -71,7 +71,7 @@ public struct Follower: Hashable, Sendable {
     /// The probes with which a restarted peer asks the other peers whether they have a leader.
     ///
     /// It is `nil` once the peer has heard from a leader or has stopped asking.
-    var inquiry: RestartInquiry?
+    var restartQuery: RestartQuery?
 
     /// Whether this peer has to run for election even if it does not want to lead, because it has
     /// entries that a candidate lacks.
@@ -129,7 +129,7 @@ public struct Follower: Hashable, Sendable {
     /// The next time at which one of this follower's timers expires.
     var deadline: Instant {
         timer.standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next)
-            .orEarlier(inquiry?.requests.next).orEarlier(following?.gap?.due)
+            .orEarlier(restartQuery?.requests.next).orEarlier(following?.gap?.due)
     }
 }
 

@@ -141,7 +141,7 @@ extension Timing {
     /// The maximum age of a request whose reply still counts.
     ///
     /// An election timeout has certainly elapsed by then.
-    var answerLimit: Duration { electionTimeout.upperBound }
+    var maxRequestAge: Duration { electionTimeout.upperBound }
 
     /// Returns how long to wait for an earlier lease whose remaining time a leader or a voter has
     /// reported.

@@ -90,7 +90,7 @@ package struct Daemon: ~Copyable {
         guard
             let binding = try Binding.bind(
                 files, listening: options.listening, timeout: .milliseconds(500),
-                unless: { signals.asksToStop() })
+                unless: { signals.hasStopSignal() })
         else { return 0 }
         let environment = Environment.forCommands(of: ownPeer, in: configuration)
         // The cleanup must come after the bind, because the service of an earlier run may be
@@ -101,7 +101,7 @@ package struct Daemon: ~Copyable {
         } catch {
             throw .system(error)
         }
-        if resources.units != nil, signals.asksToStop() { return 0 }
+        if resources.units != nil, signals.hasStopSignal() { return 0 }
         let cleanup = options.guarding.cleanUp(in: environment, until: signals)
         guard cleanup != .stopped else { return 0 }
         let socketDescriptor = binding.sockets.descriptors[0]
@@ -205,5 +205,5 @@ extension SignalPipe {
     /// Returns whether SIGTERM or SIGINT has arrived.
     ///
     /// The signals stay in the pipe, so the event loop still receives them.
-    func asksToStop() -> Bool { hasCome(.terminate) || hasCome(.interrupt) }
+    func hasStopSignal() -> Bool { hasCome(.terminate) || hasCome(.interrupt) }
 }

@@ -24,7 +24,7 @@ package enum UnitAction: Hashable, Sendable {
     case inspect
 
     /// Send a request to systemd, without waiting for the reply.
-    case ask(UnitRequest)
+    case sendRequest(UnitRequest)
 
     /// Disconnect from systemd and remove the units' environment files, because the units have
     /// ended.
@@ -55,7 +55,7 @@ package enum UnitRequest: Hashable, Sendable {
 /// ``UnitController``.
 package enum UnitEvent: Hashable, Sendable {
     /// systemd has replied to the pending request, with one status for each unit.
-    case answered([UnitStatus], isShuttingDown: Bool = false)
+    case replied([UnitStatus], isShuttingDown: Bool = false)
 
     /// The connection to systemd has been lost, along with any pending request.
     case disconnected

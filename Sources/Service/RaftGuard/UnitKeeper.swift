@@ -49,7 +49,7 @@ package struct UnitKeeper: Hashable, Sendable {
 
     private var phase = Phase.idle
     /// The request to which systemd has yet to reply, if any.
-    private var asked: UnitRequest?
+    private var pendingRequest: UnitRequest?
     /// The request to send once the pending request has been answered, if any.
     private var wanted: UnitRequest?
     /// When to query the units' status again unless systemd signals a change first.
@@ -212,9 +212,9 @@ package struct UnitKeeper: Hashable, Sendable {
         if let due = nextLook, now >= due { look(at: now) }
         if let due = nextConnection, now >= due { nextConnection = nil }
         if isPaused, wanted == .start { wanted = .watch }
-        if asked == nil, nextConnection == nil, let request = wanted.take() {
-            asked = request
-            actions.append(.ask(request))
+        if pendingRequest == nil, nextConnection == nil, let request = wanted.take() {
+            pendingRequest = request
+            actions.append(.sendRequest(request))
         }
         return actions
     }
@@ -243,7 +243,7 @@ extension UnitKeeper {
         case .disconnected where isIdle: break
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
-            asked = nil
+            pendingRequest = nil
             nextConnection = now + Self.reconnectDelay
             if case .starting = phase { wanted = .start }
             if isEnding { wanted = .stop(resets: resets) }
@@ -256,9 +256,9 @@ extension UnitKeeper {
             phase = .idle
             isFinishing = true
             return .gone
-        case .answered(let units, let isShuttingDown):
+        case .replied(let units, let isShuttingDown):
             hasSparedUnit = units.contains { $0.isSpared && $0.state != .inactive }
-            switch asked.take() {
+            switch pendingRequest.take() {
             // If a pause has ended since this request was sent, a start is queued and the reply is
             // out of date.
             case .start?, .watch?:

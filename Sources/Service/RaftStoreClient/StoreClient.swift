@@ -37,8 +37,8 @@ package struct StoreClient {
     }
 
     /// Sends a read-only request to the leader, and returns its response.
-    package mutating func ask(_ request: StoreQuestion) throws -> StoreAnswer {
-        try reach(.answer(request))
+    package mutating func read(_ request: StoreRequest) throws -> StoreResponse {
+        try reach(.read(request))
     }
 
     /// Applies the changes at most once, provided that the conditions hold.
@@ -46,14 +46,14 @@ package struct StoreClient {
     /// If `term` is not `nil`, the changes take effect only in that term.
     package mutating func change(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
-    ) throws -> StoreAnswer {
+    ) throws -> StoreResponse {
         try reach(.change(in: term, if: conditions, changes))
     }
 
     /// Performs a read or a change, retrying until the leader responds or the timeout expires.
     ///
     /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
-    package mutating func reach(_ operation: StoreExchange.Goal) throws -> StoreAnswer {
+    package mutating func reach(_ operation: StoreExchange.Goal) throws -> StoreResponse {
         var exchange = begin(operation)
         // An election is over by this time, so a peer that still knows no leader may have been
         // removed from the cluster.

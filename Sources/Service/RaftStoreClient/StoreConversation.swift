@@ -12,7 +12,7 @@ struct StoreConversation: Sendable {
     /// The way in which a conversation has ended.
     enum End: Hashable {
         /// The complete response has arrived, and consists of these bytes.
-        case answer([UInt8])
+        case response([UInt8])
         /// The peer cannot respond, for example because it is not the leader, so the client should
         /// try again.
         case declined
@@ -61,7 +61,7 @@ struct StoreConversation: Sendable {
     private var underWay: [Int] = []
     /// The index of the first datagram that has not been sent yet.
     private var unsent = 0
-    private var answer: JoinedPieces?
+    private var response: JoinedPieces?
 
     /// The most recently measured round-trip time.
     private var roundTrip = Duration.zero
@@ -94,7 +94,7 @@ struct StoreConversation: Sendable {
         firstSequence = .random(in: 1..<1 << 52, using: &generator)
         isSearching = peers.count > 1
         parts = peers.flatMap { peer in
-            offsets.map { Part(peer: peer, content: .question(Piece(of: request, at: $0))) }
+            offsets.map { Part(peer: peer, content: .request(Piece(of: request, at: $0))) }
         }
     }
 
@@ -104,7 +104,7 @@ struct StoreConversation: Sendable {
     var deadline: Instant? { underWay.map { parts[$0].next }.min() }
 
     /// Whether the whole request has been sent, so that the peer might act on it.
-    var isAsked: Bool { answer != nil || unsent == parts.count }
+    var isRequestSent: Bool { response != nil || unsent == parts.count }
 
     /// Whether a majority of the contacted peers refuses to serve this machine.
     var isForbidden: Bool { parts.count { $0.refusal == .forbidden } > parts.count / 2 }
@@ -132,7 +132,7 @@ struct StoreConversation: Sendable {
     ///
     /// A search for the leader is not limited, because it asks all peers at once.
     private mutating func hasRoom(at now: Instant) -> Bool {
-        if isSearching, answer == nil { return true }
+        if isSearching, response == nil { return true }
         return underWay.count < Self.mostInFlight
             && window.hasRoom(inFlight: underWay.count, at: now)
     }
@@ -170,8 +170,8 @@ struct StoreConversation: Sendable {
     private mutating func take(_ report: StoreReply, at slot: Int, _ now: Instant) {
         let peer = parts[underWay[slot]].peer
         switch report {
-        case .answer(let piece):
-            if answer != nil { measure(slot, now) }
+        case .response(let piece):
+            if response != nil { measure(slot, now) }
             progressAt = now
             underWay.remove(at: slot)
             take(piece, from: peer)
@@ -183,7 +183,7 @@ struct StoreConversation: Sendable {
             // evicted some pieces.
             if underWay.isEmpty, unsent == parts.count { end = .declined }
         case .pending: pendingAt = now
-        case .notLeader, .busy, .unknownQuestion, .undecided, .forbidden, .noStore:
+        case .notLeader, .busy, .unknownRequest, .undecided, .forbidden, .noStore:
             decline(slot, report, now)
         }
     }
@@ -192,20 +192,20 @@ struct StoreConversation: Sendable {
     ///
     /// After the first piece, the remaining pieces are requested from the same peer.
     private mutating func take(_ piece: Piece, from peer: Int) {
-        if answer == nil {
+        if response == nil {
             leader = peer
             // An oversized response is replaced by an empty one, which the caller treats as not
             // understood.
-            guard piece.wholeBytes <= Limits.answerBytes else { return end = .answer([]) }
-            answer = JoinedPieces(wholeBytes: piece.wholeBytes)
+            guard piece.wholeBytes <= Limits.storeResponseBytes else { return end = .response([]) }
+            response = JoinedPieces(wholeBytes: piece.wholeBytes)
             firstSequence += UInt64(parts.count)
             parts = Piece.offsets(of: piece.wholeBytes).filter { $0 != piece.offset }
-                .map { Part(peer: peer, content: .answer(from: $0)) }
+                .map { Part(peer: peer, content: .response(from: $0)) }
             underWay = []
             unsent = 0
         }
-        answer?.add(piece)
-        if let whole = answer?.whole { end = .answer(whole) }
+        response?.add(piece)
+        if let whole = response?.whole { end = .response(whole) }
     }
 
     /// Handles a peer that has rejected the request or is unreachable.
@@ -214,7 +214,7 @@ struct StoreConversation: Sendable {
     /// the conversation ends.
     private mutating func decline(_ slot: Int, _ report: StoreReply?, _ now: Instant) {
         let index = underWay[slot]
-        guard isSearching, answer == nil else { return end = .declined }
+        guard isSearching, response == nil else { return end = .declined }
         parts[index].refusal = report
         parts[index].attempt = 1
         parts[index].next = now + Self.searchBackoff

@@ -18,7 +18,7 @@ package struct StoreExchange: Sendable {
     /// The read or change that a ``StoreExchange`` performs.
     package enum Goal: Hashable, Sendable {
         /// Get the response to this read-only request.
-        case answer(StoreQuestion)
+        case read(StoreRequest)
         /// Apply these changes if the conditions hold and, unless the term is `nil`, only in that
         /// term.
         ///
@@ -57,7 +57,7 @@ package struct StoreExchange: Sendable {
     private var isUndecided = false
 
     /// The request of the current conversation, which may serve only to find the leader.
-    private var question: StoreQuestion
+    private var currentRequest: StoreRequest
     private var conversation: StoreConversation
 
     /// The time at which the current conversation is abandoned if no peer has replied.
@@ -67,7 +67,7 @@ package struct StoreExchange: Sendable {
     package private(set) var leader: Int?
 
     /// The response or the failure, or `nil` while the exchange is in progress.
-    package private(set) var end: Result<StoreAnswer, Failure>?
+    package private(set) var end: Result<StoreResponse, Failure>?
 
     /// Starts an exchange with a cluster that has the given number of peers.
     ///
@@ -84,7 +84,7 @@ package struct StoreExchange: Sendable {
         silence = min(timeout, Self.silence)
         silenceEnd = leader == nil ? limit : now + silence
         self.generator = SplitMix64(seed: generator.next())
-        (question, conversation) = Self.conversation(
+        (currentRequest, conversation) = Self.conversation(
             about: goal, request, leader, peers, using: &self.generator)
     }
 
@@ -138,11 +138,11 @@ package struct StoreExchange: Sendable {
     private static func conversation(
         about operation: Goal, _ transaction: StoreTransaction?, _ leader: Int?, _ peers: Int,
         using generator: inout SplitMix64
-    ) -> (StoreQuestion, StoreConversation) {
+    ) -> (StoreRequest, StoreConversation) {
         var nextRequest =
             switch operation {
-            case .answer(let readRequest): readRequest
-            case .change: transaction.map { StoreQuestion.change($0) } ?? .position
+            case .read(let readRequest): readRequest
+            case .change: transaction.map { StoreRequest.change($0) } ?? .position
             }
         var bytes = nextRequest.encoded
         let needsSinglePeer = nextRequest.isChange || bytes.count > Limits.pieceBytes
@@ -159,14 +159,14 @@ package struct StoreExchange: Sendable {
     private mutating func conclude(at now: Instant) {
         leader = conversation.leader
         switch conversation.end {
-        case .answer(let bytes): take(StoreAnswer(bytes) ?? .notUnderstood)
+        case .response(let bytes): take(StoreResponse(bytes) ?? .notUnderstood)
         case .refused(let report):
             end = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
         case .declined, nil:
             leader = nil
             // Even a rejection does not prove that the change failed, because the network may
             // deliver another copy once that peer leads.
-            if question.isChange, conversation.isAsked { isUndecided = true }
+            if currentRequest.isChange, conversation.isRequestSent { isUndecided = true }
         }
         guard end == nil else { return }
         guard now < limit else {
@@ -175,17 +175,17 @@ package struct StoreExchange: Sendable {
                 isForbidden ? .refused(.forbidden) : .noAnswer(isUndecided: isUndecided))
         }
         silenceEnd = leader == nil ? limit : min(limit, now + silence)
-        (question, conversation) = Self.conversation(
+        (currentRequest, conversation) = Self.conversation(
             about: goal, request, leader, peers, using: &generator)
     }
 
     /// Ends the exchange if this is the response to its operation, or creates the transaction if
     /// the response is the log position that a change was waiting for.
-    private mutating func take(_ answer: StoreAnswer) {
+    private mutating func take(_ answer: StoreResponse) {
         switch goal {
-        case .answer(question): end = .success(answer)
-        case .answer: break
-        case .change where question.isChange: end = .success(answer)
+        case .read(currentRequest): end = .success(answer)
+        case .read: break
+        case .change where currentRequest.isChange: end = .success(answer)
         case .change(let term, let conditions, let changes):
             guard request == nil else { return }
             guard case .position(let position) = answer else {
@@ -198,6 +198,6 @@ package struct StoreExchange: Sendable {
     }
 }
 
-extension StoreQuestion {
+extension StoreRequest {
     fileprivate var isChange: Bool { if case .change = self { true } else { false } }
 }

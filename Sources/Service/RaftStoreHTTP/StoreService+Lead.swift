@@ -10,13 +10,13 @@ extension StoreService {
 
     /// Whether `ServiceServer` has yet to learn that the standby has sent a request to lead, or no
     /// longer has one waiting.
-    var hasQuestionChanged: Bool {
-        term == nil && isAsking != requests.values.contains(where: \.isLead)
+    var hasLeadStateChanged: Bool {
+        term == nil && hasReportedLeadRequest != requests.values.contains(where: \.isLead)
     }
 
     /// Validates a `POST /lead` request, and keeps it waiting for
     /// ``respondToLeadRequests(with:at:)``.
-    mutating func takeQuestion(
+    mutating func acceptLeadRequest(
         _ request: Request, of number: Int, isFromCommand: Bool
     ) throws(StoreProblem) {
         guard request.method == .post else {
@@ -34,22 +34,22 @@ extension StoreService {
         }
         if server.spared.flatMap({ requests[$0] })?.isLead != true { server.spared = number }
         requests[number] = .lead
-        hasNewQuestion = true
+        hasNewLeadRequest = true
     }
 
     /// Returns the inputs that tell `ServiceServer` about new or withdrawn requests to lead.
     mutating func takeLeadInputs() -> [ServiceInput] {
-        guard hasQuestionChanged else { return hasNewQuestion ? [.peer(.tick)] : [] }
-        isAsking.toggle()
-        return [.asksToLead(isAsking, run: run)]
+        guard hasLeadStateChanged else { return hasNewLeadRequest ? [.peer(.tick)] : [] }
+        hasReportedLeadRequest.toggle()
+        return [.asksToLead(hasReportedLeadRequest, run: run)]
     }
 
     /// Responds to the waiting `POST /lead` requests, unless the server says that they must keep
     /// waiting.
     ///
     /// The first grant binds a standby's socket to the granted term.
-    package mutating func answerQuestions(with answer: LeadAnswer, at now: Instant) {
-        hasNewQuestion = false
+    package mutating func respondToLeadRequests(with answer: LeadResponse, at now: Instant) {
+        hasNewLeadRequest = false
         let response: Response
         switch answer {
         case .notYet: return

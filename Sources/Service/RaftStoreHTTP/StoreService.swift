@@ -34,16 +34,16 @@ package struct StoreService: Sendable {
     /// started as a standby.
     let run: UInt64
     /// Whether `ServiceServer` currently believes that the standby has a request to lead waiting.
-    var isAsking = false
+    var hasReportedLeadRequest = false
 
     /// Whether a request to lead has arrived since `ServiceServer` last supplied a response to such
     /// requests.
-    var hasNewQuestion = false
+    var hasNewLeadRequest = false
 
     /// For each connection that has asked to lead, whether its client is a process of the service.
     ///
     /// The result is cached because the lookup is slow.
-    private var askers: [Int: Bool] = [:]
+    private var isFromCommandCache: [Int: Bool] = [:]
 
     /// The requests that have not been answered yet, keyed by connection number.
     var requests: [Int: PendingRequest] = [:]
@@ -103,7 +103,7 @@ package struct StoreService: Sendable {
 
     /// Whether `takeRequests` has work to do, such as a new request or a change to propose again.
     private var hasWorkDue: Bool {
-        if hasQuestionChanged { return true }
+        if hasLeadStateChanged { return true }
         if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
         return server.waitingNumbers.contains { requests[$0]?.isRetry ?? true }
     }
@@ -144,9 +144,9 @@ package struct StoreService: Sendable {
             }
             do throws(StoreProblem) {
                 guard request.path != Self.leadPath else {
-                    let isFromService = askers[number] ?? isFromCommand(number)
-                    askers[number] = isFromService
-                    try takeQuestion(request, of: number, isFromCommand: isFromService)
+                    let isFromService = isFromCommandCache[number] ?? isFromCommand(number)
+                    isFromCommandCache[number] = isFromService
+                    try acceptLeadRequest(request, of: number, isFromCommand: isFromService)
                     continue
                 }
                 switch try HTTPStoreRequest(request) {
@@ -209,7 +209,7 @@ package struct StoreService: Sendable {
     /// - Returns: The requests for key listings, whose results must be passed to
     ///   ``sendListings(_:at:)``.
     package mutating func take(
-        _ answers: [ClientAnswer], from store: Store, at now: Instant
+        _ answers: [ClientResponse], from store: Store, at now: Instant
     ) -> [ServiceInput] {
         var inputs: [ServiceInput] = []
         for answer in answers {
@@ -356,7 +356,7 @@ package struct StoreService: Sendable {
         if case .listing(let listing)? = requests.removeValue(forKey: number) {
             withdrawn.append(listing)
         }
-        askers[number] = nil
+        isFromCommandCache[number] = nil
         server.forget(number)
     }
 

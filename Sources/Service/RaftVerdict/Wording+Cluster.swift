@@ -69,7 +69,7 @@ extension ClusterView {
             )
         case .divided(let all):
             ("the peers disagree (\(all.map(machines.describe).joined(separator: "; ")))", wait)
-        case .nobodyNamed, .leader, .tooFewAnswer, .doubled:
+        case .nobodyNamed, .leader, .tooFewReplies, .doubled:
             ("no peer that answers knows a leader", wait)
         }
     }
@@ -77,7 +77,7 @@ extension ClusterView {
     private var timeLimit: String { replyTimeout.map { " within \($0.inWords)" } ?? "" }
 
     /// A phrase that says how few of the members replied, and why the other members did not.
-    var howFewAnswer: String {
+    var noMajorityCause: String {
         let count = members.count { report(of: $0) != nil }
         let reasons = peers.compactMap(\.unreachableReason).distinct
         // A refusal arrives immediately, so a longer timeout would not help and is not mentioned.

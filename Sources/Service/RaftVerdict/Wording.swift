@@ -69,7 +69,7 @@ extension Verdict {
                 "start the members, or mount their disks; if those are gone for good, type raftctl recover"
             )
         case .noEligiblePeer: view.whyNoPeerWouldLead
-        case .noMajority: (view.howFewAnswer, view.howToGetMajority(from: ids))
+        case .noMajority: (view.noMajorityCause, view.howToGetMajority(from: ids))
         case .noLeader: view.disagreement
         case .strayAddress:
             (

@@ -16,14 +16,14 @@ extension ProgramSyntax {
     /// handled here. The rest of the command line is then ignored.
     package func parse(_ arguments: [String]) throws(UsageError) -> Invocation {
         let parsed = try ParsedArguments(arguments, self)
-        if let text = try answer(parsed) { return .print(text) }
+        if let text = try builtInOutput(for: parsed) { return .print(text) }
         try check(parsed, arguments)
         return .run(parsed)
     }
 
     /// Returns the text that a built-in request such as `--help` or `--version` prints, or `nil` if
     /// there is no such request.
-    private func answer(_ parsed: ParsedArguments) throws(UsageError) -> String? {
+    private func builtInOutput(for parsed: ParsedArguments) throws(UsageError) -> String? {
         if parsed.has(.version) { return "\(name) \(Self.version)\n" }
         if parsed.has(.manualPage) { return manualPage }
         if let shell = try parsed.choice(.completions, of: Shell.self) {

@@ -10,7 +10,7 @@ struct ClientTests {
         return ClientSession(with: 2, cluster: "demo", ring: keys, using: &generator)
     }
 
-    private func asker(_ verdict: QueryAuthenticationResult) throws -> Asker {
+    private func asker(_ verdict: QueryAuthenticationResult) throws -> QuerySender {
         switch verdict {
         case .signed(let asker), .fresh(let asker): asker
         case .unsigned, .dropped: throw Missing()

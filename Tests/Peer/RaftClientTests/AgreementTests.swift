@@ -27,9 +27,9 @@ struct AgreementTests {
             Case(says: [.leads(1)], agreement: .leader(leadership(1, 1), peers: 1)),
             Case(
                 says: [.leads(4), .follows(1, 4), .nothing, .refuses],
-                agreement: .tooFewAnswer(2)),
-            Case(says: [.leads(4), .nothing, .nothing], agreement: .tooFewAnswer(1)),
-            Case(says: [.nothing, .refuses, .nothing], agreement: .tooFewAnswer(0)),
+                agreement: .tooFewReplies(2)),
+            Case(says: [.leads(4), .nothing, .nothing], agreement: .tooFewReplies(1)),
+            Case(says: [.nothing, .refuses, .nothing], agreement: .tooFewReplies(0)),
             Case(
                 says: [.nothing, .follows(1, 4), .follows(1, 4)],
                 agreement: .leaderSilent(leadership(1, 4))),

@@ -22,7 +22,7 @@ struct SignedRequestsTests {
         try codec.encode(.query(query, sequence: 7))
     }
 
-    private func asker(_ verdict: QueryAuthenticationResult) throws -> Asker {
+    private func asker(_ verdict: QueryAuthenticationResult) throws -> QuerySender {
         switch verdict {
         case .signed(let asker), .fresh(let asker): return asker
         case .unsigned, .dropped: throw Unsigned()

@@ -16,7 +16,7 @@ struct DetachedRig {
     private(set) var done: [StateMachineJob] = []
 
     /// Everything since the start.
-    private(set) var answers: [ClientAnswer] = []
+    private(set) var answers: [ClientResponse] = []
     private(set) var orders: [LeaseOrder] = []
 
     /// The messages that the other peers have not seen yet.
@@ -49,7 +49,7 @@ struct DetachedRig {
     mutating func take(_ inputs: Input...) {
         let output = server.handle(inputs, at: now, using: &generator)
         queue += output.actions.jobs
-        answers += output.actions.answers
+        answers += output.actions.responses
         orders += output.actions.orders
         sent += (output.requests + output.actions.peer.datagrams).compactMap(\.envelope)
         if let change = output.durableChange { take(.peer(.event(.persisted(change)))) }

@@ -104,8 +104,8 @@ struct LargeValueTests {
         peer.hear(snapshot([1, 2, 3, 4], after: 4), from: 2)
         let jobs = peer.jobs
         peer.lead()
-        #expect(peer.take(.read(ticket: 3)).answers == [])
-        #expect(peer.take(jobs).answers == [ClientAnswer(ticket: 3, outcome: .readable)])
+        #expect(peer.take(.read(ticket: 3)).responses == [])
+        #expect(peer.take(jobs).responses == [ClientResponse(ticket: 3, outcome: .readable)])
         #expect(peer.tape == [1, 2, 3, 4])
     }
 

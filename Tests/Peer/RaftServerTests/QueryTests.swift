@@ -60,7 +60,7 @@ struct QueryTests {
         rig.lead()
         _ = rig.ask(.transfer(to: NodeID(2)), at: .ipv6)
         #expect(rig.server.node.lease(at: rig.now) != nil)
-        let inquiry = Query.store(StoreDatagram(number: 1, .question(Piece(of: [0], at: 0))))
+        let inquiry = Query.store(StoreDatagram(number: 1, .request(Piece(of: [0], at: 0))))
         #expect(rig.ask(inquiry, at: .ipv6) == .store(.forbidden))
         #expect(rig.ask(inquiry, at: .ipv4) != .store(.forbidden))
     }

@@ -5,13 +5,13 @@ import Testing
 
 @Suite("The schedule of the questions to other machines")
 struct QuestionScheduleTests {
-    private typealias Question = QuestionSchedule.Question
+    private typealias Question = QuerySchedule.OpenQuery
 
     private func at(_ milliseconds: Int) -> Instant { .zero + .milliseconds(milliseconds) }
 
     @Test("each open question is asked at once, and then after each of its pauses")
     func repeated() {
-        var schedule = QuestionSchedule()
+        var schedule = QuerySchedule()
         let open = [
             Question(topic: .logs, interval: .milliseconds(100)),
             Question(topic: .path(NodeID(2)), interval: .milliseconds(50)),
@@ -26,7 +26,7 @@ struct QuestionScheduleTests {
 
     @Test("a question that closes during its first pause is never asked, and needs no tick")
     func closed() {
-        var schedule = QuestionSchedule()
+        var schedule = QuerySchedule()
         let open = [
             Question(topic: .records, interval: .milliseconds(250), delaysFirstAttempt: true)
         ]
@@ -40,7 +40,7 @@ struct QuestionScheduleTests {
 
     @Test("a shorter pause brings the next question forward, and a longer one does not delay it")
     func changedPause() {
-        var schedule = QuestionSchedule()
+        var schedule = QuerySchedule()
         let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, pause in
             _ = schedule.takeDue(
                 of: [Question(topic: .founders, interval: .milliseconds(pause))], at: at(now))

@@ -29,7 +29,7 @@ struct RepairTests {
         var settings = settings
         settings.logDamage = "log, byte 132: the snapshot is damaged"
         settings.memory = ClusterMemory(
-            members: members.map(NodeID.init), answers: [.init(NodeID(2), in: Term(4))])
+            members: members.map(NodeID.init), lastReplies: [.init(NodeID(2), in: Term(4))])
         var rig = Rig(settings, restoring: state)
         rig.take(.started(Startup(at: Rig.endpoint(1))))
         return rig

@@ -37,10 +37,10 @@ struct StateMachineTests {
     @Test("a client gets the result of its command once a majority has it")
     func command() {
         var leader = leader()
-        #expect(leader.take(.command([7, 8], ticket: 3)).answers == [])
+        #expect(leader.take(.command([7, 8], ticket: 3)).responses == [])
         leader.oblige([2])
-        let outcome = ClientAnswer.Outcome.applied(position(1), response: [1])
-        #expect(leader.actions.answers == [ClientAnswer(ticket: 3, outcome: outcome)])
+        let outcome = ClientResponse.Outcome.applied(position(1), response: [1])
+        #expect(leader.actions.responses == [ClientResponse(ticket: 3, outcome: outcome)])
         #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [[7, 8]])
     }
 
@@ -54,11 +54,11 @@ struct StateMachineTests {
         #expect(entries == [3, 3])
         leader.oblige([2])
         let answers = (1...3).map { number in
-            ClientAnswer(
+            ClientResponse(
                 ticket: UInt64(number),
                 outcome: .applied(position(UInt64(number)), response: [UInt8(number)]))
         }
-        #expect(leader.actions.answers == answers)
+        #expect(leader.actions.responses == answers)
     }
 
     @Test("a command of 10,000 bytes travels in parts, and is applied as one")
@@ -66,8 +66,8 @@ struct StateMachineTests {
         var leader = leader()
         let command = (0..<10_000).map { UInt8(truncatingIfNeeded: $0) }
         leader.take(.command(command, ticket: 3))
-        for _ in 0..<100 where leader.actions.answers.isEmpty { leader.oblige([2]) }
-        #expect(leader.actions.answers.count == 1)
+        for _ in 0..<100 where leader.actions.responses.isEmpty { leader.oblige([2]) }
+        #expect(leader.actions.responses.count == 1)
         #expect((leader.server.peer.stateMachine?.base as? Diary)?.commands == [command])
     }
 
@@ -75,14 +75,14 @@ struct StateMachineTests {
     func refused() {
         var leader = leader()
         let long = [UInt8](repeating: 0, count: 163_841)
-        let tooLong = ClientAnswer.Outcome.refused(.tooLong(limit: 163_840))
+        let tooLong = ClientResponse.Outcome.refused(.tooLong(limit: 163_840))
         #expect(
-            leader.take(.command(long, ticket: 3)).answers
-                == [ClientAnswer(ticket: 3, outcome: tooLong)])
+            leader.take(.command(long, ticket: 3)).responses
+                == [ClientResponse(ticket: 3, outcome: tooLong)])
         var follower = Rig()
-        let refusal = ClientAnswer.Outcome.refused(.notLeader(nil))
+        let refusal = ClientResponse.Outcome.refused(.notLeader(nil))
         for input in [RigInput.command([], ticket: 4), .read(ticket: 4)] {
-            #expect(follower.take(input).answers == [ClientAnswer(ticket: 4, outcome: refusal)])
+            #expect(follower.take(input).responses == [ClientResponse(ticket: 4, outcome: refusal)])
         }
     }
 
@@ -90,7 +90,9 @@ struct StateMachineTests {
     func read() {
         var leader = leader()
         #expect(
-            leader.take(.read(ticket: 3)).answers == [ClientAnswer(ticket: 3, outcome: .readable)])
+            leader.take(.read(ticket: 3)).responses == [
+                ClientResponse(ticket: 3, outcome: .readable)
+            ])
     }
 
     @Test("a command's outcome is unknown if leadership ends before it commits")
@@ -98,7 +100,7 @@ struct StateMachineTests {
         var leader = leader()
         leader.take(.command([7], ticket: 3))
         leader.heartbeat(from: 2, term: 9)
-        #expect(leader.actions.answers == [ClientAnswer(ticket: 3, outcome: .unknown)])
+        #expect(leader.actions.responses == [ClientResponse(ticket: 3, outcome: .unknown)])
     }
 
     @Test("a new leader with a non-empty log appends a no-op entry, which is not applied")
@@ -123,12 +125,12 @@ struct StateMachineTests {
         leader.take(.read(ticket: 999))
         while applied() < 250, counts.count < 100 {
             counts.append(applied())
-            #expect(!leader.actions.answers.contains { $0.ticket == 999 })
+            #expect(!leader.actions.responses.contains { $0.ticket == 999 })
             #expect(leader.server.deadline <= leader.now + .microseconds(1))
             leader.pass(.microseconds(1))
         }
         #expect(zip(counts, counts.dropFirst() + [250]).allSatisfy { $1 - $0 <= 16 })
-        #expect(leader.actions.answers.last == ClientAnswer(ticket: 999, outcome: .readable))
+        #expect(leader.actions.responses.last == ClientResponse(ticket: 999, outcome: .readable))
     }
 
     @Test("at most 8 MiB of commands wait for stalled disks; there is room again after a commit")
@@ -136,13 +138,14 @@ struct StateMachineTests {
         var leader = leader()
         let long = [UInt8](repeating: 1, count: 1 << 17)
         leader.take((1...63).map { .command(long, ticket: $0) })
-        let answers = leader.take([.command(long, ticket: 64), .command([1], ticket: 65)]).answers
-        #expect(answers == [ClientAnswer(ticket: 65, outcome: .busy)])
-        #expect(leader.take(.command([1], ticket: 66)).answers.map(\.outcome) == [.busy])
+        let responses = leader.take([.command(long, ticket: 64), .command([1], ticket: 65)])
+            .responses
+        #expect(responses == [ClientResponse(ticket: 65, outcome: .busy)])
+        #expect(leader.take(.command([1], ticket: 66)).responses.map(\.outcome) == [.busy])
         for _ in 0..<1_000 where leader.server.peer.requests.bytes == 1 << 23 {
             leader.leadOn(for: .milliseconds(100))
         }
-        #expect(leader.take(.command([1], ticket: 67)).answers == [])
+        #expect(leader.take(.command([1], ticket: 67)).responses == [])
     }
 
     @Test("a snapshot replaces the log once the log has grown")

@@ -8,7 +8,7 @@ import Testing
 struct PeersFileTests {
     private let memory = ClusterMemory(
         members: [1, 2, 3].map { NodeID($0) },
-        answers: [.init(NodeID(2), in: Term(7)), .init(NodeID(3), in: Term(6))],
+        lastReplies: [.init(NodeID(2), in: Term(7)), .init(NodeID(3), in: Term(6))],
         leadership: .init(of: NodeID(2), in: Term(7), sequence: 1 << 52))
 
     private func open(_ disk: SimulatedDisk) throws(StorageError) -> DataDirectory<SimulatedFiles> {
@@ -32,7 +32,7 @@ struct PeersFileTests {
         try storage.save(memory)
         let flushes = disk.calls.count { $0.hasPrefix("flush") }
         var other = memory
-        _ = other.note(NodeID(3), answeringIn: Term(9))
+        _ = other.recordReply(from: NodeID(3), in: Term(9))
         try storage.save(other)
         #expect(disk.calls.count { $0.hasPrefix("flush") } == flushes)
         var nothing = Choices(0)
@@ -45,7 +45,7 @@ struct PeersFileTests {
         let disk = SimulatedDisk()
         var storage = try open(disk)
         var other = memory
-        _ = other.note(NodeID(3), answeringIn: Term(9))
+        _ = other.recordReply(from: NodeID(3), in: Term(9))
         try storage.save(memory)
         try storage.save(other)
         var image = disk.image
@@ -73,7 +73,7 @@ struct PeersFileTests {
     func largest() {
         let ids = (0..<101).map { NodeID(Term.last.number - $0) }
         let memory = ClusterMemory(
-            members: ids, answers: ids.map { .init($0, in: .last) },
+            members: ids, lastReplies: ids.map { .init($0, in: .last) },
             leadership: .init(of: ids[0], in: .last, sequence: Term.last.number))
         let image = PeersImage(owner: Owner(cluster: String(repeating: "x", count: 64), id: ids[0]))
         let slot = image.slot(with: .init(sequence: 1, memory: memory))

@@ -282,14 +282,15 @@ extension Example {
             .metrics(.init(text: "raft_role{role=\"leader\"} 1\n", next: nil))),
         query(
             "Store", #"{"question":7,"offset":0,"bytes":3,"data":"AAEC"}"#,
-            .store(.init(number: 7, .question(.init(offset: 0, wholeBytes: 3, data: [0, 1, 2]))))),
-        query("Store", #"{"question":7,"from":624}"#, .store(.init(number: 7, .answer(from: 624)))),
+            .store(.init(number: 7, .request(.init(offset: 0, wholeBytes: 3, data: [0, 1, 2]))))),
+        query(
+            "Store", #"{"question":7,"from":624}"#, .store(.init(number: 7, .response(from: 624)))),
         answer(
             "Store", #"{"status":"answer","offset":0,"bytes":3,"data":"AAEC"}"#,
-            .store(.answer(.init(offset: 0, wholeBytes: 3, data: [0, 1, 2])))),
+            .store(.response(.init(offset: 0, wholeBytes: 3, data: [0, 1, 2])))),
         answer("Store", #"{"status":"incomplete"}"#, .store(.incomplete)),
         answer("Store", #"{"status":"pending"}"#, .store(.pending)),
-        answer("Store", #"{"status":"unknownQuestion"}"#, .store(.unknownQuestion)),
+        answer("Store", #"{"status":"unknownQuestion"}"#, .store(.unknownRequest)),
         answer("Store", #"{"status":"notLeader","leader":2}"#, .store(.notLeader(NodeID(2)))),
         answer("Store", #"{"status":"notLeader"}"#, .store(.notLeader(nil))),
         answer("Store", #"{"status":"busy"}"#, .store(.busy)),

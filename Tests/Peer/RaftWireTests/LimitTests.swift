@@ -104,9 +104,9 @@ struct LimitTests {
             wholeBytes: Int(greatest),
             data: [UInt8](repeating: 255, count: Limits.pieceBytes))
         let reply = Datagram.reply(
-            .store(.answer(piece)), from: NodeID(greatest), sequence: greatest)
+            .store(.response(piece)), from: NodeID(greatest), sequence: greatest)
         let query = Datagram.query(
-            .store(StoreDatagram(number: greatest, .question(piece))), sequence: greatest)
+            .store(StoreDatagram(number: greatest, .request(piece))), sequence: greatest)
         for datagram in [reply, query] {
             let bytes = try crowded.encode(datagram, maximumBytes: 1_100)
             #expect(try crowded.decode(bytes) == datagram)

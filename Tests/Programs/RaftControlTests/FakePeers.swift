@@ -164,9 +164,9 @@ extension FakePeers.World {
         guard hasStore else { return nil }
         guard !isLibrary else { return .store(.noStore) }
         guard leader == peer else { return .store(.notLeader(leader.map { NodeID($0) })) }
-        guard case .question(let piece) = inquiry.part, let question = StoreQuestion(piece.data)
-        else { return .store(.unknownQuestion) }
-        var answer = store.answer(to: question)
+        guard case .request(let piece) = inquiry.part, let question = StoreRequest(piece.data)
+        else { return .store(.unknownRequest) }
+        var answer = store.response(to: question)
         if case .change(let request) = question {
             index += 1
             let position = LogPosition(term: Term(term), index: LogIndex(index))
@@ -174,7 +174,7 @@ extension FakePeers.World {
             lostReplies -= 1
             guard lostReplies < 0, !isMute else { return nil }
         }
-        return .store(.answer(Piece(of: answer.encoded, at: 0)))
+        return .store(.response(Piece(of: answer.encoded, at: 0)))
     }
 
     private func report(of peer: UInt64, tellsLease: Bool) -> StateReport {

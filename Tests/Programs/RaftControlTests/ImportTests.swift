@@ -14,7 +14,7 @@ private final class LocalStore: StoreAccess {
     /// How many further changes get an answer.
     var requestsLeft = Int.max
 
-    func ask(_ question: StoreQuestion) -> StoreAnswer { store.answer(to: question) }
+    func read(_ question: StoreRequest) -> StoreResponse { store.response(to: question) }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         requestsLeft -= 1

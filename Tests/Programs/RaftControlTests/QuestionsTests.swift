@@ -23,9 +23,9 @@ struct QuestionsTests {
 
     /// The questions of a service, and when their answers were handed out.
     private struct Desk {
-        var questions = Questions(freshness: .milliseconds(100), timeout: .milliseconds(500))
+        var questions = QueryScheduler(freshness: .milliseconds(100), timeout: .milliseconds(500))
 
-        mutating func answers(_ kind: Questions.Kind, at times: UInt64...) -> [Bool] {
+        mutating func answers(_ kind: QueryScheduler.Kind, at times: UInt64...) -> [Bool] {
             times.map { questions.outcome(of: kind, at: instant($0)) != nil }
         }
     }
@@ -58,7 +58,7 @@ struct QuestionsTests {
 
     @Test("a result that is known early is returned at once, and cached for one heartbeat")
     func known() {
-        var questions = Questions(freshness: .milliseconds(100), timeout: .milliseconds(500))
+        var questions = QueryScheduler(freshness: .milliseconds(100), timeout: .milliseconds(500))
         questions.begin(.here, query(.calm), at: instant(0))
         let answers = [(2, false), (3, true), (50, true), (101, true)].map { time, isKnown in
             questions.outcome(of: .here, isKnown: isKnown, at: instant(time)) != nil

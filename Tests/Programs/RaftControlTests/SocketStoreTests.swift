@@ -73,7 +73,9 @@ struct SocketStoreTests {
     @Test("A socket whose directory this process cannot see has its own message")
     func hidden() {
         let store = SocketStore(path: "/no/such/7", timeout: .zero)
-        let problem = #expect(throws: StoreProblem.self) { try store.ask(.value(key, unless: nil)) }
+        let problem = #expect(throws: StoreProblem.self) {
+            try store.read(.value(key, unless: nil))
+        }
         #expect(problem?.kind == .fenced)
         #expect(problem?.message.hasPrefix("/no/such/, the directory of RAFT_SOCKET,") == true)
     }
@@ -84,7 +86,7 @@ struct SocketStoreTests {
             FakeSocket.answer(200, "one\r\n\r\ntwo", revision: 7), FakeSocket.answer(304),
             FakeSocket.answer(404)
         ) { store in
-            try [nil, LogIndex(7), nil].map { try store.ask(.value(key, unless: $0)) }
+            try [nil, LogIndex(7), nil].map { try store.read(.value(key, unless: $0)) }
         }
         let entry = Store.Entry(value: Array("one\r\n\r\ntwo".utf8), revision: LogIndex(7))
         #expect(answers == [.value(entry), .unchanged, .value(nil)])
@@ -97,7 +99,7 @@ struct SocketStoreTests {
     func busy() throws {
         let busy = FakeSocket.answer(503, #"{"error":"busy","message":"try again"}"#)
         let (answer, requests) = try with(busy, busy, FakeSocket.answer(200, "1", revision: 3)) {
-            try $0.ask(.value(key, unless: nil))
+            try $0.read(.value(key, unless: nil))
         }
         #expect(answer == .value(Store.Entry(value: Array("1".utf8), revision: LogIndex(3))))
         #expect(requests.count == 3)
@@ -157,10 +159,10 @@ struct SocketStoreTests {
 
     @Test("Without an answer, a read may be repeated, and the outcome of a change is unknown")
     func silence() throws {
-        #expect(try problem("") { _ = try $0.ask(.value(key, unless: nil)) }?.kind == .busy)
+        #expect(try problem("") { _ = try $0.read(.value(key, unless: nil)) }?.kind == .busy)
         #expect(try problem("") { _ = try $0.change(if: [], [.delete(key)]) }?.kind == .unknown)
         let part = "HTTP/1.1 200 X\r\nContent-Length: 3\r\n\r\nab"
-        #expect(try problem(part) { _ = try $0.ask(.value(key, unless: nil)) }?.kind == .busy)
+        #expect(try problem(part) { _ = try $0.read(.value(key, unless: nil)) }?.kind == .busy)
     }
 
     @Test("After the end of its leadership, the command reads and changes nothing")

@@ -180,7 +180,7 @@ final class Stage {
     func resume(_ machine: Host) { cluster.resume(machine.index) }
 
     /// Asks a peer as `raftctl` on its machine would.
-    func ask(_ machine: Host, _ query: Query) { cluster.ask(query, at: machine.index) }
+    func ask(_ machine: Host, _ query: Query) { cluster.sendQuery(query, to: machine.index) }
 
     func deliver(_ bytes: [UInt8], from host: Int, to machine: Host) {
         let source = SimulatedAddresses.endpoint(UInt32(host))

@@ -23,7 +23,7 @@ struct DrainTests {
         run.cluster.write(at: leader)
         run.cluster.run(for: .milliseconds(200))
 
-        run.cluster.ask(.drain, at: leader)
+        run.cluster.sendQuery(.drain, to: leader)
         run.cluster.run(for: .milliseconds(600))
         #expect(run.cluster.violations == [])
         #expect(run.holder == leader)

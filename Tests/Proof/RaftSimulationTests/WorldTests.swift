@@ -224,12 +224,12 @@ struct ProcessTests {
         settings.flush = 100_000
         var cluster = SimulatedCluster(settings)
         cluster.run(for: .milliseconds(1))
-        cluster.ask(.drain, at: 0)
+        cluster.sendQuery(.drain, to: 0)
         cluster.run(for: .seconds(5))
         #expect(cluster.peers[0].disk.isDrained)
         #expect(!cluster.peers[0].isLeading)
         cluster.peers[0].nextFlush = 10_000_000
-        cluster.ask(.undrain, at: 0)
+        cluster.sendQuery(.undrain, to: 0)
         cluster.run(for: .seconds(5))
         #expect(cluster.peers[0].disk.isDrained)
         #expect(cluster.statistics[.elections] == 1)

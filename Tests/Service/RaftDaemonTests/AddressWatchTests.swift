@@ -118,7 +118,7 @@ struct AddressWatchTests {
             let signals = try SignalPipe([.terminate])
             let configuration = try Self.configuration("localhost:7001", Self.other)
             var search = try AddressSearch(NodeID(1), of: configuration, listening: nil)
-            let outcome = try #require(try search.wait { signals.asksToStop() })
+            let outcome = try #require(try search.wait { signals.hasStopSignal() })
             let addresses = outcome.place.addresses
             #expect(addresses.allSatisfy { $0.isLoopback && $0.port == 7_001 })
             #expect(outcome.problems == [])
@@ -136,7 +136,7 @@ struct AddressWatchTests {
                 var search = try AddressSearch(
                     NodeID(1), of: try Self.configuration(own, Self.other), listening: listening)
                 do throws(HostFailure) {
-                    _ = try search.wait { signals.asksToStop() }
+                    _ = try search.wait { signals.hasStopSignal() }
                     exit(1)
                 } catch {
                     #expect("\(error)".hasPrefix("cannot listen at fe80::1%nowhere: "))

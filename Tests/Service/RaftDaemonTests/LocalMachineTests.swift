@@ -203,7 +203,7 @@ struct LocalMachineTests {
         #expect(lookups.start(NodeID(4), at: "localhost:7001") == nil)
         let limit = Instant.now + .seconds(20)
         _ = try Poll.wait(for: lookups.descriptors, until: limit)
-        let answers = lookups.answers()
+        let answers = lookups.collectResults()
         guard case .resolved(NodeID(4), let endpoints)? = answers.first else {
             return #expect(Bool(false), "\(answers)")
         }

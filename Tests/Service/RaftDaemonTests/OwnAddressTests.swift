@@ -12,10 +12,10 @@ struct OwnAddressTests {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate, .interrupt, .hangUp])
             raise(SIGHUP)
-            guard !signals.asksToStop(), signals.next() == .hangUp else { exit(1) }
+            guard !signals.hasStopSignal(), signals.next() == .hangUp else { exit(1) }
             for signal in [Signal.terminate, .interrupt] {
                 raise(signal.rawValue)
-                guard signals.asksToStop() else { exit(2) }
+                guard signals.hasStopSignal() else { exit(2) }
                 while let next = signals.next() { if next == signal { break } }
             }
         }

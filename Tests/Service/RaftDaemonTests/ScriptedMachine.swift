@@ -67,7 +67,7 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
     }
 
     mutating func perform(_ actions: ServiceActions, of server: Composition) -> [ServiceInput] {
-        defer { script.diary += actions.answers.map { "answers ticket \($0.ticket)" } }
+        defer { script.diary += actions.responses.map { "answers ticket \($0.ticket)" } }
         return send(actions.peer.datagrams).map(ServiceInput.peer)
     }
 

@@ -76,7 +76,7 @@ struct SettingsFilesTests {
         guard case .usable? = files.read().keys else { throw Unexpected() }
         #expect(try news(&reader, files, after: 2) == .init(keys: files.read().keys))
         #expect(try news(&reader, files, after: 3) == SettingsFiles.Contents())
-        reader.ask()
+        reader.requestReload()
         #expect(try news(&reader, files, after: 3) == files.read())
     }
 
@@ -99,7 +99,7 @@ struct SettingsFilesTests {
         defer { close(writer) }
         var reader = SettingsReader()
         #expect(reader.deadline == nil)
-        reader.ask()
+        reader.requestReload()
         for _ in 1...2 { #expect(reader.advance(files, at: .now) == nil) }
     }
 

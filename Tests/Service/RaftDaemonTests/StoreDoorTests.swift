@@ -33,7 +33,7 @@ struct StoreDoorTests {
     /// The actions that allow a read.
     static func allowing(_ ticket: UInt64) -> ServiceActions {
         var actions = ServiceActions()
-        actions.answers = [ClientAnswer(ticket: ticket, outcome: .readable)]
+        actions.responses = [ClientResponse(ticket: ticket, outcome: .readable)]
         return actions
     }
 

@@ -26,7 +26,7 @@ struct StoreSocketTests {
     private static func allow(
         _ ticket: UInt64, on socket: StoreSocket, from store: Store
     ) throws -> FinishedListing {
-        let answer = ClientAnswer(ticket: ticket, outcome: .readable)
+        let answer = ClientResponse(ticket: ticket, outcome: .readable)
         guard case .list(let request)? = socket.take([answer], from: store, at: .now).first else {
             throw Unexpected()
         }
@@ -78,7 +78,7 @@ struct StoreSocketTests {
         }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
         _ = socket.take(
-            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+            [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
     }
 
@@ -215,7 +215,7 @@ struct StoreSocketTests {
         _ = try socket.receive(from: { _ in true }, at: .now)
         #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
         _ = socket.take(
-            [ClientAnswer(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+            [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         let answer = try Self.everything(for: client, from: socket)
         #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))
     }

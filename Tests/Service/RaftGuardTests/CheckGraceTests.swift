@@ -31,8 +31,10 @@ import Testing
     private mutating func showUnit(_ state: UnitStatus.State, process: UInt32 = 0) {
         var status = UnitStatus("app.service", state, hasJob: state == .changing)
         status.process = process
-        if story.deeds.last?.action != .unit(.ask(.start)) { story.happens(.unit(.changed)) }
-        story.happens(.unit(.answered([status], isShuttingDown: false)))
+        if story.deeds.last?.action != .unit(.sendRequest(.start)) {
+            story.happens(.unit(.changed))
+        }
+        story.happens(.unit(.replied([status], isShuttingDown: false)))
     }
 
     /// Ends the check of each of the next seconds with this status.

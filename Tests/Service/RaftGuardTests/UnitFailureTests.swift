@@ -11,7 +11,7 @@ import Testing
 
     private mutating func answer(_ status: UnitStatus) {
         story.happens(.unit(.changed))
-        story.happens(.unit(.answered([status])))
+        story.happens(.unit(.replied([status])))
     }
 
     private mutating func wait(_ milliseconds: UInt64) {
@@ -111,11 +111,11 @@ import Testing
     @Test mutating func controlGroupsAreInspectedWithoutAskingSystemd() {
         var status = active(.other)
         status.needsInspection = true
-        story.happens(.unit(.answered([status])))
+        story.happens(.unit(.replied([status])))
         story.passes(to: 1_200)
         let inspections = story.deeds.filter { $0.action == .unit(.inspect) }
         #expect(inspections.map(\.at) == [20, 60, 140, 300, 620, 1_120])
-        #expect(story.time(of: .unit(.ask(.watch))) == nil)
+        #expect(story.time(of: .unit(.sendRequest(.watch))) == nil)
     }
 
     @Test mutating func crashesInARowEndTheServiceAndEachIsCountedOnce() {
@@ -163,14 +163,14 @@ import Testing
 
     @Test(arguments: [true, false])
     mutating func noWillIsSentBeforeASparedUnitHasStopped(stopsInTime: Bool) {
-        story.happens(.unit(.answered([spared(.active)])))
+        story.happens(.unit(.replied([spared(.active)])))
         story.ordered(.lastWill(.example()))
         story.happens(.daemonDied)
         answer(spared(.changing, hasJob: true))
         story.passes(to: 500)
         #expect(story.sent == [])
         if stopsInTime {
-            story.happens(.unit(.answered([UnitStatus("app.service", .inactive)])))
+            story.happens(.unit(.replied([UnitStatus("app.service", .inactive)])))
             story.happens(.unit(.killed(isEmpty: true)))
             story.happens(.descendantsGone)
         }
@@ -181,11 +181,11 @@ import Testing
     }
 
     @Test mutating func theStopOfASparedUnitIsRepeatedIfAStartHasCancelledIt() {
-        story.happens(.unit(.answered([spared(.active)])))
+        story.happens(.unit(.replied([spared(.active)])))
         story.ordered(.stop(by: instant(100)))
-        story.happens(.unit(.answered([spared(.active)])))
+        story.happens(.unit(.replied([spared(.active)])))
         story.passes(to: 300)
-        let stops = story.deeds.filter { $0.action == .unit(.ask(.stop(resets: true))) }
+        let stops = story.deeds.filter { $0.action == .unit(.sendRequest(.stop(resets: true))) }
         #expect(stops.map(\.at) == [0, 250])
     }
 }

@@ -9,12 +9,12 @@ import Testing
 
     init() {
         story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
-        story.happens(.unit(.answered([UnitStatus("app.service", .active)])))
+        story.happens(.unit(.replied([UnitStatus("app.service", .active)])))
     }
 
     private var requests: [UnitRequest] {
         story.deeds.compactMap {
-            if case .unit(.ask(let request)) = $0.action { request } else { nil }
+            if case .unit(.sendRequest(let request)) = $0.action { request } else { nil }
         }
     }
 
@@ -28,7 +28,7 @@ import Testing
 
     /// Answers the open request, and lets the time pass until the next one.
     private mutating func answer(_ units: UnitStatus...) {
-        story.happens(.unit(.answered(units)))
+        story.happens(.unit(.replied(units)))
         story.passes(to: story.now + 250)
     }
 
@@ -53,7 +53,7 @@ import Testing
     @Test mutating func signalsDoNotSpeedUpTheRepeats() {
         story.ordered(.stop(by: instant(90_000)))
         for _ in 1...5 {
-            story.happens(.unit(.answered([UnitStatus("app.service", .active)])))
+            story.happens(.unit(.replied([UnitStatus("app.service", .active)])))
             story.happens(.unit(.changed))
         }
         #expect(requests.count { $0 == .stop(resets: true) } == 2)
@@ -93,7 +93,7 @@ import Testing
     @Test mutating func aStopIsReportedAsSoonAsTheShutdownOrdersIt() {
         for isShuttingDown in [false, true] {
             story.happens(.unit(.changed))
-            story.happens(.unit(.answered([stopping()], isShuttingDown: isShuttingDown)))
+            story.happens(.unit(.replied([stopping()], isShuttingDown: isShuttingDown)))
             #expect((story.time(of: .report(.deactivating)) != nil) == isShuttingDown)
         }
     }

@@ -9,7 +9,8 @@ import Testing
     init() {
         #expect(
             story.ordered(.start(Term(7), leaseUntil: instant(600_000))) == [
-                .unit(.openGate(Term(7))), .report(.activating(Term(7))), .unit(.ask(.start)),
+                .unit(.openGate(Term(7))), .report(.activating(Term(7))),
+                .unit(.sendRequest(.start)),
             ])
         #expect(sees(.active) == [.report(.started(Term(7), process: 0))])
     }
@@ -22,8 +23,10 @@ import Testing
     ) -> [GuardAction] {
         var status = UnitStatus("app.service", state, hasJob: hasJob)
         status.restarts = restarts
-        if story.deeds.last?.action != .unit(.ask(.start)) { story.happens(.unit(.changed)) }
-        return story.happens(.unit(.answered([status], isShuttingDown: isShuttingDown)))
+        if story.deeds.last?.action != .unit(.sendRequest(.start)) {
+            story.happens(.unit(.changed))
+        }
+        return story.happens(.unit(.replied([status], isShuttingDown: isShuttingDown)))
     }
 
     private var isStopping: Bool { story.time(of: .unit(.shutGate)) != nil }
@@ -68,7 +71,7 @@ import Testing
         // This question is still under way at the end of the pause.
         story.happens(.unit(.changed))
         story.ordered(.pause(false))
-        #expect(sees(.inactive) == [.unit(.ask(.start))])
+        #expect(sees(.inactive) == [.unit(.sendRequest(.start))])
         sees(.active)
         failsChecks(until: 35_000)
         #expect(story.time(of: .unit(.shutGate)) == 32_000)
@@ -83,7 +86,8 @@ import Testing
         story.happens(.descendantsGone)
         #expect(
             story.ordered(.start(Term(8), leaseUntil: instant(700_000))) == [
-                .unit(.openGate(Term(8))), .report(.activating(Term(8))), .unit(.ask(.watch)),
+                .unit(.openGate(Term(8))), .report(.activating(Term(8))),
+                .unit(.sendRequest(.watch)),
             ])
     }
 
@@ -119,7 +123,7 @@ import Testing
         story.ordered(.stop(by: instant(100)))
         var status = UnitStatus("app.service", .changing, hasJob: true)
         status.isSpared = true
-        story.happens(.unit(.answered([status])))
+        story.happens(.unit(.replied([status])))
         story.passes(to: 5_000)
         #expect(story.subject.isBusy)
         #expect(story.time(of: .report(.lingers(Term(7)))) == nil)
@@ -147,7 +151,7 @@ import Testing
     @Test mutating func aKilledUnitIsGoneOnlyWhenItIsInactiveAndEmptyAfterThat() {
         #expect(
             story.happens(.daemonDied) == [
-                .unit(.kill), .killAll, .unit(.ask(.stop(resets: true))),
+                .unit(.kill), .killAll, .unit(.sendRequest(.stop(resets: true))),
             ])
         story.happens(.unit(.killed(isEmpty: true)))
         story.happens(.descendantsGone)
@@ -164,6 +168,6 @@ import Testing
     @Test mutating func anAnswerFromBeforeTheGateWasShutDoesNotCount() {
         story.happens(.unit(.changed))
         story.ordered(.stop(by: instant(100)))
-        #expect(sees(.inactive) == [.unit(.ask(.stop(resets: true)))])
+        #expect(sees(.inactive) == [.unit(.sendRequest(.stop(resets: true)))])
     }
 }

@@ -157,7 +157,7 @@ struct FitnessTests {
         rig.take(failure(0))
         #expect(rig.orders.contains(.keepGrace(false)))
         #expect(rig.state()?.command?.state == .failingCheck)
-        #expect(rig.server.leadAnswer(at: rig.now) == .granted(Term(5)))
+        #expect(rig.server.leadResponse(at: rig.now) == .granted(Term(5)))
     }
 
     @Test(arguments: [ExitPolicy.exit, .resign])

@@ -57,7 +57,7 @@ struct StandbyTests {
         rig.take(.guardReport(.started(Term(5), process: 812)))
         #expect(rig.answer == .granted(Term(5)))
         #expect(rig.state()?.command?.state == .running)
-        #expect(rig.server.leadAnswer(at: rig.now + lease - .milliseconds(60)) == .fenced)
+        #expect(rig.server.leadResponse(at: rig.now + lease - .milliseconds(60)) == .fenced)
     }
 
     @Test("a peer is ready only while a question waits, and it is neither stopped nor drained")
@@ -185,15 +185,15 @@ struct StandbyTests {
         rig.server = ServiceServer(
             Rig.settings(), restoring: Rig.voter, machine: Store(), at: rig.now,
             using: &rig.generator)
-        #expect(rig.take(.readStale(ticket: 1)).answers.map(\.outcome) == [.busy])
+        #expect(rig.take(.readStale(ticket: 1)).responses.map(\.outcome) == [.busy])
         rig.heartbeat(from: 2)
         rig.pass(.seconds(5))
-        #expect(rig.take(.readStale(ticket: 2)).answers.map(\.outcome) == [.readable])
+        #expect(rig.take(.readStale(ticket: 2)).responses.map(\.outcome) == [.readable])
     }
 }
 
 extension Rig {
-    fileprivate var answer: LeadAnswer { server.leadAnswer(at: now) }
+    fileprivate var answer: LeadResponse { server.leadResponse(at: now) }
 
     fileprivate mutating func askToLead(_ isAsking: Bool = true) {
         take(.asksToLead(isAsking, run: server.run ?? 0))

@@ -22,7 +22,7 @@ struct StoreQuestionTests {
         return rig
     }
 
-    private func put(_ value: [UInt8] = [7], number: UInt64 = 5) -> StoreQuestion {
+    private func put(_ value: [UInt8] = [7], number: UInt64 = 5) -> StoreRequest {
         let once = StoreTransaction.Once(number: number, since: .zero)
         return .change(
             StoreTransaction(once: once, term: nil, changes: [.put(Self.key, value: value)]))
@@ -30,10 +30,10 @@ struct StoreQuestionTests {
 
     /// The reply to one piece of a question.
     private func ask(
-        _ question: StoreQuestion, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
+        _ question: StoreRequest, _ rig: inout Rig, _ number: UInt64 = 1, at offset: Int = 0,
         from client: SocketAddress = Rig.client
     ) -> StoreReply? {
-        let part = StoreDatagram.Part.question(Piece(of: question.encoded, at: offset))
+        let part = StoreDatagram.Part.request(Piece(of: question.encoded, at: offset))
         return ask(part, &rig, number, from: client)
     }
 
@@ -54,8 +54,8 @@ struct StoreQuestionTests {
         }
     }
 
-    private func answer(_ answer: StoreAnswer) -> StoreReply {
-        .answer(Piece(of: answer.encoded, at: 0))
+    private func answer(_ answer: StoreResponse) -> StoreReply {
+        .response(Piece(of: answer.encoded, at: 0))
     }
 
     private func done(_ index: UInt64) -> StoreReply { answer(.outcome(.done(LogIndex(index)))) }
@@ -115,7 +115,7 @@ struct StoreQuestionTests {
     @Test("keys are listed beside the loop, for datagrams and the socket in the order of arrival")
     func listing() throws {
         var leader = peer()
-        let question = StoreQuestion.keys(withPrefix: "", hasValues: false)
+        let question = StoreRequest.keys(withPrefix: "", hasValues: false)
         let empty = answer(.keys(StoreListing(revision: .zero, elements: [])))
         func socket(_ ticket: UInt64, in term: UInt64 = 5) -> SocketListing {
             SocketListing(question, in: Term(term), ticket: ticket, withSpaces: nil)
@@ -161,8 +161,8 @@ struct StoreQuestionTests {
             let offset = Piece.offsets(of: bytes.count).randomElement(using: &generator) ?? 0
             let part: StoreDatagram.Part =
                 round.isMultiple(of: 11)
-                ? .answer(from: .random(in: 0..<2_000, using: &generator))
-                : .question(Piece(of: bytes, at: offset))
+                ? .response(from: .random(in: 0..<2_000, using: &generator))
+                : .request(Piece(of: bytes, at: offset))
             kinds.insert(String("\(ask(part, &leader, number) ?? .pending)".prefix { $0 != "(" }))
             if let job = leader.jobs.popLast() { leader.take(job) }
             if round.isMultiple(of: 20) { leader.leadOn(for: .milliseconds(100)) }
@@ -171,7 +171,7 @@ struct StoreQuestionTests {
         leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(leader.server.storeHandler.datagramHandler.deadline == nil)
         #expect(leader.server.peer.requests.bytes == 0)
-        guard case .answer? = ask(.position, &leader, 1 << 40) else {
+        guard case .response? = ask(.position, &leader, 1 << 40) else {
             return #expect(Bool(false), "the leader answers")
         }
     }
@@ -191,18 +191,18 @@ struct StoreQuestionTests {
         for _ in 0..<100 where leader.server.peer.requests.bytes > 0 {
             leader.leadOn(for: .milliseconds(100))
         }
-        guard case .answer(let first)? = ask(.value(Self.key, unless: nil), &leader, 2) else {
+        guard case .response(let first)? = ask(.value(Self.key, unless: nil), &leader, 2) else {
             Issue.record("no answer")
             return
         }
         var joined = JoinedPieces(wholeBytes: first.wholeBytes)
         for offset in Piece.offsets(of: first.wholeBytes) {
-            guard case .answer(let piece)? = ask(.answer(from: offset), &leader, 2) else {
+            guard case .response(let piece)? = ask(.response(from: offset), &leader, 2) else {
                 continue
             }
             joined.add(piece)
         }
-        guard case .value(let entry)? = joined.whole.flatMap({ StoreAnswer($0) }) else {
+        guard case .value(let entry)? = joined.whole.flatMap({ StoreResponse($0) }) else {
             Issue.record("not all pieces came")
             return
         }
@@ -237,7 +237,7 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader, from: Self.stranger) == .forbidden)
         #expect(ask(.position, &leader, from: other) == answer(.position(.zero)))
         let inquiry = StoreDatagram(
-            number: 9, .question(Piece(of: StoreQuestion.position.encoded, at: 0)))
+            number: 9, .request(Piece(of: StoreRequest.position.encoded, at: 0)))
         #expect(leader.ask(.store(inquiry), bytes: 120) == nil)
         #expect(leader.dropped(.shortQuery) == "1")
     }
@@ -251,7 +251,7 @@ struct StoreQuestionTests {
             at: keyed.rig.now, using: &keyed.rig.generator)
         var client = keyed.client()
         func query(_ number: UInt64) -> [UInt8] {
-            let part = StoreDatagram.Part.question(Piece(of: StoreQuestion.position.encoded, at: 0))
+            let part = StoreDatagram.Part.request(Piece(of: StoreRequest.position.encoded, at: 0))
             let query = Datagram.query(.store(StoreDatagram(number: number, part)), sequence: 9)
             return (try? Rig.codec.encode(query)) ?? []
         }
@@ -281,16 +281,16 @@ struct StoreQuestionTests {
         #expect(ask(.position, &leader, 2_000) == .busy)
         leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(ask(.position, &leader, 2_000) == answer(.position(.zero)))
-        #expect(ask(.answer(from: 0), &leader, 1_001) == .unknownQuestion)
+        #expect(ask(.response(from: 0), &leader, 1_001) == .unknownRequest)
     }
 
     @Test("a malformed question is rejected and not appended to the log")
     func nonsense() {
         var leader = peer()
         let piece = Piece(of: [9, 9], at: 0)
-        #expect(ask(.question(piece), &leader) == answer(.notUnderstood))
+        #expect(ask(.request(piece), &leader) == answer(.notUnderstood))
         let endless = Piece(offset: 0, wholeBytes: 1 << 40, data: .init(repeating: 0, count: 624))
-        #expect(ask(.question(endless), &leader, 2) == answer(.notUnderstood))
+        #expect(ask(.request(endless), &leader, 2) == answer(.notUnderstood))
         #expect(leader.server.node.log.last == .zero)
     }
 }

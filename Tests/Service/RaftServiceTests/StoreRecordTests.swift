@@ -58,8 +58,8 @@ struct StoreRecordTests {
     @Test("a change that finds the store full is logged, but only once a minute")
     func full() throws {
         var alarm = StoreAlarm()
-        func answers(_ outcome: StoreOutcome) -> [ClientAnswer] {
-            [ClientAnswer(ticket: 1, outcome: .applied(.zero, response: outcome.encoded))]
+        func answers(_ outcome: StoreOutcome) -> [ClientResponse] {
+            [ClientResponse(ticket: 1, outcome: .applied(.zero, response: outcome.encoded))]
         }
         let turns: [(StoreOutcome, Int)] = [
             (.done(.zero), 0), (.full, 1), (.full, 60), (.full, 61),

@@ -29,8 +29,8 @@ struct StoreConversationTests {
         #expect(conversation.end == nil)
         #expect(conversation.requests(at: instant(26)).map(\.peerIndex) == [0, 2])
         conversation.handle(
-            reply(.answer(Piece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
-        #expect(conversation.end == .answer([1, 2]))
+            reply(.response(Piece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
+        #expect(conversation.end == .response([1, 2]))
         #expect(conversation.leader == 1)
     }
 
@@ -41,8 +41,8 @@ struct StoreConversationTests {
         var conversation = conversation(10, to: [0])
         let piece = Piece(offset: 0, wholeBytes: bytes, data: [UInt8](repeating: 1, count: 624))
         let request = conversation.requests(at: instant(0))[0]
-        conversation.handle(reply(.answer(piece), to: request), at: instant(1))
-        #expect(conversation.end == .answer([]))
+        conversation.handle(reply(.response(piece), to: request), at: instant(1))
+        #expect(conversation.end == .response([]))
     }
 
     @Test("a long exchange survives loss and duplication, with at most 32 datagrams in flight")
@@ -61,17 +61,17 @@ struct StoreConversationTests {
                 guard generator > 0 else { continue }
                 var report = StoreReply.incomplete
                 switch inquiry.part {
-                case .question(let piece):
+                case .request(let piece):
                     question.add(piece)
-                    if question.whole != nil { report = .answer(Piece(of: answer, at: 0)) }
-                case .answer(let from): report = .answer(Piece(of: answer, at: from))
+                    if question.whole != nil { report = .response(Piece(of: answer, at: 0)) }
+                case .response(let from): report = .response(Piece(of: answer, at: from))
                 }
                 for _ in 0..<generator {
                     conversation.handle(reply(report, to: request), at: instant(now))
                 }
             }
         }
-        #expect(conversation.end.map { $0 == .answer(answer) } == true)
+        #expect(conversation.end.map { $0 == .response(answer) } == true)
     }
 
     @Test(
@@ -89,14 +89,14 @@ struct StoreConversationTests {
             }
             for request in conversation.requests(at: instant(now)) {
                 guard case .store(let inquiry) = request.query else { continue }
-                let offset = if case .answer(let from) = inquiry.part { from } else { 0 }
+                let offset = if case .response(let from) = inquiry.part { from } else { 0 }
                 linkFree = max(linkFree, now) + 5
                 longestQueue = max(longestQueue, linkFree - now)
-                let event = reply(.answer(Piece(of: answer, at: offset)), to: request)
+                let event = reply(.response(Piece(of: answer, at: offset)), to: request)
                 replies.append((linkFree + roundTrip, event))
             }
         }
-        #expect(conversation.end.map { $0 == .answer(answer) } == true)
+        #expect(conversation.end.map { $0 == .response(answer) } == true)
         #expect(longestQueue <= 60)
         #expect(now < 200 * 5 * 3 / 2)
     }
@@ -105,12 +105,12 @@ struct StoreConversationTests {
     mutating func declined() {
         for (report, attempts) in [
             (StoreReply.notLeader(nil), 1), (.busy, 1), (.notLeader(nil), 2), (.undecided, 1),
-            (.unknownQuestion, 1),
+            (.unknownRequest, 1),
         ] {
             var conversation = conversation(10, to: [0])
-            #expect(!conversation.isAsked)
+            #expect(!conversation.isRequestSent)
             let request = conversation.requests(at: instant(0))[0]
-            #expect(conversation.isAsked)
+            #expect(conversation.isRequestSent)
             if attempts == 2 { #expect(conversation.requests(at: instant(50)) == [request]) }
             conversation.handle(reply(.pending, to: request), at: instant(60))
             #expect(conversation.end == nil)

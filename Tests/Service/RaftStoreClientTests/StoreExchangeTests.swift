@@ -18,17 +18,17 @@ struct StoreExchangeTests {
     }
 
     private func answer(
-        _ answer: StoreAnswer, to request: PeerQuery.Request
+        _ answer: StoreResponse, to request: PeerQuery.Request
     ) -> PeerQuery.Event {
         .reply(
-            .store(.answer(Piece(of: answer.encoded, at: 0))), from: request.peerIndex,
+            .store(.response(Piece(of: answer.encoded, at: 0))), from: request.peerIndex,
             sequence: request.sequence)
     }
 
     /// The change that a request carries.
     private func change(in request: PeerQuery.Request) -> StoreTransaction? {
-        guard case .store(let inquiry) = request.query, case .question(let piece) = inquiry.part,
-            case .change(let change)? = StoreQuestion(piece.data)
+        guard case .store(let inquiry) = request.query, case .request(let piece) = inquiry.part,
+            case .change(let change)? = StoreRequest(piece.data)
         else { return nil }
         return change
     }

@@ -15,7 +15,7 @@ struct LeadTests {
 
     private mutating func grant() {
         _ = desk.send("POST /lead")
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
     }
 
     private func isStale(_ number: Int) -> Bool {
@@ -27,12 +27,12 @@ struct LeadTests {
     mutating func waits() {
         let first = desk.send("POST /lead")
         #expect(desk.unanswered == [.asksToLead(true, run: 9)])
-        desk.service.answerQuestions(with: .notYet, at: desk.now)
+        desk.service.respondToLeadRequests(with: .notYet, at: desk.now)
         #expect(desk.service.deadline == nil)
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
         #expect(desk.response(first) == granted)
         let second = desk.send("POST /lead")
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
         #expect(desk.response(second) == granted)
     }
 
@@ -40,7 +40,7 @@ struct LeadTests {
     mutating func withdrawn() {
         let first = desk.send("POST /lead")
         let second = desk.send("POST /lead")
-        desk.service.answerQuestions(with: .notYet, at: desk.now)
+        desk.service.respondToLeadRequests(with: .notYet, at: desk.now)
         desk.service.forget(first)
         #expect(desk.service.takeRequests(at: desk.now) == [])
         desk.service.forget(second)
@@ -53,15 +53,16 @@ struct LeadTests {
         let question = desk.send("POST /lead")
         for _ in 0..<3 { _ = desk.send("GET /store/a") }
         while desk.service.server.makeRoom() {}
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
         #expect(desk.response(question) == granted)
     }
 
-    @Test("a socket never gives a second term", arguments: [LeadAnswer.fenced, .granted(Term(4))])
-    mutating func fenced(answer: LeadAnswer) {
+    @Test(
+        "a socket never gives a second term", arguments: [LeadResponse.fenced, .granted(Term(4))])
+    mutating func fenced(answer: LeadResponse) {
         grant()
         let number = desk.send("POST /lead")
-        desk.service.answerQuestions(with: answer, at: desk.now)
+        desk.service.respondToLeadRequests(with: answer, at: desk.now)
         let response = desk.response(number)
         #expect(response?.status == 409)
         #expect(response?.error == "fenced")
@@ -73,7 +74,7 @@ struct LeadTests {
         #expect(desk.ask("POST /lead?wait=1")?.status == 400)
         desk.isFromCommand = false
         #expect(desk.ask("POST /lead")?.status == 403)
-        #expect(!desk.service.isAsking)
+        #expect(!desk.service.hasReportedLeadRequest)
     }
 
     @Test("before the answer, changes are refused and reads are marked as stale")
@@ -84,7 +85,7 @@ struct LeadTests {
         let reads = [desk.send("GET /store/a"), desk.send("GET /store")]
         desk.answer()
         #expect(reads.map(isStale) == [true, true])
-        desk.service.answerQuestions(with: .granted(Term(3)), at: desk.now)
+        desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
         #expect(desk.ask("PUT /store/a", content: "1")?.status == 409, "nobody has asked")
         grant()
         #expect(desk.ask("PUT /store/a", content: "1")?.status == 204)
@@ -99,7 +100,7 @@ struct LeadTests {
         let number = desk.send("GET /store/a")
         #expect(desk.unanswered == [.readStale(ticket: 10)])
         _ = desk.service.take(
-            [ClientAnswer(ticket: 10, outcome: .busy)], from: desk.store, at: desk.now)
+            [ClientResponse(ticket: 10, outcome: .busy)], from: desk.store, at: desk.now)
         #expect(desk.response(number)?.status == 503)
     }
 
@@ -108,7 +109,7 @@ struct LeadTests {
         let number = desk.send("GET /store/a")
         grant()
         _ = desk.service.take(
-            [ClientAnswer(ticket: 10, outcome: .readable)], from: desk.store, at: desk.now)
+            [ClientResponse(ticket: 10, outcome: .readable)], from: desk.store, at: desk.now)
         #expect(desk.response(number) == nil)
         #expect(desk.service.takeRequests(at: desk.now) == [.read(ticket: 12)])
     }

@@ -56,15 +56,15 @@ struct StoreDesk {
         }
     }
 
-    private mutating func answer(to input: ServiceInput) -> ClientAnswer? {
+    private mutating func answer(to input: ServiceInput) -> ClientResponse? {
         switch input {
         case .command(let command, let ticket):
             index += 1
             let position = LogPosition(term: term, index: LogIndex(index))
             let response = store.apply(command, at: position)
-            return ClientAnswer(ticket: ticket, outcome: .applied(position, response: response))
+            return ClientResponse(ticket: ticket, outcome: .applied(position, response: response))
         case .read(let ticket), .readStale(let ticket):
-            return ClientAnswer(ticket: ticket, outcome: .readable)
+            return ClientResponse(ticket: ticket, outcome: .readable)
         case _: return nil
         }
     }

@@ -71,7 +71,7 @@ struct WaitingTests {
         guard case .read(let ticket)? = desk.service.takeRequests(at: .seconds(1)).first else {
             return #expect(Bool(false), "the leader is asked again")
         }
-        let refusal = ClientAnswer(ticket: ticket, outcome: .refused(.notLeader(nil)))
+        let refusal = ClientResponse(ticket: ticket, outcome: .refused(.notLeader(nil)))
         _ = desk.service.take([refusal], from: desk.store, at: .seconds(1))
         #expect(desk.response(number)?.status == 409)
     }
@@ -80,14 +80,14 @@ struct WaitingTests {
 @Suite("Responses when the leader cannot answer")
 struct LeaderTests {
     private static func answer(
-        _ outcome: ClientAnswer.Outcome, to line: String, _ content: String = ""
+        _ outcome: ClientResponse.Outcome, to line: String, _ content: String = ""
     ) -> Answer? {
         var desk = StoreDesk()
         let number = desk.send(line, [], Array(content.utf8))
         let answers = desk.unanswered.map { input in
             switch input {
             case .command(_, let ticket), .read(let ticket):
-                ClientAnswer(ticket: ticket, outcome: outcome)
+                ClientResponse(ticket: ticket, outcome: outcome)
             case _: preconditionFailure("a client asks for nothing else")
             }
         }
@@ -98,7 +98,7 @@ struct LeaderTests {
     @Test("a change that was not applied is reported as busy or unknown, never as a final refusal")
     func changes() {
         let refusals = [ProposalRefusal.notLeader(nil), .transferUnderWay(to: NodeID(2))]
-        for outcome in refusals.map({ ClientAnswer.Outcome.refused($0) }) + [.busy] {
+        for outcome in refusals.map({ ClientResponse.Outcome.refused($0) }) + [.busy] {
             let answer = Self.answer(outcome, to: "PUT /store/a", "1")
             #expect(answer?.status == 503)
             #expect(answer?.error == "busy")

@@ -49,7 +49,7 @@ struct FormatTests {
 
     @Test("a question begins with its kind")
     func questions() {
-        let cases: [(StoreQuestion, [UInt8])] = [
+        let cases: [(StoreRequest, [UInt8])] = [
             (.position, numbers(0)), (.change(request), numbers(1) + text(command)),
             (.value("a", unless: nil), numbers(2) + text("a") + numbers(.max)),
             (.value("a", unless: LogIndex(9)), numbers(2) + text("a") + numbers(9)),
@@ -57,9 +57,9 @@ struct FormatTests {
         ]
         for (question, bytes) in cases {
             #expect(question.encoded == bytes)
-            #expect(StoreQuestion(bytes) == question)
+            #expect(StoreRequest(bytes) == question)
         }
-        #expect(StoreQuestion(numbers(4)) == nil)
+        #expect(StoreRequest(numbers(4)) == nil)
     }
 
     @Test("an answer begins with its kind")
@@ -71,7 +71,7 @@ struct FormatTests {
                 .init("b", LogIndex(9), bytes: 5, value: nil),
             ])
         let keys = [text("a"), numbers(8, 1, 1), text("x"), text("b"), numbers(9, 5, 0)].joined()
-        let cases: [(StoreAnswer, [UInt8])] = [
+        let cases: [(StoreResponse, [UInt8])] = [
             (.position(LogIndex(9)), numbers(0, 9)),
             (.outcome(.full), numbers(1) + text(numbers(3))),
             (.value(.init(value: [120], revision: LogIndex(9))), numbers(2, 9) + text("x")),
@@ -80,9 +80,9 @@ struct FormatTests {
         ]
         for (answer, bytes) in cases {
             #expect(answer.encoded == bytes)
-            #expect(StoreAnswer(bytes) == answer)
+            #expect(StoreResponse(bytes) == answer)
         }
-        #expect(StoreAnswer(numbers(6)) == nil)
+        #expect(StoreResponse(numbers(6)) == nil)
     }
 }
 

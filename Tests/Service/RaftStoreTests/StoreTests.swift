@@ -207,30 +207,30 @@ struct StoreTests {
         var run = StoreRun()
         _ = run.apply(put("a", "1"), put("b", ""))
         let request = StoreTransaction(term: nil, changes: [put("a", "1")])
-        let questions: [StoreQuestion] = [
+        let questions: [StoreRequest] = [
             .position, .change(request), .value("a", unless: nil), .value("a", unless: LogIndex(1)),
             .value("c", unless: .zero), .value("c", unless: nil),
             .keys(withPrefix: "a", hasValues: true), .keys(withPrefix: "", hasValues: false),
         ]
         for question in questions {
-            #expect(StoreQuestion(question.encoded) == question)
-            let answer = run.store.answer(to: question)
-            #expect(StoreAnswer(answer.encoded) == answer)
+            #expect(StoreRequest(question.encoded) == question)
+            let answer = run.store.response(to: question)
+            #expect(StoreResponse(answer.encoded) == answer)
         }
         let revision = LogIndex(1)
         let entry = Store.Entry(value: Array("1".utf8), revision: revision)
-        #expect(run.store.answer(to: questions[2]) == .value(entry))
-        #expect(run.store.answer(to: questions[3]) == .unchanged)
-        #expect(run.store.answer(to: questions[4]) == .unchanged)
-        #expect(run.store.answer(to: questions[5]) == .value(nil))
+        #expect(run.store.response(to: questions[2]) == .value(entry))
+        #expect(run.store.response(to: questions[3]) == .unchanged)
+        #expect(run.store.response(to: questions[4]) == .unchanged)
+        #expect(run.store.response(to: questions[5]) == .value(nil))
         let listing = StoreListing(
             revision: revision, elements: [.init("a", revision, bytes: 1, value: Array("1".utf8))])
-        #expect(run.store.answer(to: questions[6]) == .keys(listing))
+        #expect(run.store.response(to: questions[6]) == .keys(listing))
         for outcome in [
             StoreOutcome.done(revision), .conflict("a", revision), .fenced(Term(3)), .full,
             .forgotten,
         ] {
-            #expect(StoreAnswer(StoreAnswer.outcome(outcome).encoded) == .outcome(outcome))
+            #expect(StoreResponse(StoreResponse.outcome(outcome).encoded) == .outcome(outcome))
         }
     }
 

@@ -110,7 +110,7 @@ struct ResolveTests {
         SignalPipe.ignoreBrokenPipes()
         let lookup = try NameLookup(host: host, port: 7)
         #expect(try waitUntilReadable(lookup.descriptor))
-        #expect(try lookup.answer()?.get() == resolve(host: host, port: 7))
+        #expect(try lookup.takeResult()?.get() == resolve(host: host, port: 7))
     }
 
     @Test("a background look-up reports why it failed")
@@ -119,6 +119,6 @@ struct ResolveTests {
         let lookup = try NameLookup(host: "a..b", port: 7)
         #expect(try waitUntilReadable(lookup.descriptor))
         let direct = #expect(throws: ResolveError.self) { try resolve(host: "a..b", port: 7) }
-        #expect(lookup.answer() == direct.map { .failure($0) })
+        #expect(lookup.takeResult() == direct.map { .failure($0) })
     }
 }

@@ -17,7 +17,7 @@ struct WorkerTests {
         var answers: [[Int]] = []
         while answers.count < 20 {
             _ = try Poll.wait(for: [worker.descriptor], until: .now + .seconds(20))
-            while let answer = try worker.answer() { answers.append(answer) }
+            while let answer = try worker.nextResult() { answers.append(answer) }
         }
         #expect(answers == (1...20).map { Array(1...$0) })
     }

@@ -1,6 +1,6 @@
 /// Identifies the client that sent a signed query, so that the reply or challenge can be signed for
 /// exactly that query.
-package struct Asker: Hashable, Sendable {
+package struct QuerySender: Hashable, Sendable {
     /// The id that the client chose for its session.
     let session: SessionID
     /// The query's counter, which the reply or challenge repeats.
@@ -16,11 +16,11 @@ package enum QueryAuthenticationResult: Hashable, Sendable {
     /// The signature is valid, but the query may be a replay.
     ///
     /// The peer may reply to it, but must not change anything.
-    case signed(Asker)
+    case signed(QuerySender)
     /// The signature is valid, and the query is recent and not a replay.
     ///
     /// The peer may carry out a change that the query requests.
-    case fresh(Asker)
+    case fresh(QuerySender)
     /// The query was altered in transit, or was signed with a key that this peer does not have.
     case dropped(DropReason)
 }
@@ -98,7 +98,8 @@ struct ClientAuthenticator: Hashable, Sendable {
         guard claims.kind != .challenge, keys.verify(signature) else {
             return .dropped(.unauthenticated)
         }
-        let sender = Asker(session: claims.sender, counter: claims.counter, bytes: query.count)
+        let sender = QuerySender(
+            session: claims.sender, counter: claims.counter, bytes: query.count)
         open.removeAll { $0.time + Self.idleTimeout <= now }
         sessions.removeAll { $0.time + Self.idleTimeout <= now }
         return takes(claims, at: now) ? .fresh(sender) : .signed(sender)
@@ -132,7 +133,7 @@ struct ClientAuthenticator: Hashable, Sendable {
     /// Returns `nil` if the query is shorter than a challenge, or if the client was challenged too
     /// recently.
     mutating func challenge(
-        _ sender: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
+        _ sender: QuerySender, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
         guard sender.bytes >= keys.challengeBytes, limiter.allows(sender.session, at: now) else {
             return nil
@@ -144,11 +145,11 @@ struct ClientAuthenticator: Hashable, Sendable {
         return keys.challenge(sender.session, counter: sender.counter, offering: offered)
     }
 
-    func isInHandshake(_ sender: Asker, at now: Duration) -> Bool {
+    func isInHandshake(_ sender: QuerySender, at now: Duration) -> Bool {
         handshakes.contains(sender.session, at: now)
     }
 
-    func sign(_ reply: [UInt8], to sender: Asker) -> [UInt8] {
+    func sign(_ reply: [UInt8], to sender: QuerySender) -> [UInt8] {
         keys.sign(
             reply,
             .init(kind: .message, sender: name, receiver: sender.session, counter: sender.counter))

@@ -182,7 +182,7 @@ extension Authenticator {
     }
 
     /// Signs the reply to a signed query.
-    package func sign(reply: [UInt8], to sender: Asker) -> [UInt8] {
+    package func sign(reply: [UInt8], to sender: QuerySender) -> [UInt8] {
         clients.sign(reply, to: sender)
     }
 
@@ -191,7 +191,7 @@ extension Authenticator {
     /// Returns `nil` if the client was challenged too recently, or if the query is shorter than a
     /// challenge.
     package mutating func challenge(
-        _ sender: Asker, at now: Duration, using generator: inout some RandomNumberGenerator
+        _ sender: QuerySender, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
         clients.challenge(sender, at: now, using: &generator)
     }
@@ -199,7 +199,7 @@ extension Authenticator {
     /// Returns whether a client was first challenged within the last two seconds.
     ///
     /// During that time, repeated queries from the client are normal and need no warning.
-    package func isInHandshake(_ sender: Asker, at now: Duration) -> Bool {
+    package func isInHandshake(_ sender: QuerySender, at now: Duration) -> Bool {
         clients.isInHandshake(sender, at: now)
     }
 }

@@ -19,7 +19,7 @@ struct Connections {
         let socket: UDPSocket
         /// Whether the other peer is known to accept datagrams from this socket's source address.
         var isCertain: Bool
-        var isAnswered = false
+        var hasHeardFromPeer = false
         var heard = Instant.now
 
         /// Whether batches of datagrams may be sent with UDP segmentation offload.
@@ -76,7 +76,7 @@ struct Connections {
     /// keep their source address.
     mutating func move(to addresses: [SocketAddress], keepingOrigins keepingConfirmed: Bool) {
         origins = PeerOrigins(addresses)
-        all.removeAll { !keepingConfirmed || !$0.isAnswered }
+        all.removeAll { !keepingConfirmed || !$0.hasHeardFromPeer }
         for connection in all {
             if let origin = connection.origin { origins.prove(origin, for: connection.address) }
         }
@@ -179,7 +179,7 @@ struct Connections {
     private mutating func noteHeard(_ connection: Connection) {
         lastHeard = .now
         connection.heard = lastHeard
-        connection.isAnswered = true
+        connection.hasHeardFromPeer = true
         guard !connection.isCertain, let origin = connection.origin else { return }
         connection.isCertain = true
         origins.prove(origin, for: connection.address)

@@ -16,7 +16,7 @@ struct Listeners {
     }
 
     /// Records where a datagram arrived, so that a reply can be sent from the same local address.
-    private struct Question {
+    private struct ReplyRoute {
         let source: SocketAddress
         let listener: Listener
         let destination: SocketAddress.Host?
@@ -31,10 +31,10 @@ struct Listeners {
     private let original: Listener
 
     /// The routes of the most recently received datagrams, newest last.
-    private var questions: [Question] = []
+    private var replyRoutes: [ReplyRoute] = []
     /// The number of reply routes to keep, which is as many datagrams as may be waiting for a
     /// reply.
-    private static let mostQuestions = 256
+    private static let maximumReplyRoutes = 256
 
     init(_ first: consuming UDPSocket, and others: [SocketAddress]) {
         let primary = Listener(first)
@@ -76,7 +76,7 @@ struct Listeners {
         let wildcard = earlier.filter(\.address.isWildcard)
         let usable = next + wildcard
         all = usable.contains { $0 === original } ? usable : next + [original] + wildcard
-        questions.removeAll { [all] route in !all.contains { $0 === route.listener } }
+        replyRoutes.removeAll { [all] route in !all.contains { $0 === route.listener } }
         return usable.map(\.address)
     }
 
@@ -90,7 +90,7 @@ struct Listeners {
     }
 
     func send(_ bytes: [UInt8], to destination: SocketAddress) -> SendOutcome {
-        if let route = questions.last(where: { $0.source == destination }) {
+        if let route = replyRoutes.last(where: { $0.source == destination }) {
             return route.listener.socket.send(
                 bytes, to: destination, from: route.destination)
         }
@@ -109,9 +109,10 @@ struct Listeners {
             ready.settle(listener.descriptor, isReadable: false)
             return nil
         }
-        if questions.count == Self.mostQuestions { questions.removeFirst() }
-        questions.append(
-            Question(source: datagram.source, listener: listener, destination: datagram.destination)
+        if replyRoutes.count == Self.maximumReplyRoutes { replyRoutes.removeFirst() }
+        replyRoutes.append(
+            ReplyRoute(
+                source: datagram.source, listener: listener, destination: datagram.destination)
         )
         return datagram
     }

@@ -23,7 +23,7 @@ extension RaftServer {
 
     /// Asks the other peers how far their logs go, and logs which peers the repair of the damaged
     /// log is still waiting for.
-    mutating func askForLogs(_ turn: inout ServerStep) {
+    mutating func queryPeerLogs(_ turn: inout ServerStep) {
         for query in repair?.beginRound(of: node, at: turn.now) ?? [] { send(query, &turn) }
         guard let waits = repair?.report(of: node, memory.memory, at: turn.now) else { return }
         turn.note(.repairWaits(waits, isRecorded: node.hasRecord))

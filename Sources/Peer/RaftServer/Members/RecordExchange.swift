@@ -99,7 +99,7 @@ extension RaftServer {
             if node.isEmpty, let source = members.contacts[peer]?.source {
                 sight(peer, at: source, standing, &turn)
             }
-            askForRecord(of: peer, &turn)
+            requestRecord(of: peer, &turn)
             return isAdmitted && !members.isForeign(peer, at: turn.now)
         }
         guard !node.awaitsRecordSave else { return isAdmitted }
@@ -112,7 +112,7 @@ extension RaftServer {
         if standing.clusterID != node.record?.clusterID || peerVersion < version {
             offerRecord(to: peer, &turn)
         } else if peerVersion > version {
-            askForRecord(of: peer, &turn)
+            requestRecord(of: peer, &turn)
         }
         return isAdmitted
     }
@@ -128,7 +128,7 @@ extension RaftServer {
     ///
     /// The probe shows this peer's version of the record, and a peer with a newer version responds
     /// by sending its record.
-    private mutating func askForRecord(of peer: NodeID, _ turn: inout ServerStep) {
+    private mutating func requestRecord(of peer: NodeID, _ turn: inout ServerStep) {
         if mayOffer(to: peer, at: turn.now) { probe(peer, &turn) }
     }
 

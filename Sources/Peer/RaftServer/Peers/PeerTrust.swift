@@ -15,9 +15,9 @@ enum Proof: Hashable, Sendable {
     /// that changes something.
     case missing
     /// A client signed the datagram, but it may be a replay.
-    case client(Asker)
+    case client(QuerySender)
     /// A client signed the datagram, and it is not a replay.
-    case freshClient(Asker)
+    case freshClient(QuerySender)
 
     /// Whether this proof is enough to accept a message from a peer.
     var isPeers: Bool { self == .notNeeded || self == .signed || self == .unsignedAccepted }
@@ -25,7 +25,7 @@ enum Proof: Hashable, Sendable {
     /// The client that signed the datagram, if the signature is fresh and so authorizes a change.
     ///
     /// The value is `nil` for every other proof.
-    var freshClient: Asker? { if case .freshClient(let asker) = self { asker } else { nil } }
+    var freshClient: QuerySender? { if case .freshClient(let asker) = self { asker } else { nil } }
 }
 
 /// Signs outgoing datagrams, and logs problems with the keys of other peers.

@@ -16,21 +16,23 @@ extension RaftServer {
         let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
         let now = turn.now
         clusterIDQueries = clusterIDQueries.filter {
-            now < $1.asked + MembersPolicy.observationLifetime
+            now < $1.sendTime + MembersPolicy.observationLifetime
         }
         for (peer, endpoint) in targets {
             let last = clusterIDQueries[endpoint]
-            guard last.map({ now >= $0.asked + interval }) ?? true else { continue }
-            clusterIDQueries[endpoint] = askForState(at: (peer, endpoint), after: last, &turn)
+            guard last.map({ now >= $0.sendTime + interval }) ?? true else { continue }
+            clusterIDQueries[endpoint] = sendStateQuery(at: (peer, endpoint), after: last, &turn)
         }
     }
 
     /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
     /// whether it was.
-    mutating func takeAnswer(_ datagram: ArrivedDatagram, _ turn: inout ServerStep) -> Bool {
+    mutating func receiveClusterIDReply(_ datagram: ArrivedDatagram, _ turn: inout ServerStep)
+        -> Bool
+    {
         guard !clusterIDQueries.isEmpty, let query = clusterIDQueries[datagram.source],
-            turn.now < query.asked + MembersPolicy.observationLifetime,
-            let (peer, report) = query.answer(in: datagram, codec)
+            turn.now < query.sendTime + MembersPolicy.observationLifetime,
+            let (peer, report) = query.decodeReply(in: datagram, codec)
         else { return false }
         let header = report.configuration?.membershipHeader
         let hasOtherFile = report.configuration.map { digest.difference(of: $0) != nil } ?? false

@@ -28,7 +28,7 @@ package enum LeaderService: Hashable, Sendable {
 struct LeaderServiceQuery: Hashable, Sendable {
     let leader: NodeID
     let query: StateQuery
-    var answer: LeaderService?
+    var reply: LeaderService?
 }
 
 extension RaftServer {
@@ -37,12 +37,12 @@ extension RaftServer {
     ///
     /// The query is sent as a client's GetState request, so a leader that runs an earlier release
     /// answers it too.
-    package mutating func askForLeaderService(_ turn: inout ServerStep) {
+    package mutating func queryLeaderService(_ turn: inout ServerStep) {
         guard let leader = node.leader, leader != node.id,
             let endpoint = peers.endpoint(of: leader, at: turn.now)
         else { return }
         let last = leaderServiceQuery?.leader == leader ? leaderServiceQuery?.query : nil
-        let query = askForState(at: (leader, endpoint), after: last, &turn)
+        let query = sendStateQuery(at: (leader, endpoint), after: last, &turn)
         leaderServiceQuery = query.map { LeaderServiceQuery(leader: leader, query: $0) }
     }
 
@@ -50,17 +50,17 @@ extension RaftServer {
     ///
     /// Returns `nil` if no new reply has arrived.
     package mutating func takeLeaderService() -> LeaderService? {
-        defer { leaderServiceQuery?.answer = nil }
-        return leaderServiceQuery?.answer
+        defer { leaderServiceQuery?.reply = nil }
+        return leaderServiceQuery?.reply
     }
 
     /// Stores a datagram if it is the leader's reply to ``queryLeaderService(_:)``, and returns
     /// whether it was.
     mutating func receiveLeaderService(_ datagram: ArrivedDatagram) -> Bool {
         guard let open = leaderServiceQuery, peers.peer(at: datagram.source) == open.leader,
-            let (_, report) = open.query.answer(in: datagram, codec)
+            let (_, report) = open.query.decodeReply(in: datagram, codec)
         else { return false }
-        leaderServiceQuery?.answer = LeaderService(report)
+        leaderServiceQuery?.reply = LeaderService(report)
         return true
     }
 }

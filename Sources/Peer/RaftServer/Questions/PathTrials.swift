@@ -13,7 +13,7 @@ struct PathTrials: Hashable, Sendable {
         let end: Instant
 
         /// When a client last asked for the result of this check.
-        var asked: Instant
+        var lastRequestTime: Instant
     }
 
     /// The checks of the members that have not been heard since their check began.
@@ -33,7 +33,8 @@ struct PathTrials: Hashable, Sendable {
     /// client has just asked for.
     func tried(at now: Instant) -> [NodeID] {
         open.isEmpty
-            ? [] : open.filter { now < max($0.end, $0.asked + Self.probeInterval) }.map(\.peer)
+            ? []
+            : open.filter { now < max($0.end, $0.lastRequestTime + Self.probeInterval) }.map(\.peer)
     }
 
     /// Ends the check of a member, because a datagram from it has arrived.
@@ -53,13 +54,13 @@ struct PathTrials: Hashable, Sendable {
         // Also check the members for which a different disk answered last. That disk may be gone by
         // now, while the member's own disk is unreachable.
         let others = node.others + node.vacancies
-        open.removeAll { now >= $0.asked + Self.memory || !others.contains($0.peer) }
+        open.removeAll { now >= $0.lastRequestTime + Self.memory || !others.contains($0.peer) }
         for peer in others where peers.isSilent(peer, for: silence(node), at: now) {
             guard !open.contains(where: { $0.peer == peer }) else { continue }
             let end = now + node.timing.electionTimeout.lowerBound
-            open.append(.init(peer: peer, end: end, asked: now))
+            open.append(.init(peer: peer, end: end, lastRequestTime: now))
         }
-        for index in open.indices { open[index].asked = now }
+        for index in open.indices { open[index].lastRequestTime = now }
     }
 
     /// Returns the members that this peer cannot reach (`unheard`), and those whose check has no
@@ -69,7 +70,8 @@ struct PathTrials: Hashable, Sendable {
     ) {
         let threshold = silence(node) * 2
         let trials = open.filter {
-            now < $0.asked + Self.memory && peers.isSilent($0.peer, for: threshold, at: now)
+            now < $0.lastRequestTime + Self.memory
+                && peers.isSilent($0.peer, for: threshold, at: now)
         }
         var unheard = Set(trials.filter { now >= $0.end }.map(\.peer))
         // A follower keeps naming its leader until it learns of another one, and a removed peer

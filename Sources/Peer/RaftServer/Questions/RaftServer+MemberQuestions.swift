@@ -29,7 +29,7 @@ extension RaftServer {
     }
 
     /// Probes or queries every machine that may have a newer membership record or a different disk.
-    mutating func askForRecords(_ turn: inout ServerStep) {
+    mutating func queryRecords(_ turn: inout ServerStep) {
         let moving = peers.moving
         for peer in Set(soughtPeers(at: turn.now) + lostPeers).subtracting(moving).sorted() {
             probe(peer, &turn)

@@ -7,7 +7,7 @@ internal import RaftWire
 /// Every release answers such a request.
 struct StateQuery: Hashable, Sendable {
     fileprivate let sequence: UInt64
-    let asked: Instant
+    let sendTime: Instant
 
     /// The session in which the query was signed.
     ///
@@ -18,7 +18,8 @@ struct StateQuery: Hashable, Sendable {
 
     /// Returns the sender and the state report in a datagram, or `nil` if the datagram is not the
     /// reply to this query.
-    func answer(in datagram: ArrivedDatagram, _ codec: DatagramCodec) -> (NodeID, StateReport)? {
+    func decodeReply(in datagram: ArrivedDatagram, _ codec: DatagramCodec) -> (NodeID, StateReport)?
+    {
         var session = session
         guard DatagramCodec.isForClient(datagram.bytes) else { return nil }
         // The reply to an unsigned query needs no signature.
@@ -35,12 +36,14 @@ extension RaftServer {
     ///
     /// If `last` is an earlier query to the same machine, its session and sequence number are
     /// reused.
-    mutating func askForState(at target: Place, after last: StateQuery?, _ turn: inout ServerStep)
+    mutating func sendStateQuery(
+        at target: Place, after last: StateQuery?, _ turn: inout ServerStep
+    )
         -> StateQuery?
     {
         let sequence = last?.sequence ?? node.sequence(at: turn.now)
         guard var bytes = try? codec.encode(.query(.state, sequence: sequence)) else { return last }
-        var query = StateQuery(sequence: sequence, asked: turn.now)
+        var query = StateQuery(sequence: sequence, sendTime: turn.now)
         if let ring = trust.authenticator?.ring, !node.isEmpty {
             var session =
                 last?.session

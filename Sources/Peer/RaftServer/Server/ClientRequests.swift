@@ -1,7 +1,7 @@
 package import Raft
 
 /// The server's response to a client's command or read.
-package struct ClientAnswer: Hashable, Sendable {
+package struct ClientResponse: Hashable, Sendable {
     /// The number that the client chose to identify its request.
     package let ticket: UInt64
 
@@ -58,13 +58,13 @@ struct ClientRequests: Hashable, Sendable {
         let ticket: UInt64
         let index: LogIndex
         let bytes: Int
-        let askedAt: Instant
+        let requestTime: Instant
         var applied: AppliedCommand?
     }
 
     private struct Read: Hashable {
         let ticket: UInt64
-        let askedAt: Instant
+        let requestTime: Instant
 
         /// The leader's term and commit index at the time of the request.
         let committed: LogPosition
@@ -76,12 +76,13 @@ struct ClientRequests: Hashable, Sendable {
     mutating func add(_ ticket: UInt64, of bytes: Int, at position: LogPosition, _ now: Instant) {
         term = position.term
         self.bytes += bytes
-        commands.append(Command(ticket: ticket, index: position.index, bytes: bytes, askedAt: now))
+        commands.append(
+            Command(ticket: ticket, index: position.index, bytes: bytes, requestTime: now))
     }
 
     mutating func addRead(_ ticket: UInt64, at now: Instant, after committed: LogPosition) {
         term = committed.term
-        reads.append(Read(ticket: ticket, askedAt: now, committed: committed))
+        reads.append(Read(ticket: ticket, requestTime: now, committed: committed))
     }
 
     /// Marks the pending command at this log position as applied, if there is one.
@@ -118,7 +119,8 @@ struct ClientRequests: Hashable, Sendable {
     ///
     /// If this peer no longer leads the term of the requests, all commands end as `unknown`, and
     /// all reads are refused.
-    mutating func answers(of node: RaftNode, _ replica: Replica?, at now: Instant) -> [ClientAnswer]
+    mutating func takeResponses(of node: RaftNode, _ replica: Replica?, at now: Instant)
+        -> [ClientResponse]
     {
         lookedAt = now
         guard !commands.isEmpty || !reads.isEmpty else { return [] }
@@ -127,33 +129,33 @@ struct ClientRequests: Hashable, Sendable {
                 commands = []
                 reads = []
             }
-            let refusal = ClientAnswer.Outcome.refused(.notLeader(node.leader))
-            return commands.map { answer($0, .unknown, at: now) }
-                + reads.map { ClientAnswer(ticket: $0.ticket, outcome: refusal) }
+            let refusal = ClientResponse.Outcome.refused(.notLeader(node.leader))
+            return commands.map { completeCommand($0, .unknown, at: now) }
+                + reads.map { ClientResponse(ticket: $0.ticket, outcome: refusal) }
         }
         let mayHaveResponse = commands.first?.applied != nil || !reads.isEmpty
         guard now >= leaseFreeFrom, mayHaveResponse else { return [] }
         let done = commands.prefix { $0.applied != nil }
         let readable = reads.prefix {
-            replica?.serves($0.committed) != false && node.mayRead(askedAt: $0.askedAt, at: now)
+            replica?.serves($0.committed) != false && node.mayRead(askedAt: $0.requestTime, at: now)
         }
         commands.removeFirst(done.count)
         reads.removeFirst(readable.count)
         return done.compactMap { command in
             command.applied.map {
-                answer(command, .applied($0.position, response: $0.response), at: now)
+                completeCommand(command, .applied($0.position, response: $0.response), at: now)
             }
-        } + readable.map { ClientAnswer(ticket: $0.ticket, outcome: .readable) }
+        } + readable.map { ClientResponse(ticket: $0.ticket, outcome: .readable) }
     }
 
-    private mutating func answer(
-        _ command: Command, _ outcome: ClientAnswer.Outcome, at now: Instant
-    ) -> ClientAnswer {
+    private mutating func completeCommand(
+        _ command: Command, _ outcome: ClientResponse.Outcome, at now: Instant
+    ) -> ClientResponse {
         bytes -= command.bytes
         if case .applied = outcome {
             commits += 1
-            commitTime += now - command.askedAt
+            commitTime += now - command.requestTime
         }
-        return ClientAnswer(ticket: command.ticket, outcome: outcome)
+        return ClientResponse(ticket: command.ticket, outcome: outcome)
     }
 }

@@ -53,7 +53,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         ///
         /// The responses to clients take effect only after these jobs have run.
         package internal(set) var jobs: [StateMachineJob] = []
-        package internal(set) var answers: [ClientAnswer] = []
+        package internal(set) var responses: [ClientResponse] = []
         package internal(set) var hasStopped = false
 
         package init() {}
@@ -121,7 +121,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         var actions = Actions()
         if let order { actions.orders = [order] }
         actions.jobs = turn.stateMachineJobs
-        actions.answers = turn.answers
+        actions.responses = turn.responses
         actions.hasStopped = peer.hasLeft
         return turn.end(adding: actions)
     }

@@ -101,7 +101,7 @@ extension RaftServer {
         _ query: Query, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
         _ turn: inout ServerStep
     ) throws(DropReason) -> Correspondent? {
-        let signer: Asker?
+        let signer: QuerySender?
         switch proof {
         case .missing where query.changesSomething && !trust.acceptsUnsigned: throw .unauthenticated
         case .notNeeded, .signed, .unsignedAccepted, .missing: signer = nil
@@ -122,7 +122,7 @@ extension RaftServer {
         // The reply may not be longer than the query, and its signature counts towards that limit.
         let room = datagram.bytes.count - (signer == nil ? 0 : Authenticator.signatureBytes)
         return Correspondent(
-            endpoint: datagram.source, sequence: sequence, asker: signer, room: room)
+            endpoint: datagram.source, sequence: sequence, signer: signer, room: room)
     }
 
     /// Admits a client's datagram for the key-value store, or replies that the client may not use
@@ -137,7 +137,7 @@ extension RaftServer {
         guard let client = try admit(.store(request), sequence, in: datagram, proof, &turn) else {
             return nil
         }
-        guard client.asker != nil || isFromPeerMachine(datagram) else {
+        guard client.signer != nil || isFromPeerMachine(datagram) else {
             reply(.forbidden, to: client, &turn)
             return nil
         }

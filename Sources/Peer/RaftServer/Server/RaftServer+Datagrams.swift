@@ -41,7 +41,7 @@ extension RaftServer {
         // for each other's cluster id as clients.
         var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
         guard sender != nil || unknownSenderLimiter.spend(at: turn.now) else { throw .tooMany }
-        if receiveLeaderService(datagram) || takeAnswer(datagram, &turn) { return nil }
+        if receiveLeaderService(datagram) || receiveClusterIDReply(datagram, &turn) { return nil }
         sender = sender ?? speakerBehindRouter(datagram, &turn)
         guard let proof = try prove(datagram, from: sender, &turn) else { return nil }
         let input = turn.input
@@ -63,7 +63,7 @@ extension RaftServer {
             if case .probeReply(let reply) = message {
                 repair?.note(reply, from: from, configuration?.membershipHeader, sequence)
             }
-            guard node.canAnswer(message) else { return nil }
+            guard node.storageAllowsHandling(message) else { return nil }
             let rollback = memory.note(
                 message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
                 to: node,

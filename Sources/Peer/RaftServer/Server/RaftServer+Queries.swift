@@ -12,7 +12,7 @@ package struct Correspondent: Hashable, Sendable {
     ///
     /// The reply's signature is bound to this client. The value is `nil` if the query was not
     /// signed.
-    let asker: Asker?
+    let signer: QuerySender?
 
     /// The maximum size of the reply, in bytes.
     ///
@@ -127,7 +127,7 @@ extension RaftServer {
         _ turn: inout ServerStep
     ) {
         guard let reply else { return noteDrop(.shortQuery, from: client.endpoint, at: turn.now) }
-        let signed = client.asker.flatMap { trust.authenticator?.sign(reply: reply, to: $0) }
+        let signed = client.signer.flatMap { trust.authenticator?.sign(reply: reply, to: $0) }
         guard promisesNothing, !disk.isWritable else {
             return post(signed ?? reply, to: client.endpoint, &turn)
         }

@@ -73,9 +73,9 @@ extension RaftServer {
     }
 
     private func refuse(
-        _ ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ turn: inout ServerStep
+        _ ticket: UInt64, _ outcome: ClientResponse.Outcome, _ turn: inout ServerStep
     ) {
-        turn.answers.append(ClientAnswer(ticket: ticket, outcome: outcome))
+        turn.responses.append(ClientResponse(ticket: ticket, outcome: outcome))
     }
 
     /// Applies committed entries, collects the responses that have become possible, and starts a
@@ -87,7 +87,7 @@ extension RaftServer {
             step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
         if isDetached { queueBacklog(&turn) } else { applyBacklog(&turn) }
-        turn.answers += requests.answers(of: node, replica, at: turn.now)
+        turn.responses += requests.takeResponses(of: node, replica, at: turn.now)
         planSnapshot(&turn)
     }
 

@@ -50,7 +50,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var memory: MemoryKeeper
     var members: MembersPolicy
     var exchange: RecordExchange
-    var schedule = QuestionSchedule()
+    var schedule = QuerySchedule()
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var leaderServiceQuery: LeaderServiceQuery?
     var saving = RecordSaving()
@@ -234,7 +234,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         advanceRepair(&turn)
         endHeldReload(&turn)
         advanceMembers(&turn)
-        ask(&turn)
+        sendDueQueries(&turn)
         proposeCommands(&turn)
         planHandOver(&turn)
         turn.note(drops.take(at: turn.now))

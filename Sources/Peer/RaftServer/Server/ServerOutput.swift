@@ -183,7 +183,7 @@ package struct ServerStep {
     var stateMachineJobs: [StateMachineJob] = []
 
     /// The responses to commands and reads, which the caller passes on to the clients.
-    package internal(set) var answers: [ClientAnswer] = []
+    package internal(set) var responses: [ClientResponse] = []
     /// The changes of leader that this step has observed.
     package var changes: [ChangeNotice] = []
 

@@ -50,7 +50,7 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The position after the last job that was queued.
     private var end = StateMachineProgress()
     /// The position of the last progress report that was queued.
-    private var asked = StateMachineProgress()
+    private var lastRequestedReport = StateMachineProgress()
     /// The position of the last progress report that the thread has sent back.
     private var done = StateMachineProgress()
 
@@ -75,7 +75,7 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The log is *sealed*, which means that nothing may be appended, until that snapshot arrives.
     private struct Seal: Hashable {
         let term: Term
-        var isAsked = false
+        var isSnapshotRequested = false
         var state: [UInt8]?
     }
 
@@ -104,11 +104,12 @@ struct StateMachineQueue: Hashable, Sendable {
     mutating func advance(to position: LogPosition, by bytes: Int) -> StateMachineJob? {
         end.position = position
         end.bytes += bytes
-        let reachesTarget = goal.map { asked.position < $0 && $0 <= position } ?? false
-        let hasQueuedMuch = end.bytes - asked.bytes >= Self.capacity / 4
-        let beginsTerm = position.term != asked.position.term
+        let reachesTarget =
+            goal.map { lastRequestedReport.position < $0 && $0 <= position } ?? false
+        let hasQueuedMuch = end.bytes - lastRequestedReport.bytes >= Self.capacity / 4
+        let beginsTerm = position.term != lastRequestedReport.position.term
         guard hasQueuedMuch || beginsTerm || reachesTarget else { return nil }
-        asked = end
+        lastRequestedReport = end
         return .report(end)
     }
 
@@ -126,7 +127,7 @@ struct StateMachineQueue: Hashable, Sendable {
     /// Records that the state machine has finished a snapshot, and returns why that snapshot was
     /// requested.
     mutating func endSnapshot(with data: [UInt8]) -> Purpose? {
-        if snapshot == .wholeState, seal?.isAsked == true { seal?.state = data }
+        if snapshot == .wholeState, seal?.isSnapshotRequested == true { seal?.state = data }
         return snapshot.take()
     }
 
@@ -150,8 +151,8 @@ struct StateMachineQueue: Hashable, Sendable {
     ///
     /// Call this only when every entry of the log has been queued.
     mutating func beginWholeState() -> StateMachineJob? {
-        guard seal?.isAsked == false, snapshot == nil else { return nil }
-        seal?.isAsked = true
+        guard seal?.isSnapshotRequested == false, snapshot == nil else { return nil }
+        seal?.isSnapshotRequested = true
         snapshot = .wholeState
         return .takeSnapshot(end.position)
     }

@@ -11,7 +11,7 @@ extension DirectoryOpener {
         isNew: Bool, keepingDamagedLog: Bool, newDisk: UInt64?
     ) throws(StorageError) -> DataDirectory<Files> {
         let record = try checkIdentity()
-        try asking(directory.flush)
+        try withStorageErrors(directory.flush)
         var (stateFile, repairs) = try recoverState()
         let newest = stateFile.newest
         let log: (file: OpenFile, bytes: [UInt8], recovery: LogImage.Recovery)
@@ -26,7 +26,7 @@ extension DirectoryOpener {
         try seal(log.file, log.bytes, recovery)
         let logFile = LogFile(
             log.file, recovery, capacity: recovery.layout.hasRoom ? log.bytes.count : recovery.end)
-        try asking { () throws(SystemError) in
+        try withStorageErrors { () throws(SystemError) in
             try stateFile.write(
                 newest.state, isDrained: newest.isDrained, newDisk: newDisk, log: logFile.extent)
             // A file left by an interrupted snapshot would occupy the space that the next snapshot
@@ -86,7 +86,7 @@ extension DirectoryOpener {
     ) throws(StorageError) {
         let last = recovery.lastBatch
         let tornSize = recovery.writtenSize - recovery.end
-        try asking { () throws(SystemError) in
+        try withStorageErrors { () throws(SystemError) in
             if tornSize > 0, recovery.layout.hasRoom {
                 try log.write([UInt8](repeating: 0, count: tornSize), at: recovery.end)
             } else if tornSize > 0 {

@@ -16,9 +16,9 @@ struct DirectoryOpener<Files: FileSystem> {
 
     /// Opens and locks the directory at this path, and creates it if it does not exist.
     init(_ path: String, of owner: Owner, in files: Files) throws(StorageError) {
-        try asking { () throws(SystemError) in try Path(path).make(in: files) }
+        try withStorageErrors { () throws(SystemError) in try Path(path).make(in: files) }
         try self.init(at: path, of: owner, in: files)
-        guard try asking(directory.lock) else { throw .locked(directory: path) }
+        guard try withStorageErrors(directory.lock) else { throw .locked(directory: path) }
     }
 
     /// Opens the directory at this path without locking it.
@@ -26,7 +26,8 @@ struct DirectoryOpener<Files: FileSystem> {
         self.files = files
         self.path = path
         self.owner = owner
-        directory = try asking { () throws(SystemError) in try files.openDirectory(path) }
+        directory = try withStorageErrors { () throws(SystemError) in try files.openDirectory(path)
+        }
     }
 
     func path(of name: FileName) -> String { path + ("/" + name.rawValue) }
@@ -42,11 +43,16 @@ struct DirectoryOpener<Files: FileSystem> {
     func read(
         _ name: FileName, promised: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {
-        guard let file = try asking({ () throws(SystemError) in try directory.open(name.rawValue) })
+        guard
+            let file = try withStorageErrors({ () throws(SystemError) in
+                try directory.open(name.rawValue)
+            })
         else { return nil }
-        let size = try asking(file.status).size
+        let size = try withStorageErrors(file.status).size
         if size > FormatLimits.identityBytes {
-            let start = try asking { () throws(SystemError) in try file.read(atMost: 4_096) }
+            let start = try withStorageErrors { () throws(SystemError) in
+                try file.read(atMost: 4_096)
+            }
             // A newer format may allow larger files. Check the header first, so that such a file is
             // reported as newer and not as damaged.
             if let kind = FileHeader.Kind(
@@ -60,7 +66,9 @@ struct DirectoryOpener<Files: FileSystem> {
                 throw .damaged(file: path(of: name), offset: 0, .size(size))
             }
         }
-        return (file, try asking { () throws(SystemError) in try file.read(atMost: size) })
+        return (
+            file, try withStorageErrors { () throws(SystemError) in try file.read(atMost: size) }
+        )
     }
 }
 
@@ -119,7 +127,7 @@ extension DirectoryOpener {
     /// interruption the next start can simply begin again.
     func make() throws(StorageError) {
         try refuseLostIdentity()
-        try asking { () throws(SystemError) in
+        try withStorageErrors { () throws(SystemError) in
             _ = try directory.make(FileName.state.rawValue, of: StateImage(owner: owner).blank)
             _ = try directory.make(FileName.log.rawValue, of: LogImage(owner: owner).blank)
             try directory.flush()
@@ -219,7 +227,7 @@ extension DataDirectory {
         _ path: String, of owner: Owner, in files: Files
     ) throws(StorageError) -> Occupancy {
         let opener = try DirectoryOpener(at: path, of: owner, in: files)
-        let didLock = try asking(opener.directory.lock)
+        let didLock = try withStorageErrors(opener.directory.lock)
         guard try opener.read(.identity) != nil else {
             if didLock { try opener.refuseLostIdentity() }
             return didLock ? .blank : .inUse

@@ -6,9 +6,9 @@ package struct StoreDatagram: Hashable, Sendable {
     /// What a store datagram carries or asks for.
     package enum Part: Hashable, Sendable {
         /// Carries a piece of the client's request.
-        case question(Piece)
+        case request(Piece)
         /// Asks for the piece of the response that begins at the given byte offset.
-        case answer(from: Int)
+        case response(from: Int)
     }
 
     /// A random number that is the same in all datagrams that belong to one store request.
@@ -26,7 +26,7 @@ package struct StoreDatagram: Hashable, Sendable {
 /// the request.
 package enum StoreReply: Hashable, Sendable {
     /// A piece of the store's response.
-    case answer(Piece)
+    case response(Piece)
     /// The peer has received this piece of the request, and is waiting for the remaining pieces.
     case incomplete
     /// The peer has the whole request, and is still working on the response.
@@ -34,7 +34,7 @@ package enum StoreReply: Hashable, Sendable {
     /// The peer does not know the request, or has forgotten it.
     ///
     /// The client must send the request again from the beginning.
-    case unknownQuestion
+    case unknownRequest
     /// The peer is not the leader, and has done nothing.
     ///
     /// The value is the peer that it believes to be the leader, if any.
@@ -63,17 +63,17 @@ extension StoreDatagram: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         number = try fields.number("question")
         if let from: UInt64 = try fields.numberIfPresent("from") {
-            part = .answer(from: Int(from))
+            part = .response(from: Int(from))
         } else {
-            part = .question(try Piece(fields))
+            part = .request(try Piece(fields))
         }
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
         try fields.write(number, "question")
         switch part {
-        case .question(let piece): try piece.write(to: &fields)
-        case .answer(let from): try fields.write(UInt64(from), "from")
+        case .request(let piece): try piece.write(to: &fields)
+        case .response(let from): try fields.write(UInt64(from), "from")
         }
     }
 }
@@ -87,10 +87,10 @@ extension StoreReply: Report {
     init(_ fields: FieldReader) throws(WireError) {
         let status: Status = try fields.name("status")
         switch status {
-        case .answer: self = .answer(try Piece(fields))
+        case .answer: self = .response(try Piece(fields))
         case .incomplete: self = .incomplete
         case .pending: self = .pending
-        case .unknownQuestion: self = .unknownQuestion
+        case .unknownQuestion: self = .unknownRequest
         case .notLeader: self = .notLeader(try fields.numberIfPresent("leader"))
         case .busy: self = .busy
         case .undecided: self = .undecided
@@ -102,18 +102,18 @@ extension StoreReply: Report {
     func write(to fields: inout FieldWriter) throws(WireError) {
         fields.write(status.rawValue, "status")
         switch self {
-        case .answer(let piece): try piece.write(to: &fields)
+        case .response(let piece): try piece.write(to: &fields)
         case .notLeader(let leader): try fields.writeIfPresent(leader, "leader")
-        case .incomplete, .pending, .unknownQuestion, .busy, .undecided, .forbidden, .noStore: break
+        case .incomplete, .pending, .unknownRequest, .busy, .undecided, .forbidden, .noStore: break
         }
     }
 
     private var status: Status {
         switch self {
-        case .answer: .answer
+        case .response: .answer
         case .incomplete: .incomplete
         case .pending: .pending
-        case .unknownQuestion: .unknownQuestion
+        case .unknownRequest: .unknownQuestion
         case .notLeader: .notLeader
         case .busy: .busy
         case .undecided: .undecided

@@ -109,7 +109,7 @@ extension Services {
         }
         return try workers.map { worker in
             while true {
-                if let outcome = try worker.answer() { return outcome }
+                if let outcome = try worker.nextResult() { return outcome }
                 _ = try Poll.wait(for: [worker.descriptor], until: nil)
             }
         }

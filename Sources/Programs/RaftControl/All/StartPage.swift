@@ -36,7 +36,7 @@ struct StartPage {
 
     /// Returns the queries that must still be sent to one cluster before the requests for the given
     /// paths can be answered.
-    func needs(of index: Int, for paths: [String]) -> [Questions.Kind] {
+    func needs(of index: Int, for paths: [String]) -> [QueryScheduler.Kind] {
         let isViewRequested = paths.contains { $0 == "/" || $0 == "/state" }
         let needsView = views[index] == nil && isViewRequested
         let needsMetrics = metrics[index] == nil && paths.contains("/metrics")

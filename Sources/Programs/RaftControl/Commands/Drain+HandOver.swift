@@ -196,7 +196,8 @@ struct Drain {
                 } else {
                     // The leader refuses the transfer until it learns of the undrain, and also
                     // while it is stepping down. The loop simply tries again.
-                    _ = try? context.restarted.ask(.transfer(to: host), of: leader, client)
+                    _ = try? context.restarted.sendControlRequest(
+                        .transfer(to: host), to: leader, client)
                 }
             }
             Poll.sleep(for: Self.pollInterval)

@@ -36,7 +36,7 @@ extension Command {
         let key = try context.storeKey()
         let store = try context.store()
         guard !context.arguments.has(.watch) else { return try context.watch(key, in: store) }
-        guard case .value(let entry) = try store.ask(.value(key, unless: nil)) else {
+        guard case .value(let entry) = try store.read(.value(key, unless: nil)) else {
             throw StoreProblem.notUnderstood
         }
         guard let value = entry?.value ?? context.fallback else { throw StoreProblem.missing(key) }
@@ -68,7 +68,7 @@ extension CommandContext {
             let isFirst = watch.known == nil
             let events: [KeyWatch.Event]
             do {
-                let answer = try (isFirst ? initialStore : pollingStore).ask(
+                let answer = try (isFirst ? initialStore : pollingStore).read(
                     .value(key, unless: watch.known))
                 events = watch.take(answer, at: .now)
             } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {

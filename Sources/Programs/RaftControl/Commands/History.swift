@@ -32,7 +32,7 @@ extension Command {
         let client = try context.connect()
         let targets = try client.replies(to: .leaderChanges(after: 0), until: context.deadline)
         guard let timeline = client.configuration.timeline(of: targets) else {
-            throw client.configuration.nobodyAnswers(within: context.timeout)
+            throw client.configuration.noReplyError(within: context.timeout)
         }
         let now = Instant.now
         let clock = { WallClock.timestamp(of: $0, at: now) }
@@ -67,7 +67,7 @@ extension ClusterConfiguration {
     /// limit.
     ///
     /// If `indices` is `nil`, all peers were queried.
-    func nobodyAnswers(of indices: [Int]? = nil, within limit: Duration) -> CommandError {
+    func noReplyError(fromPeersAt indices: [Int]? = nil, within limit: Duration) -> CommandError {
         let indices = indices ?? Array(peers.indices)
         let subject =
             indices.count == 1

@@ -96,7 +96,7 @@ extension Command {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
-        executor.reservation = try setup.askOthers(isForced: context.arguments.has(.force))
+        executor.reservation = try setup.checkOtherMachines(isForced: context.arguments.has(.force))
         for warning in setup.warnings { context.console.note("warning: \(warning)") }
         var trial = try machine.trial(of: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
@@ -153,7 +153,7 @@ extension CheckedSetup {
     /// at that moment would be rejected, and both machines would bootstrap a cluster.
     ///
     /// - Returns: A reservation that holds this machine's port until its peer starts.
-    fileprivate func askOthers(isForced: Bool) throws -> PortReservation {
+    fileprivate func checkOtherMachines(isForced: Bool) throws -> PortReservation {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let secondProbeTime = Instant.now + .milliseconds(600)
         try expectRefusals(isForced: isForced)

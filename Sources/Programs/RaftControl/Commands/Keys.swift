@@ -29,7 +29,7 @@ extension StoreAccess {
     ///
     /// If `hasValues` is true, the listing includes each key's value.
     func listing(of prefix: StoreKey.Prefix, hasValues: Bool) throws -> StoreListing {
-        guard case .keys(let listing) = try ask(.keys(withPrefix: prefix, hasValues: hasValues))
+        guard case .keys(let listing) = try read(.keys(withPrefix: prefix, hasValues: hasValues))
         else { throw StoreProblem.notUnderstood }
         return StoreListing(
             revision: listing.revision, elements: listing.elements.sorted { $0.key < $1.key })

@@ -61,7 +61,7 @@ extension Command {
         }
         try context.console.write(text)
         guard targets.haveMetrics else {
-            throw client.configuration.nobodyAnswers(of: asked, within: context.timeout)
+            throw client.configuration.noReplyError(fromPeersAt: asked, within: context.timeout)
         }
         return .done
     }

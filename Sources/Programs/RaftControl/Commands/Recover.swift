@@ -101,7 +101,7 @@ extension CommandContext {
         let id =
             (waiting + remaining).first { client.isSigning || localIDs.contains($0) }
             ?? remaining[0]
-        let report = try ask(.recover(gone: gone), of: id, client)
+        let report = try sendControlRequest(.recover(gone: gone), to: id, client)
         guard report.reason != TransferReport.notLocal else {
             throw client.refusal(report, of: id, "refuses")
         }

@@ -21,13 +21,15 @@ extension CommandContext {
     }
 
     /// Sends one control request to a peer, and returns its reply, which may be a refusal.
-    func ask(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
-        try ask(query, of: id, client) { $0.transferReport }
+    func sendControlRequest(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
+        -> TransferReport
+    {
+        try send(query, to: id, client) { $0.transferReport }
     }
 
     /// Queries one peer for its state, and throws if it does not reply.
     func state(of id: NodeID, _ client: ClusterClient) throws -> StateReport {
-        try ask(.state, of: id, client) { reply in
+        try send(.state, to: id, client) { reply in
             if case .state(let report) = reply { report } else { nil }
         }
     }
@@ -35,9 +37,9 @@ extension CommandContext {
     /// Sends a query to one peer, and returns what `extract` finds in the reply.
     ///
     /// If there is no usable reply, the error explains the most likely cause.
-    private func ask<Answer>(
-        _ query: Query, of id: NodeID, _ client: ClusterClient,
-        expecting extract: (Reply) -> Answer?
+    private func send<Answer>(
+        _ query: Query, to id: NodeID, _ client: ClusterClient,
+        extracting extract: (Reply) -> Answer?
     ) throws -> Answer {
         guard let index = client.index(of: id) else {
             preconditionFailure("peer \(id) is in the file")
@@ -61,7 +63,7 @@ extension CommandContext {
 
     /// Sends one control request to a peer and returns its reply, or throws if the peer refuses.
     func demand(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
-        let report = try ask(query, of: id, client)
+        let report = try sendControlRequest(query, to: id, client)
         guard report.isAccepted else { throw client.refusal(report, of: id, "refuses") }
         return report
     }

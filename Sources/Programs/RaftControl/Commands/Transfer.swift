@@ -80,7 +80,7 @@ extension CommandContext {
         throws
         -> LeaderAndTerm
     {
-        let report = try ask(.transfer(to: target), of: old.leader, client)
+        let report = try sendControlRequest(.transfer(to: target), to: old.leader, client)
         let stillLeads = report.leader == old.leader && report.term == old.term
         guard report.isAccepted || !stillLeads else {
             throw client.refusal(report, of: old.leader, "does not hand over")

@@ -31,7 +31,7 @@ final class ClusterSite {
 
     let client: ClusterClient
     private(set) var service: WebService
-    private var questions: Questions
+    private var scheduler: QueryScheduler
     private var foundPeersHereAt: Instant?
     private var nextFollowing = Instant.zero
     /// The earliest time at which all peers may be queried again in order to find a local peer that
@@ -58,7 +58,7 @@ final class ClusterSite {
     init(_ client: ClusterClient, named name: String?, hosts: HostNames, timeout: Duration) {
         self.client = client
         service = WebService(client.configuration, named: name, hosts: hosts)
-        questions = Questions(freshness: service.freshness, timeout: timeout)
+        scheduler = QueryScheduler(freshness: service.freshness, timeout: timeout)
     }
 
     /// Lends the HTTP connections, which all sites share, to this site's request handler while
@@ -75,18 +75,19 @@ final class ClusterSite {
     ///
     /// It is `nil` if there is nothing to wait for.
     var deadline: Instant? {
-        let requests = questions.kinds.map { questions.rounds[$0]?.query.deadline }
-        return (requests + [questions.deadline]).compactMap(\.self).min()
+        let requests = scheduler.kinds.map { scheduler.rounds[$0]?.query.deadline }
+        return (requests + [scheduler.deadline]).compactMap(\.self).min()
     }
 
     /// Starts the queries that this site's HTTP clients need and those in `others`, unless they are
     /// in progress or have a fresh result.
-    func beginQuestions(for server: inout HTTPServer, and others: [Questions.Kind], at now: Instant)
-    {
+    func startQueries(
+        for server: inout HTTPServer, and others: [QueryScheduler.Kind], at now: Instant
+    ) {
         using(&server) {
             var needs = service.needs + others
             if !needs.isEmpty { readFiles(at: now) }
-            let needsLocalPeers = needs.contains(.here) || isAskedForReadiness
+            let needsLocalPeers = needs.contains(.here) || hasReadinessRequest
             if needsLocalPeers { findPeersHere(at: now) }
             // If the cluster file omits this machine's peer, only the other peers can report its
             // address.
@@ -96,38 +97,38 @@ final class ClusterSite {
             }
             // The metrics include the cluster's health verdict, which is computed from the state.
             if needs.contains(.metrics) { needs.append(.state) }
-            for kind in needs where questions.isNeeded(kind, at: now) { begin(kind, at: now) }
-            if service.watchers.isEmpty { questions.endWatching() }
+            for kind in needs where scheduler.isNeeded(kind, at: now) { begin(kind, at: now) }
+            if service.watchers.isEmpty { scheduler.endWatching() }
         }
     }
 
-    private var isAskedForReadiness: Bool { service.waiting.contains { $0.path == "/ready" } }
+    private var hasReadinessRequest: Bool { service.waiting.contains { $0.path == "/ready" } }
 
     /// Sends the requests that are due, and waits until a peer replies, one of the descriptors
     /// becomes readable, or `limit` is reached.
     func advance(until limit: Instant?, or descriptors: [CInt] = []) throws(SystemError) {
-        let kinds = questions.kinds
-        var queries = kinds.compactMap { questions.rounds[$0]?.query }
+        let kinds = scheduler.kinds
+        var queries = kinds.compactMap { scheduler.rounds[$0]?.query }
         try client.advance(&queries, until: limit, or: descriptors)
-        for (kind, query) in zip(kinds, queries) { questions.update(kind, query) }
+        for (kind, query) in zip(kinds, queries) { scheduler.update(kind, query) }
     }
 
-    private func begin(_ kind: Questions.Kind, at now: Instant) {
+    private func begin(_ kind: QueryScheduler.Kind, at now: Instant) {
         // One peer's reply may become stale while the server waits for another peer or for a
         // connectivity check, so the requests are repeated.
-        let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: questions.freshness)
+        let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: scheduler.freshness)
         switch kind {
         case .here:
             var query = client.query(.state, policy)
             query.limit(to: service.peersHere)
-            questions.begin(kind, query, at: now)
+            scheduler.begin(kind, query, at: now)
         case .state:
             let isWatched = !service.watchers.isEmpty
-            questions.begin(
+            scheduler.begin(
                 kind, client.query(.paths, isWatched ? .calm : policy), isRepeated: isWatched,
                 at: now)
-        case .metrics: questions.begin(kind, client.query(.metrics(after: 0)), at: now)
-        case .history: questions.begin(kind, client.query(.leaderChanges(after: 0)), at: now)
+        case .metrics: scheduler.begin(kind, client.query(.metrics(after: 0)), at: now)
+        case .history: scheduler.begin(kind, client.query(.leaderChanges(after: 0)), at: now)
         }
     }
 
@@ -157,23 +158,23 @@ final class ClusterSite {
 
     private func answer(at now: Instant) -> Findings {
         if service.answerAtOnce(at: now) {
-            questions.beginWatching()
+            scheduler.beginWatching()
             isHistoryOld = true
         }
         // A request may be answered from a fresh result without starting a query, so the local
         // peers have to be looked up here too.
-        if isAskedForReadiness { findPeersHere(at: now) }
+        if hasReadinessRequest { findPeersHere(at: now) }
         answerHere(at: now)
         let view = answerState(at: now)
         if let view { lastView = (view, now) }
         let results = Findings(view: view, metrics: answerMetrics(at: now))
-        answerHistory(at: now)
+        updateHistory(at: now)
         if let view = results.view ?? hereView(at: now) { followMembers(in: view, at: now) }
         return results
     }
 
     private func hereView(at now: Instant) -> ClusterView? {
-        questions.rounds[.here]?.query.view(of: client.configuration, at: now)
+        scheduler.rounds[.here]?.query.view(of: client.configuration, at: now)
     }
 
     /// Reloads the cluster file and the keys, and restarts the queries if either has changed.
@@ -203,7 +204,7 @@ final class ClusterSite {
         guard !client.dropFormerMembers(in: view) else { return beginAnew() }
         guard view.hasUnknownMembers, now >= nextFollowing else { return }
         nextFollowing = now + Self.refreshInterval
-        if client.followMembers(in: view, until: now + questions.timeout) { beginAnew() }
+        if client.followMembers(in: view, until: now + scheduler.timeout) { beginAnew() }
     }
 
     /// Discards all queries and the list of local peers, because the client's peers or keys have
@@ -212,16 +213,16 @@ final class ClusterSite {
         service.configuration = client.configuration
         service.peersHere = []
         foundPeersHereAt = nil
-        for kind in Questions.Kind.allCases { questions.end(kind) }
+        for kind in QueryScheduler.Kind.allCases { scheduler.end(kind) }
         isHistoryOld = true
     }
 
     /// Answers the requests for `/leader` and `/health` if the query of this machine's peers has
     /// got far enough.
     private func answerHere(at now: Instant) {
-        guard let round = questions.rounds[.here] else { return }
+        guard let round = scheduler.rounds[.here] else { return }
         let isKnown = service.isKnown(here: round.query, at: now)
-        if let query = questions.outcome(of: .here, isKnown: isKnown, at: now) {
+        if let query = scheduler.outcome(of: .here, isKnown: isKnown, at: now) {
             service.answer(here: query, at: now)
         } else if !round.isHandedOut {
             service.answerIfHealthy(round.query, at: now)
@@ -230,9 +231,9 @@ final class ClusterSite {
 
     /// Sends the leader history to the watching clients when its query has finished, and starts a
     /// new query if the history is out of date.
-    private func answerHistory(at now: Instant) {
-        if let query = questions.outcome(of: .history, at: now) {
-            questions.end(.history)
+    private func updateHistory(at now: Instant) {
+        if let query = scheduler.outcome(of: .history, at: now) {
+            scheduler.end(.history)
             let timeline = client.configuration.timeline(of: query.targets)
             service.watch.machines.addresses = query.targets.indices.map(client.address)
             service.watch.rememberedEnd = timeline?.serviceEnd ?? timeline?.leaderlessSince
@@ -247,7 +248,7 @@ final class ClusterSite {
                     at: now)
             }
         }
-        guard isHistoryOld, !service.watchers.isEmpty, questions.rounds[.history] == nil else {
+        guard isHistoryOld, !service.watchers.isEmpty, scheduler.rounds[.history] == nil else {
             return
         }
         isHistoryOld = false
@@ -259,10 +260,10 @@ final class ClusterSite {
     /// The result is `nil` while the metrics, or the state from which the health verdict is
     /// computed, are still awaited.
     private func answerMetrics(at now: Instant) -> String? {
-        guard let round = questions.rounds[.metrics] else { return nil }
-        let view = lastView.flatMap { $0.at + questions.freshness >= round.began ? $0.view : nil }
+        guard let round = scheduler.rounds[.metrics] else { return nil }
+        let view = lastView.flatMap { $0.at + scheduler.freshness >= round.began ? $0.view : nil }
         guard view != nil || now >= round.deadline,
-            let targets = questions.outcome(of: .metrics, at: now)?.targets
+            let targets = scheduler.outcome(of: .metrics, at: now)?.targets
         else { return nil }
         let text = client.configuration.exposition(
             of: targets, at: Array(targets.indices), judging: view)
@@ -273,12 +274,12 @@ final class ClusterSite {
     /// Passes the result of the state query to the request handler and returns it, or returns `nil`
     /// if there is no result yet.
     private func answerState(at now: Instant) -> ClusterView? {
-        guard let round = questions.rounds[.state] else { return nil }
+        guard let round = scheduler.rounds[.state] else { return nil }
         guard round.isRepeated else {
             var view = round.query.view(of: client.configuration, at: now)
             let isKnown =
                 view.isComplete && view.ids(.unsigned).isEmpty && view.pathFindings.isEmpty
-            guard questions.outcome(of: .state, isKnown: isKnown, at: now) != nil else {
+            guard scheduler.outcome(of: .state, isKnown: isKnown, at: now) != nil else {
                 return nil
             }
             view.giveUpPaths(of: round.query, since: round.began)
@@ -286,14 +287,14 @@ final class ClusterSite {
             return view
         }
         let view = round.query.view(
-            of: client.configuration, at: now, notOlderThan: questions.timeout)
+            of: client.configuration, at: now, notOlderThan: scheduler.timeout)
         guard view.isComplete || now >= round.deadline else { return nil }
-        questions.markDelivered(.state)
-        let asked = round.query.targets.map { $0.replies.last?.asked }
-        if service.answer(view: view, asked: asked, at: now) { isHistoryOld = true }
+        scheduler.markDelivered(.state)
+        let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
+        if service.answer(view: view, asked: requestTime, at: now) { isHistoryOld = true }
         var query = round.query
         query.change(toFindLeader: view.agreement.leadership == nil, at: now)
-        questions.update(.state, query)
+        scheduler.update(.state, query)
         return view
     }
 }

@@ -59,7 +59,7 @@ struct WebServer: ~Copyable {
     mutating func run(wakingOn descriptor: CInt, until isOver: () -> Bool) throws(SystemError) {
         var hasUnseenRequests = false
         while true {
-            try ask(waiting: !hasUnseenRequests, wakingOn: descriptor)
+            try queryPeers(waiting: !hasUnseenRequests, wakingOn: descriptor)
             if isOver() { return }
             server.date = WallClock.httpDate
             _ = try sockets.receive(into: &server, at: .now) { () throws(SystemError) in
@@ -80,12 +80,12 @@ struct WebServer: ~Copyable {
     /// descriptor or a deadline.
     ///
     /// If `waiting` is false, it only collects the replies that have already arrived.
-    private mutating func ask(waiting: Bool, wakingOn descriptor: CInt) throws(SystemError) {
+    private mutating func queryPeers(waiting: Bool, wakingOn descriptor: CInt) throws(SystemError) {
         let now = Instant.now
         let paths = commonRequests.map(\.request.path)
         for (index, site) in sites.enumerated() {
             let others = startPage?.needs(of: index, for: paths) ?? []
-            site.beginQuestions(for: &server, and: others, at: now)
+            site.startQueries(for: &server, and: others, at: now)
         }
         let limits =
             [server.deadline, sockets.deadline, waiting ? nil : now] + sites.map(\.deadline)

@@ -85,15 +85,15 @@ struct WebService {
 
     /// The kinds of queries that are needed to answer the waiting requests and to feed the event
     /// streams.
-    var needs: [Questions.Kind] {
+    var needs: [QueryScheduler.Kind] {
         var needs = waiting.compactMap { need(for: $0.path) }
         if !watchers.isEmpty { needs.append(.state) }
-        return Questions.Kind.allCases.filter(needs.contains)
+        return QueryScheduler.Kind.allCases.filter(needs.contains)
     }
 
     /// Returns the kind of query that a request for this path has to wait for, or `nil` if it can
     /// be answered immediately.
-    private func need(for path: String) -> Questions.Kind? {
+    private func need(for path: String) -> QueryScheduler.Kind? {
         switch path {
         case "/leader", "/health": .here
         case "/state", "/ready": .state
@@ -175,7 +175,7 @@ extension WebService {
             return false
         }
         let mayHaveNewHistory = view.withoutTimers.withoutLog != lastView?.withoutLog
-        publishAnswers(confirmed, at: now)
+        publishReplyAges(confirmed, at: now)
         lastView = view.withoutTimers
         lastVerdict = view.verdictEventJSON
         timersSentAt = now
@@ -216,7 +216,7 @@ extension WebService {
     {
         if let lastSent = timersSentAt, now - lastSent < freshness { return }
         timersSentAt = now
-        publishAnswers(asked, at: now)
+        publishReplyAges(asked, at: now)
         publish("timers", view.timers, at: now)
         let verdict = view.verdictEventJSON
         guard verdict != lastVerdict else { return }
@@ -230,7 +230,7 @@ extension WebService {
     /// A frozen leader does not report the end of its lease, so the page has to compute it. The age
     /// counts from the request rather than from the reply, so the lease that the page shows never
     /// ends later than the first reply of a successor.
-    private mutating func publishAnswers(_ asked: [Instant?], at now: Instant) {
+    private mutating func publishReplyAges(_ asked: [Instant?], at now: Instant) {
         guard !asked.isEmpty else { return }
         let ages = asked.map { $0.map { "\((now - $0).milliseconds)" } ?? "null" }
         publish("answers", "[\(ages.joined(separator: ","))]", at: now)

@@ -27,8 +27,8 @@ final class DatagramStore: StoreAccess {
         self.term = term
     }
 
-    func ask(_ request: StoreQuestion) throws -> StoreAnswer {
-        try reach(.answer(request), changing: nil)
+    func read(_ request: StoreRequest) throws -> StoreResponse {
+        try reach(.read(request), changing: nil)
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
@@ -52,7 +52,7 @@ final class DatagramStore: StoreAccess {
     ///
     /// For a change, `key` is the first key that it affects. For a read, it is `nil`.
     private func reach(_ operation: StoreExchange.Goal, changing key: StoreKey?) throws
-        -> StoreAnswer
+        -> StoreResponse
     {
         do {
             return try store.reach(operation)

@@ -29,7 +29,7 @@ struct KeyWatch {
     /// It is `nil` until the first response arrives.
     private(set) var known: LogIndex?
 
-    private var answeredAt = Instant.zero
+    private var lastResponseTime = Instant.zero
     /// Whether the user has been warned that the store is not responding.
     private var isBlind = false
 
@@ -39,9 +39,9 @@ struct KeyWatch {
     }
 
     /// Records a response from the store, and returns the events to print.
-    mutating func take(_ response: StoreAnswer, at now: Instant) -> [Event] {
+    mutating func take(_ response: StoreResponse, at now: Instant) -> [Event] {
         var events: [Event] = isBlind ? [.note("the store answers again")] : []
-        answeredAt = now
+        lastResponseTime = now
         isBlind = false
         guard case .value(let entry) = response else { return events }
         if entry == nil, known != nil {
@@ -54,10 +54,10 @@ struct KeyWatch {
     /// Records that a read got no response, and returns a single warning once the silence has
     /// lasted for `silenceTimeout`.
     mutating func miss(at now: Instant) -> [Event] {
-        guard !isBlind, now - answeredAt >= silenceTimeout else { return [] }
+        guard !isBlind, now - lastResponseTime >= silenceTimeout else { return [] }
         isBlind = true
         let message =
-            "no answer for \((now - answeredAt).inWords), so the last value may be old; still "
+            "no answer for \((now - lastResponseTime).inWords), so the last value may be old; still "
             + "asking; see raftctl check"
         return [.blind(StoreProblem(.busy, message, key: key))]
     }

@@ -24,11 +24,11 @@ struct SocketStore: StoreAccess {
     /// It returns `nil` if the cause is not known.
     var causeOfSilence: () -> String? = { nil }
 
-    func ask(_ request: StoreQuestion) throws -> StoreAnswer {
+    func read(_ request: StoreRequest) throws -> StoreResponse {
         switch request {
         case .value(let key, let revision):
             let known = revision.map { "?after=\($0)&wait=0" } ?? ""
-            let response = try answer(to: .get, "/store/\(key.bytes.percentEncoded)\(known)")
+            let response = try sendWithRetries(.get, "/store/\(key.bytes.percentEncoded)\(known)")
             switch response.status {
             case 200: return .value(Store.Entry(value: response.body, revision: response.revision))
             case 304: return .unchanged
@@ -38,7 +38,7 @@ struct SocketStore: StoreAccess {
         case .keys(let prefix, let hasValues):
             let values = hasValues ? "&values=1" : ""
             let target = "/store?prefix=\(prefix.bytes.percentEncoded)\(values)"
-            let response = try answer(to: .get, target)
+            let response = try sendWithRetries(.get, target)
             guard response.status == 200, let listing = StoreListing(json: response.body) else {
                 throw response.problem
             }
@@ -50,7 +50,7 @@ struct SocketStore: StoreAccess {
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
         let request = StoreTransaction(term: nil, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
-        let response = try answer(to: .post, "/store", request.json)
+        let response = try sendWithRetries(.post, "/store", request.json)
         guard response.status == 200, let object = try? JSONParser.value(of: response.body),
             let number = object["revision"]?.number
         else { throw response.problem }
@@ -72,8 +72,8 @@ struct SocketStore: StoreAccess {
     ///
     /// The retries stop shortly before the deadline. A change that is sent too late would time out,
     /// and its outcome would be unknown.
-    private func answer(
-        to method: Request.Method, _ target: String, _ body: [UInt8] = []
+    private func sendWithRetries(
+        _ method: Request.Method, _ target: String, _ body: [UInt8] = []
     ) throws -> ReceivedResponse {
         let deadline = Instant.now + timeout
         while true {

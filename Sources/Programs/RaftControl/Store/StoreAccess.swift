@@ -13,7 +13,7 @@ internal import RaftStore
 /// between them.
 protocol StoreAccess {
     /// Sends a read-only request to the store, and returns the response.
-    func ask(_ request: StoreQuestion) throws -> StoreAnswer
+    func read(_ request: StoreRequest) throws -> StoreResponse
 
     /// Applies all changes atomically if all conditions are met, and returns the store's revision.
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex

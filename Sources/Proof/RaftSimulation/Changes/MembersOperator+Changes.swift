@@ -209,7 +209,7 @@ extension MembersOperator {
         let leader = leader
         let successor = pick(members.filter { $0 != leader })
         guard wanted.priorities[id(of: successor)] != 0 else { return }
-        cluster.ask(.drain, at: successor)
+        cluster.sendQuery(.drain, to: successor)
         isRough = false
         roll(old.keeping([id(of: successor)]))
         pass(1_200...2_000)

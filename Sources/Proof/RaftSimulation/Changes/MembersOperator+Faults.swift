@@ -129,7 +129,7 @@ extension MembersOperator {
     mutating func transfer(from leader: Int, to successor: Int) {
         guard cluster.peers[leader].isRunning else { return }
         cluster.statistics.faults[.transfer] += 1
-        cluster.ask(.transfer(to: cluster.peers[successor].id), at: leader)
+        cluster.sendQuery(.transfer(to: cluster.peers[successor].id), to: leader)
     }
 
     // MARK: Links

@@ -41,7 +41,7 @@ extension MembersOperator {
         }
         cluster.install(wanted, at: index)
         if isMember || peer.disk.record != nil { cluster.start(index) }
-        if isUndraining, peer.disk.isDrained { cluster.ask(.undrain, at: index) }
+        if isUndraining, peer.disk.isDrained { cluster.sendQuery(.undrain, to: index) }
     }
 
     /// Applies the manual's remedies to a cluster that does not settle by itself.
@@ -71,7 +71,7 @@ extension MembersOperator {
             cluster.replaceDisk(of: index)
             cluster.start(index)
         }
-        if hasLostMajority(of: ancestry[0]) { askForRecovery() }
+        if hasLostMajority(of: ancestry[0]) { requestRecovery() }
     }
 
     /// Returns whether the running machines fail to form a quorum of the newest membership record
@@ -96,7 +96,7 @@ extension MembersOperator {
     ///
     /// If no running machine counts as a member in its own membership record, a removed peer is
     /// used instead.
-    mutating func askForRecovery() {
+    mutating func requestRecovery() {
         let peers = cluster.peers
         let candidates = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }
         let counted = candidates.filter {
@@ -109,6 +109,6 @@ extension MembersOperator {
             $0.votes && !wanted.lists($0.id)
         }
         cluster.record(.custom(.members, "is asked to recover"), at: index)
-        cluster.ask(.recover(gone: gone?.map(\.id) ?? []), at: index)
+        cluster.sendQuery(.recover(gone: gone?.map(\.id) ?? []), to: index)
     }
 }

@@ -22,7 +22,7 @@ extension MembersOperator {
         roll(survivorsFile)
         for attempt in 0..<Int64(3) {
             let offset = 700 * attempt
-            soon(offset + 1_000...offset + 1_500) { $0.askForRecovery() }
+            soon(offset + 1_000...offset + 1_500) { $0.requestRecovery() }
         }
         weather()
         if !cluster.hasSettled(on: survivorsFile) { for index in lost { cluster.powerOff(index) } }

@@ -18,7 +18,7 @@ struct ClientChecker: Sendable {
 
     /// The value that `highestObservedIndex` had when each pending read began, keyed by the read's
     /// ticket.
-    private var questions: [UInt64: UInt64] = [:]
+    private var pendingReads: [UInt64: UInt64] = [:]
 
     var appliedCommands: Int { states.count }
 
@@ -27,7 +27,7 @@ struct ClientChecker: Sendable {
 
     /// Records the start of a read, which must reflect every command that clients have observed so
     /// far.
-    mutating func noteQuestion(_ ticket: UInt64) { questions[ticket] = known }
+    mutating func recordReadStart(_ ticket: UInt64) { pendingReads[ticket] = known }
 
     /// Checks the commands that a peer has applied, and its responses to clients, against
     /// everything seen before.
@@ -45,11 +45,11 @@ struct ClientChecker: Sendable {
                 violations.append("it applies a command twice")
             }
         }
-        return violations + actions.answers.flatMap { note($0, ledger) }
+        return violations + actions.responses.flatMap { note($0, ledger) }
     }
 
-    private mutating func note(_ answer: ClientAnswer, _ ledger: Ledger) -> [String] {
-        let requiredIndex = questions.removeValue(forKey: answer.ticket) ?? 0
+    private mutating func note(_ answer: ClientResponse, _ ledger: Ledger) -> [String] {
+        let requiredIndex = pendingReads.removeValue(forKey: answer.ticket) ?? 0
         switch answer.outcome {
         case .applied(let position, _):
             known = max(known, position.index.number)

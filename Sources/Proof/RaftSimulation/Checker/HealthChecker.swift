@@ -121,7 +121,8 @@ struct HealthChecker: Sendable {
         case .unit(.openGate):
             hasFailed = false
             return []
-        case .unit(.ask(.start)) where isPaused: return ["it starts its unit during a pause"]
+        case .unit(.sendRequest(.start)) where isPaused:
+            return ["it starts its unit during a pause"]
         case .report(.activating):
             run = nil
             return []

@@ -9,7 +9,7 @@ struct PreVoteChecker: Sendable {
     private var granted: [NodeID: [NodeID: Term]] = [:]
 
     /// The last pre-vote request that each peer received.
-    private var asked: [NodeID: (candidate: NodeID, term: Term)] = [:]
+    private var lastRequests: [NodeID: (candidate: NodeID, term: Term)] = [:]
 
     /// Whether the members can change during the run, so that the quorum must be taken from the
     /// candidate's own membership.
@@ -20,7 +20,7 @@ struct PreVoteChecker: Sendable {
     /// Checks one step of a node, which may receive a pre-vote request or start an election.
     mutating func note(_ event: Event, from old: RaftNode, to new: RaftNode) -> [String] {
         if case .received(.requestVote(let request), let peer, _) = event, request.isPreVote {
-            asked[new.id] = (peer, request.term)
+            lastRequests[new.id] = (peer, request.term)
             return []
         }
         if case .received(.timeoutNow, _, _) = event { return [] }
@@ -30,8 +30,10 @@ struct PreVoteChecker: Sendable {
 
     /// Records that a voter grants the last pre-vote request that it received.
     mutating func noteGrant(of voter: NodeID, to candidate: NodeID) {
-        guard let asked = asked[voter], asked.candidate == candidate else { return }
-        note(voter, grants: candidate, in: asked.term)
+        guard let lastRequests = lastRequests[voter], lastRequests.candidate == candidate else {
+            return
+        }
+        note(voter, grants: candidate, in: lastRequests.term)
     }
 
     /// Records that a voter grants a candidate a pre-vote for this term.

@@ -73,7 +73,7 @@ extension SimulatedCluster {
         advanceExchange(of: client)
     }
 
-    private mutating func outcome(of end: Result<StoreAnswer, StoreExchange.Failure>)
+    private mutating func outcome(of end: Result<StoreResponse, StoreExchange.Failure>)
         -> StoreChecker.Outcome
     {
         switch end {
@@ -174,7 +174,7 @@ extension SimulatedClient.Operation {
     fileprivate func goal(in term: Term?) -> StoreExchange.Goal {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {
-        case .none: .answer(.value(key, unless: nil))
+        case .none: .read(.value(key, unless: nil))
         case .value(let value?):
             .change(in: term, if: conditions, [.put(key, value: Array(value.utf8))])
         case .value(nil): .change(in: term, if: conditions, [.delete(key)])

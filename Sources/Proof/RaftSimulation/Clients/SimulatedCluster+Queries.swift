@@ -12,13 +12,13 @@ extension SimulatedCluster {
     ///
     /// If the cluster uses keys, a client on the peer's own machine signs the query, and sends it
     /// again if the peer replies with a challenge.
-    mutating func ask(
-        _ query: Query, at index: Int, from client: SocketAddress = SimulatedAddresses.local
+    mutating func sendQuery(
+        _ query: Query, to index: Int, from client: SocketAddress = SimulatedAddresses.local
     ) {
         // Each query needs a new sequence number, because a peer treats a recovery request that
         // repeats the previous number as a retransmission.
-        questions += 1
-        let plain = Wire.bytes(of: .query(query, sequence: questions))
+        lastQueryNumber += 1
+        let plain = Wire.bytes(of: .query(query, sequence: lastQueryNumber))
         switch query {
         case .recover, .vouchForFile: checker.isAskedToRecover = true
         default: break
@@ -48,7 +48,7 @@ extension SimulatedCluster {
             peers[index].isRunning
         else { return }
         statistics.faults[.vouch] += 1
-        ask(.vouch, at: index)
+        sendQuery(.vouch, to: index)
     }
 
     /// Makes a peer propose `count` new commands in a single step.

@@ -66,7 +66,7 @@ extension SimulatedCluster {
     ///
     /// This method also closes the socket when the peer's leadership ends, and opens a new socket
     /// when a leadership begins.
-    mutating func serve(_ answers: [ClientAnswer], at index: Int) {
+    mutating func serve(_ answers: [ClientResponse], at index: Int) {
         guard !clients.isEmpty, let store = look(at: index, { $0.server.peer.stateMachine?.store })
         else {
             return

@@ -15,7 +15,7 @@ struct SimulatedStandby: Sendable {
     /// The connection on which the standby's `POST /lead` request is waiting for a response.
     ///
     /// This is `nil` if no such request is pending.
-    var question: Int?
+    var leadRequest: Int?
 
     /// Whether a signal has suspended the standby's process.
     var isFrozen = false
@@ -58,14 +58,14 @@ extension SimulatedCluster {
         guard peers[index].isRunning, peers[index].standbySocket?.run == standby.number else {
             return
         }
-        switch (action, standby.question) {
+        switch (action, standby.leadRequest) {
         case (0, let connection?):
             peers[index].standbySocket?.service.forget(connection)
-            peers[index].command?.standby?.question = nil
+            peers[index].command?.standby?.leadRequest = nil
         case (2, _): _ = send(Request.Method.put.request("/store/standby"), byStandbyOf: index)
         case (3..., nil):
             let connection = send(Request.Method.post.request("/lead"), byStandbyOf: index)
-            peers[index].command?.standby?.question = connection
+            peers[index].command?.standby?.leadRequest = connection
         default: return
         }
         takeRequests(ofStandbyOf: index, token: standby.token)
@@ -120,21 +120,21 @@ extension SimulatedCluster {
             !server.node.isLeader || server.node.durable.term != $0
         }
         let isOver = server.run != socket.run
-        peers[index].standbySocket?.service.answerQuestions(
-            with: isOver ? .fenced : server.leadAnswer(at: time), at: time)
-        readAnswer(of: index)
+        peers[index].standbySocket?.service.respondToLeadRequests(
+            with: isOver ? .fenced : server.leadResponse(at: time), at: time)
+        readLeadResponse(ofStandbyOf: index)
         if isOver || isDeposed == true { peers[index].standbySocket = nil }
     }
 
     /// Lets a standby read the response to its request for the leadership, and checks the fencing
     /// token in that response.
-    private mutating func readAnswer(of index: Int) {
-        guard let standby = peers[index].command?.standby, let connection = standby.question,
+    private mutating func readLeadResponse(ofStandbyOf index: Int) {
+        guard let standby = peers[index].command?.standby, let connection = standby.leadRequest,
             let socket = peers[index].standbySocket, socket.run == standby.number,
             let response = ReceivedResponse(Array(socket.service.server.output(of: connection)))
         else { return }
         peers[index].standbySocket?.service.forget(connection)
-        peers[index].command?.standby?.question = nil
+        peers[index].command?.standby?.leadRequest = nil
         guard response.status == 200 else { return }
         let text = String(decoding: response.body, as: UTF8.self)
         guard let term = standby.leased, text == "{\"term\":\(term)}\n" else {

@@ -215,7 +215,7 @@ extension SimulatedCluster {
 
     /// Performs the actions of a step that come after its datagrams have been sent.
     private mutating func finish(_ actions: ServiceActions, at index: Int) {
-        serve(actions.answers, at: index)
+        serve(actions.responses, at: index)
         serveStandby(at: index)
         for id in actions.peer.lookups {
             startLookup(of: id, actions.peer.names[id] ?? "", at: index)

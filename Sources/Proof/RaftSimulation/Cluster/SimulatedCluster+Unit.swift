@@ -41,7 +41,7 @@ extension SimulatedCluster {
             let isEmpty = !peers[index].unit.hasProcesses
             killUnit(at: index)
             return [.killed(isEmpty: isEmpty)]
-        case .ask(let request):
+        case .sendRequest(let request):
             let incarnation = peers[index].incarnation
             let guardian = peers[index].guardian?.incarnation
             let connection = peers[index].unit.connections
@@ -56,7 +56,7 @@ extension SimulatedCluster {
                     : current.unit.connections.ofPeer == connection.ofPeer
                 guard isSameProcess, isSameConnection else { return }
                 cluster.sendUnitEvent(
-                    cluster.answer(request, at: index), at: index, toGuard: byGuard)
+                    cluster.handleUnitRequest(request, at: index), at: index, toGuard: byGuard)
             }
         case .inspect: break
         case .finish where byGuard: peers[index].unit.connections.ofGuard += 1
@@ -74,7 +74,7 @@ extension SimulatedCluster {
     }
 
     /// Handles a request as systemd would, and returns systemd's response.
-    mutating func answer(_ request: UnitRequest, at index: Int) -> UnitEvent {
+    mutating func handleUnitRequest(_ request: UnitRequest, at index: Int) -> UnitEvent {
         if suffers(.commandEnd), generators.processes.oneIn(32) { return .disconnected }
         if request == .start { peers[index].unit.restarts = 0 }
         switch (request, peers[index].unit.state) {
@@ -98,7 +98,7 @@ extension SimulatedCluster {
         }
         var status = UnitStatus("unit", peers[index].unit.state)
         status.restarts = peers[index].unit.restarts
-        return .answered([status])
+        return .replied([status])
     }
 
     /// Changes the unit's state, notifies the guard process and the daemon, and schedules systemd's

@@ -86,7 +86,7 @@ package struct SimulatedCluster: Sendable {
     var proposals: UInt64 = 0
 
     /// The sequence number of the most recent query that a client has sent to a peer.
-    var questions: UInt64 = 0
+    var lastQueryNumber: UInt64 = 0
 
     /// Whether random faults are still being injected, which ends when the cluster is healed.
     var isFaulty = true

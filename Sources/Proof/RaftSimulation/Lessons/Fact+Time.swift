@@ -37,7 +37,7 @@ extension Fact {
 
     /// Returns a fact that holds if one of `peers` is starting a pre-vote, and no other peer's
     /// election timer expires within the given number of milliseconds.
-    static func oneAsks(of peers: [Int], by span: Int64) -> Fact {
+    static func oneStartsPreVote(among peers: [Int], aheadBy duration: Int64) -> Fact {
         figure("one candidate asks again, \(duration) ms or more before any other peer") { scene in
             guard let first = scene.peer, peers.contains(first), scene.event.says(.preVoteStarted)
             else { return false }

@@ -52,7 +52,7 @@ extension Lesson {
         lesson.say(
             .anySays(.preVoteStarted),
             "This time the timers differ: one runs out well before the other.",
-            [.oneAsks(of: [one, other], by: 20)],
+            [.oneStartsPreVote(among: [one, other], aheadBy: 20)],
             view: .unfolded, notes: [one: .timer, other: .timer])
         lesson.say(
             .anySays(.leadershipWon), "That peer asks alone, gets the votes, and leads term 3.",

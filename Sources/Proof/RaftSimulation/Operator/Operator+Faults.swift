@@ -44,21 +44,22 @@ extension Operator {
             return strikeLog(victim)
         case .wipe where cluster.mayReplaceDisk(of: victim): strikeDisk(victim)
         case .forgedRefusal: return forgeRefusal(victim)
-        case .transfer: return askForTransfer()
+        case .transfer: return requestRandomTransfer()
         case .cooldown where isRunning:
             let duration = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
             cluster.take(.event(.electionCooldown(for: duration)), at: victim)
         case .guardCrash where peers[victim].guardian != nil: strikeGuard(victim)
         case .guardPause: return cluster.stopGuard(of: victim, for: randomFaultDuration())
-        case .signal where isRunning: askToStop(victim)
+        case .signal where isRunning: requestShutdown(of: victim)
         case .move where settings.usesNames && peers.count > 1: move(victim)
         case .query where isRunning: query(victim)
         case .stranger where isRunning: deliverForeignDatagram(to: victim)
         case .adversary where settings.hasKeys: strikeWithAdversary()
-        case .reload where isRunning: askToReadFiles(victim)
+        case .reload where isRunning: requestReload(of: victim)
         case .drain where isRunning && cluster.guardPlan.service != .command && generator.oneIn(2):
             workOnService(at: cluster.leader ?? victim)
-        case .drain where isRunning: cluster.ask(generator.oneIn(2) ? .drain : .undrain, at: victim)
+        case .drain where isRunning:
+            cluster.sendQuery(generator.oneIn(2) ? .drain : .undrain, to: victim)
         case .staleConfiguration: return bringStaleConfiguration(to: victim)
         case .timingChange: return changeTiming()
         case .partition, .pause, .crash, .tornStep, .forgottenVote, .wipe, .cooldown, .guardCrash,
@@ -149,7 +150,7 @@ extension Operator {
         cluster.proposals += 1
         cluster.statistics[.reads] += 1
         let service = cluster.checker.service(of: index)
-        cluster.checker.clusters[service].clients.noteQuestion(cluster.ticket)
+        cluster.checker.clusters[service].clients.recordReadStart(cluster.ticket)
         cluster.take(.read(ticket: cluster.ticket), at: index)
     }
 }

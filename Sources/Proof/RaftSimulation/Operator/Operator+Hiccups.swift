@@ -142,7 +142,7 @@ extension Operator {
         cluster.peers[old].command?.death = exitDelay
         cluster.peers[old].command?.terminationDelay = exitDelay
         cluster.record(.custom(.trial, "goes through the trial \(trial)"))
-        if generator.oneIn(2) { cluster.ask(.lease, at: old) }
+        if generator.oneIn(2) { cluster.sendQuery(.lease, to: old) }
         begin(trial, old)
         let lease = trial == .silence ? settings.timing.electionTimeout.lowerBound.microseconds : 0
         let limit = lease + 1_000_000

@@ -61,7 +61,7 @@ extension Operator {
         let victim = generator.pick(followers)
         let snapshot = peers[victim].disk
         let successor = followers.first { $0 != victim }.map { NodeID(at: $0) }
-        cluster.ask(.transfer(to: successor), at: before.peer)
+        cluster.sendQuery(.transfer(to: successor), to: before.peer)
         cluster.run(for: .microseconds(Self.observationTime))
         guard isSound, let after = cluster.agreedLeader, after.term > before.term,
             after.peer != victim, cluster.mayReplaceDisk(of: victim)

@@ -17,10 +17,11 @@ extension Operator {
         }
     }
 
-    mutating func askForTransfer() -> Bool {
+    mutating func requestRandomTransfer() -> Bool {
         let target = generator.below(peers.count + 1)
         guard let leader = cluster.leader else { return false }
-        cluster.ask(.transfer(to: target == peers.count ? nil : NodeID(at: target)), at: leader)
+        cluster.sendQuery(
+            .transfer(to: target == peers.count ? nil : NodeID(at: target)), to: leader)
         return true
     }
 
@@ -30,10 +31,10 @@ extension Operator {
     /// The peer may have lost its lease by then. This therefore also tests the gate, which keeps
     /// the unit from starting without a lease.
     mutating func workOnService(at index: Int) {
-        cluster.ask(.pause(!generator.oneIn(3)), at: index)
+        cluster.sendQuery(.pause(!generator.oneIn(3)), to: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
             cluster.plan(after: randomFaultDuration()) {
-                if $0.isFaulty { _ = $0.answer(request, at: index) }
+                if $0.isFaulty { _ = $0.handleUnitRequest(request, at: index) }
             }
         }
     }
@@ -43,19 +44,19 @@ extension Operator {
             Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0),
         ])
         let client = SocketAddress(.ipv4(0xC0A8_0000 | UInt32(generator.below(256))), port: 40_000)
-        cluster.ask(query, at: victim, from: client)
+        cluster.sendQuery(query, to: victim, from: client)
     }
 
     /// Sends `SIGHUP` to a peer so that it reloads its files, and in half of the cases changes its
     /// key file first.
-    mutating func askToReadFiles(_ victim: Int) {
+    mutating func requestReload(of victim: Int) {
         if cluster.generators.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
         cluster.take(.signal(.hangUp), at: victim)
     }
 
     /// Sends a daemon a signal to shut down, and in half of the cases sends a second signal a
     /// moment later.
-    mutating func askToStop(_ victim: Int) {
+    mutating func requestShutdown(of victim: Int) {
         cluster.record(.custom(.stopRequest, "is asked to stop"), at: victim)
         let grace = settings.command?.plan.grace ?? .zero
         let stallCount = peers[victim].hindrances

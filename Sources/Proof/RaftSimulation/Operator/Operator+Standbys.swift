@@ -25,7 +25,7 @@ extension Operator {
         for index in others { cluster.peers[index].holdsStandbyBack = true }
         awaitReadiness(of: [ready])
         if let leader = cluster.leader, let other = others.first(where: { $0 != leader }) {
-            cluster.ask(.transfer(to: NodeID(at: other)), at: leader)
+            cluster.sendQuery(.transfer(to: NodeID(at: other)), to: leader)
             cluster.run(for: .microseconds(settings.limit(of: .transfer).leaderlessTime))
         }
         awaitService()

@@ -45,11 +45,11 @@ extension Operator {
         case .restartAll:
             for index in peers.indices { cluster.crash(index, .process) }
             for index in peers.indices { cluster.planRestart(of: index, after: 1_000) }
-        case .transfer: cluster.ask(.transfer(to: nil), at: leader)
+        case .transfer: cluster.sendQuery(.transfer(to: nil), to: leader)
         case .transferAfterDeath:
             cluster.crash(others[0], .process)
             cluster.run(for: .microseconds(generator.number(in: 1_000...250_000)))
-            cluster.ask(.transfer(to: nil), at: leader)
+            cluster.sendQuery(.transfer(to: nil), to: leader)
         case .higherTerm: depose(leader, by: others[0])
         case .restartBesideDeaf: restart(others.dropFirst(), beside: others[0], not: leader)
         case .reload: changeKeys()
@@ -104,7 +104,7 @@ extension Operator {
         for other in peers.indices where other != leader && other != successor {
             cluster.network[successor, other].cutUntil = .never
         }
-        cluster.ask(.transfer(to: NodeID(at: successor)), at: leader)
+        cluster.sendQuery(.transfer(to: NodeID(at: successor)), to: leader)
         cluster.run(within: Self.trialTimeout) { !$0.peers[leader].node.isLeader }
         cluster.crash(successor, .host)
     }

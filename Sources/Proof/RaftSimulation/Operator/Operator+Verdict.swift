@@ -85,7 +85,7 @@ extension Operator {
             cluster.network[other, victim].cutUntil = .never
             if fault == .cut { cluster.network[victim, other].cutUntil = .never }
         case .deaf: for other in peers.indices { cluster.network[other, victim].cutUntil = .never }
-        case .drained: if peers[victim].isRunning { cluster.ask(.drain, at: victim) }
+        case .drained: if peers[victim].isRunning { cluster.sendQuery(.drain, to: victim) }
         case .far:
             let latency =
                 settings.timing.electionTimeout.lowerBound.microseconds
@@ -124,7 +124,7 @@ extension Operator {
                 let unable = view.verdict.first(of: [.noSuccessor])?.peers.first,
                 view.report(of: unable)?.command?.state == .cannotStart
             {
-                cluster.ask(.transfer(to: unable), at: leader)
+                cluster.sendQuery(.transfer(to: unable), to: leader)
             }
             view = examine()
         }
@@ -201,18 +201,18 @@ extension Operator {
     private mutating func examine() -> ClusterView {
         // Wait for all delayed datagrams to arrive, because they could make a cut link look open.
         cluster.run(for: .microseconds(max(0, cluster.network.lastFaultyArrival - now)))
-        _ = askForPaths()
+        _ = queryPaths()
         let checkDurations = peers.map { $0.firstFile.timing.electionTimeout.lowerBound * 2 }
         cluster.run(for: checkDurations.reduce(.seconds(1), max))
-        return ClusterView(of: askForPaths(), in: clientFile)
+        return ClusterView(of: queryPaths(), in: clientFile)
     }
 
     /// Asks every running peer for its state and its connectivity to the other peers, and returns
     /// the replies.
-    private mutating func askForPaths() -> [StateReport] {
+    private mutating func queryPaths() -> [StateReport] {
         peers.indices.filter { peers[$0].isRunning }.compactMap { index in
             cluster.lastReply = []
-            cluster.ask(.paths, at: index)
+            cluster.sendQuery(.paths, to: index)
             guard case (.state(let report), _)? = Wire.reply(in: cluster.lastReply) else {
                 return nil
             }

@@ -96,7 +96,7 @@ extension Operator {
         }
         switch scenario.plannedStop {
         case nil: return
-        case .transfer: cluster.ask(.transfer(to: nil), at: leader)
+        case .transfer: cluster.sendQuery(.transfer(to: nil), to: leader)
         case .shutdown: cluster.take(.signal(.terminate), at: leader)
         }
         // If the service is only a floating address, it is removed within microseconds, so the

@@ -57,7 +57,7 @@ extension SimulatedCluster {
     fileprivate mutating func settle(under index: Int) {
         settle()
         guard let leader, leader != index else { return }
-        ask(.transfer(to: peers[index].node.id), at: leader)
+        sendQuery(.transfer(to: peers[index].node.id), to: leader)
         runForAWhile()
     }
 

@@ -167,7 +167,7 @@ extension ScriptedCluster {
     /// Asks a peer to hand over the leadership to `target` or, if `target` is `nil`, to a follower
     /// of its choice.
     mutating func transfer(from peer: Int, to target: Int? = nil) {
-        cluster.ask(.transfer(to: target.map(id)), at: index(peer))
+        cluster.sendQuery(.transfer(to: target.map(id)), to: index(peer))
     }
 
     /// Tells `peer` that the host of `other` has refused a datagram, whether or not that is true.

@@ -22,7 +22,7 @@ extension RaftNode {
         campaign.follow(follower.preVote, timeout: timing.electionTimeout.upperBound)
         role.follower?.preVote = campaign
         step.observe(.preVoteStarted(durable.term.next, campaign.cause))
-        askForPreVotes(&step)
+        sendPreVoteRequests(&step)
     }
 
     /// Sends a pre-vote request to every peer that has not granted one yet, including those that
@@ -31,7 +31,7 @@ extension RaftNode {
     /// During the grace period after a refused connection to the leader, the request goes to all
     /// peers. A grant may then change too, because a voter that is closer to the leader learns
     /// sooner that the leader is alive.
-    mutating func askForPreVotes(_ step: inout Step) {
+    mutating func sendPreVoteRequests(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
         let mayGrantsChange = follower.failureDetector.awaitsContradiction(at: step.now)
         role.follower?.preVote?.requests.scheduleRetry(
@@ -60,7 +60,7 @@ extension RaftNode {
         }
         let reply = RequestVote.Reply(
             term: durable.term, isGranted: refusal == nil, isPreVote: true, isLeader: isLeader)
-        step.answer(.requestVoteReply(reply), to: peer)
+        step.sendReply(.requestVoteReply(reply), to: peer)
     }
 
     /// Returns the reason to refuse a pre-vote, or `nil` if this peer grants it.

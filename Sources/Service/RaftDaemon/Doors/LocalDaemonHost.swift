@@ -181,7 +181,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
             case .kill: hook.kill()
             }
         }
-        if actions.readsFiles { reader.ask() }
+        if actions.readsFiles { reader.requestReload() }
         if let level = actions.peer.logLevel { log.level = level }
         if !actions.notifications.isEmpty {
             ServiceManager.notify(actions.notifications.map(\.text).joined(separator: "\n"))

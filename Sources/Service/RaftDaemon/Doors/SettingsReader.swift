@@ -17,8 +17,8 @@ struct SettingsReader {
     /// Whether the read in progress was requested by SIGHUP, as opposed to being periodic.
     ///
     /// The value is `nil` if no read is in progress.
-    private var isAnswering: Bool?
-    private var isAsked = false
+    private var isCurrentReadRequested: Bool?
+    private var hasPendingRequest = false
     private var nextRead = Instant.zero
 
     private static let pollInterval = Duration.milliseconds(500)
@@ -34,23 +34,23 @@ struct SettingsReader {
     ///
     /// The value is `nil` if a read is in progress or none is planned.
     var deadline: Instant? {
-        guard isAnswering == nil else { return nil }
-        if isAsked { return .zero }
+        guard isCurrentReadRequested == nil else { return nil }
+        if hasPendingRequest { return .zero }
         return last == nil ? nil : nextRead
     }
 
     /// Requests a reload that reports both settings files even if they have not changed.
     ///
     /// A read that is already in progress does not satisfy the request.
-    mutating func ask() { isAsked = true }
+    mutating func requestReload() { hasPendingRequest = true }
 
     /// Starts a read of the settings files if one is due, and returns the changes that a finished
     /// read has found.
     mutating func advance(_ files: SettingsFiles, at now: Instant) -> SettingsFiles.Contents? {
-        if isAnswering != nil { return jobs.next().map { finishRead($0, at: now) } }
+        if isCurrentReadRequested != nil { return jobs.next().map { finishRead($0, at: now) } }
         guard let deadline, now >= deadline else { return nil }
-        isAnswering = isAsked
-        isAsked = false
+        isCurrentReadRequested = hasPendingRequest
+        hasPendingRequest = false
         return jobs.start(files).map { finishRead($0, at: now) }
     }
 
@@ -59,8 +59,8 @@ struct SettingsReader {
     private mutating func finishRead(_ read: SettingsFiles.Contents, at now: Instant)
         -> SettingsFiles.Contents
     {
-        let baseline = isAnswering == true ? nil : last
-        isAnswering = nil
+        let baseline = isCurrentReadRequested == true ? nil : last
+        isCurrentReadRequested = nil
         nextRead = now + Self.pollInterval
         if last != nil { last = read }
         return SettingsFiles.Contents(

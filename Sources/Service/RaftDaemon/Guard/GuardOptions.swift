@@ -129,14 +129,14 @@ extension GuardOptions {
         do throws(SystemError) {
             var child = try ChildProcess(
                 confined(.shell(cleanup, environment: environment, adoptingOrphans: true)))
-            while Instant.now < deadline, !signals.asksToStop() {
+            while Instant.now < deadline, !signals.hasStopSignal() {
                 if let exit = try child.reap() {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
                 }
                 Poll.sleep(for: .milliseconds(1))
             }
             child.id.killTree()
-            return signals.asksToStop() ? .stopped : .failed("took too long")
+            return signals.hasStopSignal() ? .stopped : .failed("took too long")
         } catch {
             return .failed("could not be run: \(error.number)")
         }

@@ -19,7 +19,7 @@ struct GuardTasks {
 
     /// All processes that were sent the stop signal, including those that have left the command's
     /// process group.
-    private var asked: [ProcessID] = []
+    private var signaledProcesses: [ProcessID] = []
 
     /// Whether `killAll()` has been called since the service's command was last started.
     private var hasKilled = false
@@ -74,7 +74,7 @@ struct GuardTasks {
     {
         switch task {
         case .command:
-            asked = []
+            signaledProcesses = []
             hasKilled = false
         case .cleanup: break
         case .check:
@@ -139,7 +139,7 @@ struct GuardTasks {
 // Stopping and killing the service's command.
 extension GuardTasks {
     /// Sends the stop signal only to the main process of the service's command.
-    func terminateMain() { for process in mainProcesses { ask(process) } }
+    func terminateMain() { for process in mainProcesses { sendStopSignal(to: process) } }
 
     /// Sends the stop signal to every process of the service's command.
     ///
@@ -153,8 +153,10 @@ extension GuardTasks {
             group.sendToGroup(.resume)
         }
         let others = running.filter { $0.task != .command }.map(\.process)
-        asked = ProcessID.current.descendants(except: others)
-        for process in asked where !groups.contains(where: { $0 == process.group }) { ask(process) }
+        signaledProcesses = ProcessID.current.descendants(except: others)
+        for process in signaledProcesses where !groups.contains(where: { $0 == process.group }) {
+            sendStopSignal(to: process)
+        }
     }
 
     private var mainProcesses: [ProcessID] {
@@ -163,7 +165,7 @@ extension GuardTasks {
 
     private var signal: CInt { CInt(options.stopSignal.number) }
 
-    private func ask(_ process: ProcessID) {
+    private func sendStopSignal(to process: ProcessID) {
         try? process.send(number: signal)
         try? process.send(.resume)
     }
@@ -181,7 +183,8 @@ extension GuardTasks {
         hasKilled = true
         let found =
             shouldSearch
-            ? ProcessID.current.descendants() : asked.filter { $0.descends(from: .current) }
+            ? ProcessID.current.descendants()
+            : signaledProcesses.filter { $0.descends(from: .current) }
         return found.compactMap { kill($0) }
     }
 

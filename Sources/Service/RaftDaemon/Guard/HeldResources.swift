@@ -55,7 +55,7 @@ package struct HeldResources {
             guard now < killTime + Self.stopTimeout else {
                 throw SystemError(call: "stop", subject: "the unit", number: .timedOut)
             }
-            if now < killTime, signals.asksToStop() { return }
+            if now < killTime, signals.hasStopSignal() { return }
             var actions = now >= killTime ? keeper.kill(at: now) : []
             for event in events + units.receive() { _ = keeper.note(event, at: now) }
             actions += keeper.advance(at: now)

@@ -118,10 +118,10 @@ final class StoreSocket {
     /// Sends responses to the clients whose requests have finished, and returns any requests to
     /// list keys that are still needed.
     func take(
-        _ answers: [ClientAnswer], _ listings: [FinishedListing] = [], from store: Store,
-        lead: LeadAnswer = .notYet, at now: Instant
+        _ answers: [ClientResponse], _ listings: [FinishedListing] = [], from store: Store,
+        lead: LeadResponse = .notYet, at now: Instant
     ) -> [ServiceInput] {
-        service.answerQuestions(with: lead, at: now)
+        service.respondToLeadRequests(with: lead, at: now)
         service.finish(listings, at: now)
         let inputs = service.take(answers, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error

@@ -183,8 +183,8 @@ struct StoreSocketDriver {
         guard let store = server.peer.stateMachine, let socket else { return [] }
         let now = Instant.now
         return socket.take(
-            actions.answers, actions.listings, from: store,
-            lead: isRunOver ? .fenced : server.leadAnswer(at: now), at: now)
+            actions.responses, actions.listings, from: store,
+            lead: isRunOver ? .fenced : server.leadResponse(at: now), at: now)
     }
 
     private mutating func closeSocket() {

@@ -42,7 +42,7 @@ package struct InstalledUnit: Hashable, Sendable {
                 .list([given]), .property("ControlGroup"), .properties(of: given),
             ]
             let limit = Instant.now + SystemdConnection.timeout
-            return try SystemdConnection().ask(calls, until: limit).map { $0.body[0] }
+            return try SystemdConnection().sendAndWait(calls, until: limit).map { $0.body[0] }
         }
         let entry = replies[0][0]
         let rootGroup = Self.hierarchy + replies[1].text

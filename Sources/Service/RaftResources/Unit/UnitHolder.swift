@@ -97,7 +97,7 @@ package final class UnitHolder {
         case .inspect:
             let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
             return hasChanged ? [.changed] : []
-        case .ask(let request): return ask(request)
+        case .sendRequest(let request): return send(request)
         case .finish:
             disconnect()
             observations = []
@@ -143,7 +143,7 @@ package final class UnitHolder {
 extension UnitHolder {
     private var units: [UnitName] { gates.map(\.unit) }
 
-    private func ask(_ request: UnitRequest) -> [UnitEvent] {
+    private func send(_ request: UnitRequest) -> [UnitEvent] {
         guard let connection = connection ?? (try? SystemdConnection()) else {
             return [.disconnected]
         }
@@ -203,7 +203,7 @@ extension UnitHolder {
         let paths = messages.isEmpty ? [] : units.map(\.objectPath)
         let hasChanged = messages.contains { paths.contains($0.path) || $0.member == "JobRemoved" }
         let isAnswered = !calls.isEmpty && replies.count >= calls.count
-        return (isAnswered ? takeAnswer() : []) + (hasChanged ? [.changed] : [])
+        return (isAnswered ? processReplies() : []) + (hasChanged ? [.changed] : [])
     }
 
     /// Updates the marker files that exempt units from being killed.
@@ -229,7 +229,7 @@ extension UnitHolder {
 
     /// Converts the complete set of replies to the pending request into events with the status of
     /// each unit.
-    private func takeAnswer() -> [UnitEvent] {
+    private func processReplies() -> [UnitEvent] {
         let exchanges = Array(zip(calls, replies))
         calls = []
         replies = []
@@ -278,7 +278,7 @@ extension UnitHolder {
         let refusal = exchanges.first { $0.member == "StartUnit" && $1.kind == .error }
         let refused = isShuttingDown ? nil : refusal?.1.body[0].text
         return (refused.map { [.refused($0.printable)] } ?? [])
-            + [.answered(statuses, isShuttingDown: isShuttingDown)]
+            + [.replied(statuses, isShuttingDown: isShuttingDown)]
     }
 }
 

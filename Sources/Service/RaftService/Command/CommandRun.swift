@@ -14,14 +14,14 @@ struct CommandRun: Hashable, Sendable {
     /// Whether the guard process has confirmed that the service runs under the lease.
     ///
     /// Only then may a standby learn its term.
-    var isAnswered = false
+    var isLeaseConfirmed = false
     /// Whether the standby has sent a request to lead (`POST /lead`) that is still waiting for its
     /// response.
-    var isAsking = false
+    var hasPendingLeadRequest = false
     /// Whether the standby has ever asked to lead.
     ///
     /// Only its first request is logged.
-    var hasAsked = false
+    var hasRequestedLead = false
     /// Whether the log already warns that the standby is taking a long time to ask to lead.
     var isCalledSlow = false
     /// Whether the health check has failed so often in a row that the guard process is stopping the

@@ -114,7 +114,7 @@ extension LeaderCommand {
         }
         self.run?.process = process == 0 ? nil : process
         guard !run.isStandby else { return turn.note(.standbyStarted(settings.name, process)) }
-        self.run?.isAnswered = true
+        self.run?.isLeaseConfirmed = true
         // The service runs on this machine again, so the earlier clean-up is obsolete. The end of
         // this run has its own clean-up.
         failedCleanup = nil
@@ -190,7 +190,7 @@ extension LeaderCommand {
     /// it comes at the end of the lease.
     func isLapse(_ end: CommandEnd, at now: Instant) -> Bool {
         guard let run, !run.isStandby else { return false }
-        let hadStarted = run.isAnswered || end.exit != nil
+        let hadStarted = run.isLeaseConfirmed || end.exit != nil
         guard hadStarted else { return false }
         if end.reason == .lease { return true }
         let wasKilled = end.reason == .itself && end.exit == .signal(9)

@@ -5,7 +5,7 @@ internal import RaftWire
 
 /// The response to a service that asks for permission to act as the leader, with `POST /lead` or
 /// `raftctl lead`.
-package enum LeadAnswer: Hashable, Sendable {
+package enum LeadResponse: Hashable, Sendable {
     /// The service has no confirmed lease yet, so its request keeps waiting.
     case notYet
     /// The service may act as the leader in this term, because the guard process enforces the
@@ -39,7 +39,7 @@ extension LeaderCommand {
         } else if run == nil, isWanted {
             startStandby(&turn)
         }
-        let isLeading = peer.wantsWork && node.isLeader && run?.isAsking == true
+        let isLeading = peer.wantsWork && node.isLeader && run?.hasPendingLeadRequest == true
         repeatCleanup(before: isLeading ? node.durable.term : nil, &turn)
         return true
     }
@@ -78,7 +78,8 @@ extension LeaderCommand {
     /// Logs a warning, once per run, if the standby has not asked to lead within
     /// `slowWarmUpThreshold`.
     private mutating func noteSlowWarming(_ turn: inout ServiceStep) {
-        guard let run, !run.hasAsked, !run.isCalledSlow, turn.now >= run.ordered + Self.longWarming
+        guard let run, !run.hasRequestedLead, !run.isCalledSlow,
+            turn.now >= run.ordered + Self.longWarming
         else { return }
         self.run?.isCalledSlow = true
         turn.note(.standbySlow(settings.name, Self.longWarming))
@@ -86,7 +87,8 @@ extension LeaderCommand {
 
     /// Records whether the standby with this run number has a request to lead that is waiting for
     /// its response.
-    mutating func note(isAsking isPending: Bool, run number: UInt64, _ turn: inout ServiceStep) {
+    mutating func updateLeadRequest(isPending: Bool, run number: UInt64, _ turn: inout ServiceStep)
+    {
         guard let run, run.number == number else { return }
         guard run.isStandby else {
             // The request was withdrawn after the lease went to the guard. The service would hold
@@ -94,11 +96,11 @@ extension LeaderCommand {
             if !isPending, !run.isStopping { stop(&turn) }
             return
         }
-        self.run?.isAsking = isPending
+        self.run?.hasPendingLeadRequest = isPending
         enter(run.stage, at: turn.now)
         // A standby may ask and withdraw in a tight loop, so only its first request is logged.
-        guard isPending, !run.hasAsked else { return }
-        self.run?.hasAsked = true
+        guard isPending, !run.hasRequestedLead else { return }
+        self.run?.hasRequestedLead = true
         turn.note(.standbyReady(settings.name, after: turn.now - run.ordered))
     }
 
@@ -107,7 +109,7 @@ extension LeaderCommand {
     ///
     /// Such a report carries term zero, and would otherwise not match the run.
     mutating func withdrawLease(after report: GuardReport) {
-        guard run?.isAnswered == false else { return }
+        guard run?.isLeaseConfirmed == false else { return }
         switch report {
         case .ended(.zero, _), .lingers(.zero, _): run?.term = .zero
         default: break
@@ -115,11 +117,11 @@ extension LeaderCommand {
     }
 
     /// Returns the response that the service gets if it asks to lead at this time.
-    func leadAnswer(at now: Instant) -> LeadAnswer {
+    func leadResponse(at now: Instant) -> LeadResponse {
         guard let run, run.state != .stopping, !run.hasFailedCheck else { return .fenced }
         // Without `--standby`, the guard starts the service only under a lease, so there is no
         // confirmation to wait for.
-        guard run.isAnswered || !settings.isStandby else { return .notYet }
+        guard run.isLeaseConfirmed || !settings.isStandby else { return .notYet }
         return now < run.leaseUntil - settings.plan.noticeBeforeEnd ? .granted(run.term) : .fenced
     }
 
@@ -142,7 +144,7 @@ extension LeaderCommand {
     func report<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> CommandReport {
         var report = report(of: peer.node, isWanted: peer.wantsWork, at: now)
         guard settings.isStandby, !peer.isWitness else { return report }
-        guard run?.isAnswered != true else {
+        guard run?.isLeaseConfirmed != true else {
             report.standby = .answered
             return report
         }
@@ -176,7 +178,7 @@ extension LeaderCommand {
 extension CommandRun {
     /// Whether the standby has asked to lead, and is running normally so that it could start
     /// working at once.
-    fileprivate var isWaiting: Bool { isAsking && state == .running && stopped == nil }
+    fileprivate var isWaiting: Bool { hasPendingLeadRequest && state == .running && stopped == nil }
 }
 
 extension ServiceServer {
@@ -186,7 +188,7 @@ extension ServiceServer {
     package var run: UInt64? { command?.run?.number }
 
     /// Returns the response that the service gets if it asks to lead at this time.
-    package func leadAnswer(at now: Instant) -> LeadAnswer {
-        command?.leadAnswer(at: now) ?? .fenced
+    package func leadResponse(at now: Instant) -> LeadResponse {
+        command?.leadResponse(at: now) ?? .fenced
     }
 }

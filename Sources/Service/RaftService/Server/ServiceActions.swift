@@ -15,7 +15,7 @@ package struct ServiceActions: HeldActions {
     package var peer = ServerActions()
 
     /// The results of reads and changes for clients of the store's Unix socket.
-    package internal(set) var answers: [ClientAnswer] = []
+    package internal(set) var responses: [ClientResponse] = []
     /// The finished key listings, in JSON, for clients of the store's Unix socket.
     package internal(set) var listings: [FinishedListing] = []
 

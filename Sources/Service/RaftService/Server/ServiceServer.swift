@@ -109,7 +109,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             accept(command?.resignWithoutSocket(&turn), &turn)
         }
         peer.plan(&turn.peer)
-        shutdown?.wait?.askLeader(of: &peer, &turn)
+        shutdown?.wait?.queryLeaderIfDue(of: &peer, &turn)
         align(&turn)
         command?.startOrStopMachineCheck(on: peer, &turn)
         command?.announceIfPeerReturned(to: peer, &turn)
@@ -140,7 +140,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             if case .started = input {
                 turn.actions.notifications += [.ready, .status("no leader is known yet")]
             }
-            if let query = peer.take(input, &turn.peer) { answer(query, &turn) }
+            if let query = peer.take(input, &turn.peer) { handleQuery(query, &turn) }
         case .signal(let signal): take(signal, &turn)
         case .prepared(let commandProblem, let cleanupProblem):
             command?.update(ServiceInspection(obstacle: commandProblem), &turn)
@@ -152,9 +152,10 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .read(let ticket):
             peer.read(ticket: storeHandler.room.admitReader(.socket(ticket)), &turn.peer)
         case .readStale(let ticket):
-            turn.actions.answers.append(
-                ClientAnswer(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
-        case .asksToLead(let isAsking, let run): command?.note(isAsking: isAsking, run: run, &turn)
+            turn.actions.responses.append(
+                ClientResponse(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
+        case .asksToLead(let isAsking, let run):
+            command?.updateLeadRequest(isPending: isAsking, run: run, &turn)
         case .list(let request): storeHandler.room.queue(.socket(request))
         case .withdrawn(let request): storeHandler.room.withdraw(.socket(request))
         case .listed(let listing): storeHandler.finish(listing, by: &peer, &turn)
@@ -259,7 +260,7 @@ extension ServiceServer {
 // Queries that clients such as `raftctl` send in datagrams.
 extension ServiceServer {
     /// Handles a client's query for the peer's state, its metrics or its store.
-    private mutating func answer(_ query: ClientQuery, _ turn: inout ServiceStep) {
+    private mutating func handleQuery(_ query: ClientQuery, _ turn: inout ServiceStep) {
         switch query {
         case .state(let asksForLease, let client):
             peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)

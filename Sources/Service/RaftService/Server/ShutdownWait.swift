@@ -57,11 +57,12 @@ struct ShutdownWait: Hashable, Sendable {
     ///
     /// This must happen before the peer finishes its step, because signing the query needs random
     /// numbers.
-    mutating func askLeader<Machine>(of peer: inout RaftServer<Machine>, _ turn: inout ServiceStep)
-    {
+    mutating func queryLeaderIfDue<Machine>(
+        of peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+    ) {
         guard turn.now >= nextQuery else { return }
         nextQuery = turn.now + Self.queryInterval
-        peer.askForLeaderService(&turn.peer)
+        peer.queryLeaderService(&turn.peer)
     }
 
     /// Handles the leader's latest reply, and returns whether the follower must keep waiting.

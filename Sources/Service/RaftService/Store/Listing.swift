@@ -6,7 +6,7 @@ package import RaftStore
 /// datagrams.
 enum Listing: Hashable, Sendable {
     case socket(SocketListing)
-    case datagram(ticket: UInt64, StoreQuestion)
+    case datagram(ticket: UInt64, StoreRequest)
 }
 
 /// A request for a list of the store's keys from a client of the Unix socket.
@@ -16,7 +16,7 @@ package struct SocketListing: Hashable, Sendable {
     /// The number that identifies this request among those on the same socket.
     let ticket: UInt64
 
-    let question: StoreQuestion
+    let request: StoreRequest
 
     /// The prefix with each `+` replaced by a space, which the client may have meant.
     ///
@@ -31,8 +31,8 @@ package struct SocketListing: Hashable, Sendable {
     /// Python do.
     package static let plusAdvice = "+ is a plus here, so write a space as %20"
 
-    package init(_ request: StoreQuestion, in term: Term, ticket: UInt64, withSpaces: [UInt8]?) {
-        self.question = request
+    package init(_ request: StoreRequest, in term: Term, ticket: UInt64, withSpaces: [UInt8]?) {
+        self.request = request
         self.term = term
         self.ticket = ticket
         self.withSpaces = withSpaces
@@ -40,7 +40,7 @@ package struct SocketListing: Hashable, Sendable {
 
     /// Returns the requested keys of the store as one line of JSON.
     package func json(from store: Store) -> [UInt8] {
-        guard case .keys(let listing) = store.answer(to: question) else { return [] }
+        guard case .keys(let listing) = store.response(to: request) else { return [] }
         var writer = JSONWriter()
         listing.write(to: &writer)
         if let withSpaces, store.entries.keys.contains(where: { $0.bytes.starts(with: withSpaces) })
@@ -63,7 +63,7 @@ package struct ListingJob: Hashable, Sendable {
     package func run() -> ServiceInput {
         switch listing {
         case .socket(let request): .listed(request.json(from: store))
-        case .datagram(_, let request): .listed(store.answer(to: request).encoded)
+        case .datagram(_, let request): .listed(store.response(to: request).encoded)
         }
     }
 }

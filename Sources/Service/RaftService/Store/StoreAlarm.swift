@@ -30,7 +30,7 @@ struct StoreAlarm: Hashable, Sendable {
 
     /// Returns whether to log that the store is full, because one of these answers says so and the
     /// last such log line is old enough.
-    mutating func isFull(by answers: [ClientAnswer], at now: Instant) -> Bool {
+    mutating func isFull(by answers: [ClientResponse], at now: Instant) -> Bool {
         guard now >= silentUntil, answers.contains(where: \.isAboutFullStore) else { return false }
         silentUntil = now + Self.fullStoreLogInterval
         return true
@@ -51,7 +51,7 @@ struct StoreAlarm: Hashable, Sendable {
     }
 }
 
-extension ClientAnswer {
+extension ClientResponse {
     fileprivate var isAboutFullStore: Bool {
         guard case .applied(_, let response) = outcome else { return false }
         return StoreOutcome(response) == .full

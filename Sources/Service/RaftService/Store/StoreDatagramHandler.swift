@@ -32,13 +32,13 @@ struct StoreDatagramHandler: Hashable, Sendable {
         /// Send this reply to the client.
         case reply(StoreReply)
         /// Execute this complete request, and hand in its result under this ticket.
-        case ask(StoreQuestion, ticket: UInt64)
+        case execute(StoreRequest, ticket: UInt64)
     }
 
     /// A client's request that is being received, is being executed, or has been answered.
-    fileprivate struct Question: Hashable {
+    fileprivate struct TrackedRequest: Hashable {
         let number: UInt64
-        var askedAt: Instant
+        var lastDatagramTime: Instant
         var state: State
         /// The client to which the response will be sent.
         ///
@@ -47,7 +47,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
 
         enum State: Hashable {
             case incomplete(JoinedPieces)
-            case asked(StoreQuestion, ticket: UInt64)
+            case executing(StoreRequest, ticket: UInt64)
             case answered([UInt8])
             /// The leadership ended during the request, so it is unknown whether a change took
             /// effect.
@@ -57,15 +57,15 @@ struct StoreDatagramHandler: Hashable, Sendable {
 
     /// The tracked requests, ordered so that the one whose client has been silent longest comes
     /// first.
-    private var questions: [Question] = []
+    private var requests: [TrackedRequest] = []
     private var lastTicket: UInt64 = 0
 
     /// The time at which the oldest request expires, or `nil` if there are no requests.
-    var deadline: Instant? { questions.first.map { $0.askedAt + Self.retention } }
+    var deadline: Instant? { requests.first.map { $0.lastDatagramTime + Self.retention } }
 
     /// Forgets the requests whose clients have been silent for longer than `retention`.
     mutating func forget(at now: Instant) {
-        while let deadline, deadline <= now { questions.removeFirst() }
+        while let deadline, deadline <= now { requests.removeFirst() }
     }
 
     /// Handles a datagram that carries a piece of a request or asks for a piece of its response.
@@ -76,62 +76,62 @@ struct StoreDatagramHandler: Hashable, Sendable {
         _ datagram: StoreDatagram, from client: Correspondent, unless refusal: StoreReply?,
         at now: Instant
     ) -> Step {
-        var request: Question
-        if let known = questions.firstIndex(where: { $0.number == datagram.number }) {
-            request = questions.remove(at: known)
+        var request: TrackedRequest
+        if let known = requests.firstIndex(where: { $0.number == datagram.number }) {
+            request = requests.remove(at: known)
         } else {
             // A request is remembered for longer than its client repeats it, so this request is
             // new.
-            guard case .question(let piece) = datagram.part else { return .reply(.unknownQuestion) }
+            guard case .request(let piece) = datagram.part else { return .reply(.unknownRequest) }
             if let refusal { return .reply(refusal) }
             guard piece.wholeBytes <= Applier.longestCommand else {
-                return .reply(.answer(Piece(of: StoreAnswer.notUnderstood.encoded, at: 0)))
+                return .reply(.response(Piece(of: StoreResponse.notUnderstood.encoded, at: 0)))
             }
             guard makeRoom(for: piece.wholeBytes, at: now) else { return .reply(.busy) }
-            request = Question(
-                number: datagram.number, askedAt: now,
+            request = TrackedRequest(
+                number: datagram.number, lastDatagramTime: now,
                 state: .incomplete(JoinedPieces(wholeBytes: piece.wholeBytes)))
         }
-        request.askedAt = now
-        defer { questions.append(request) }
+        request.lastDatagramTime = now
+        defer { requests.append(request) }
         return advance(&request, by: datagram.part, from: client)
     }
 
     /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
     private mutating func advance(
-        _ request: inout Question, by part: StoreDatagram.Part, from client: Correspondent
+        _ request: inout TrackedRequest, by part: StoreDatagram.Part, from client: Correspondent
     ) -> Step {
         switch (request.state, part) {
-        case (.incomplete(var pieces), .question(let piece)):
+        case (.incomplete(var pieces), .request(let piece)):
             pieces.add(piece)
             request.state = .incomplete(pieces)
             guard let whole = pieces.whole else { return .reply(.incomplete) }
-            guard let decoded = StoreQuestion(whole) else {
-                request.state = .answered(StoreAnswer.notUnderstood.encoded)
+            guard let decoded = StoreRequest(whole) else {
+                request.state = .answered(StoreResponse.notUnderstood.encoded)
                 return advance(&request, by: part, from: client)
             }
             lastTicket += 1
             request.client = client
-            request.state = .asked(decoded, ticket: lastTicket)
-            return .ask(decoded, ticket: lastTicket)
-        case (.incomplete, .answer): return .reply(.incomplete)
-        case (.asked, _):
+            request.state = .executing(decoded, ticket: lastTicket)
+            return .execute(decoded, ticket: lastTicket)
+        case (.incomplete, .response): return .reply(.incomplete)
+        case (.executing, _):
             // The response goes to the source of the latest datagram, because the client's earlier
             // port may be closed.
             request.client = client
             return .reply(.pending)
-        case (.answered(let answer), .question): return .reply(.answer(Piece(of: answer, at: 0)))
-        case (.answered(let answer), .answer(let from)):
-            guard from < answer.count else { return .reply(.unknownQuestion) }
-            return .reply(.answer(Piece(of: answer, at: from)))
+        case (.answered(let answer), .request): return .reply(.response(Piece(of: answer, at: 0)))
+        case (.answered(let answer), .response(let from)):
+            guard from < answer.count else { return .reply(.unknownRequest) }
+            return .reply(.response(Piece(of: answer, at: from)))
         case (.undecided, _): return .reply(.undecided)
         }
     }
 
     /// Returns the request that is being executed under this ticket, or `nil` if it has been
     /// forgotten.
-    func question(with ticket: UInt64) -> StoreQuestion? {
-        guard let index = index(of: ticket), case .asked(let request, _) = questions[index].state
+    func request(withTicket ticket: UInt64) -> StoreRequest? {
+        guard let index = index(of: ticket), case .executing(let request, _) = requests[index].state
         else { return nil }
         return request
     }
@@ -141,16 +141,16 @@ struct StoreDatagramHandler: Hashable, Sendable {
     ///
     /// The reply carries the first piece of the response, or is `busy` if there is no space for a
     /// long response. Returns `nil` if the request has been forgotten.
-    mutating func answer(
-        _ bytes: [UInt8], to ticket: UInt64, at now: Instant
+    mutating func complete(
+        with bytes: [UInt8], ticket: UInt64, at now: Instant
     ) -> (client: Correspondent, report: StoreReply)? {
         // The outcome of a change fits into one piece, so its client always learns it.
         guard bytes.count <= Limits.pieceBytes || makeRoom(for: bytes.count, at: now) else {
             return end(ticket, with: .busy)
         }
         guard let index = index(of: ticket) else { return nil }
-        questions[index].state = .answered(bytes)
-        return questions[index].client.map { ($0, .answer(Piece(of: bytes, at: 0))) }
+        requests[index].state = .answered(bytes)
+        return requests[index].client.map { ($0, .response(Piece(of: bytes, at: 0))) }
     }
 
     /// Ends a request that has no response, and returns the reply that tells the waiting client
@@ -161,40 +161,40 @@ struct StoreDatagramHandler: Hashable, Sendable {
         _ ticket: UInt64, with report: StoreReply
     ) -> (client: Correspondent, report: StoreReply)? {
         guard let index = index(of: ticket) else { return nil }
-        let client = questions[index].client
+        let client = requests[index].client
         if report == .undecided {
-            questions[index].state = .undecided
+            requests[index].state = .undecided
         } else {
-            questions.remove(at: index)
+            requests.remove(at: index)
         }
         return client.map { ($0, report) }
     }
 
     private func index(of ticket: UInt64) -> Int? {
-        questions.firstIndex { if case .asked(_, ticket) = $0.state { true } else { false } }
+        requests.firstIndex { if case .executing(_, ticket) = $0.state { true } else { false } }
     }
 
     /// Evicts finished requests until there is space for this many more bytes, and returns whether
     /// that succeeded.
     private mutating func makeRoom(for bytes: Int, at now: Instant) -> Bool {
-        var held = questions.reduce(bytes) { $0 + $1.bytes }
-        while questions.count >= Self.count || held > Self.mostBytes {
-            guard let index = questions.firstIndex(where: { $0.isExpendable(at: now) }) else {
+        var held = requests.reduce(bytes) { $0 + $1.bytes }
+        while requests.count >= Self.count || held > Self.mostBytes {
+            guard let index = requests.firstIndex(where: { $0.isExpendable(at: now) }) else {
                 return false
             }
-            held -= questions.remove(at: index).bytes
+            held -= requests.remove(at: index).bytes
         }
         return true
     }
 }
 
-extension StoreDatagramHandler.Question {
+extension StoreDatagramHandler.TrackedRequest {
     /// The number of bytes that this request counts against the handler's memory limit.
     fileprivate var bytes: Int {
         switch state {
         case .incomplete(let pieces): pieces.wholeBytes
         case .answered(let answer): answer.count
-        case .asked, .undecided: 0
+        case .executing, .undecided: 0
         }
     }
 
@@ -202,10 +202,10 @@ extension StoreDatagramHandler.Question {
     /// whole response.
     fileprivate func isExpendable(at now: Instant) -> Bool {
         switch state {
-        case .incomplete, .asked: false
+        case .incomplete, .executing: false
         case .answered(let answer):
             answer.count <= Limits.pieceBytes
-                || askedAt + StoreDatagramHandler.minimumRetention <= now
+                || lastDatagramTime + StoreDatagramHandler.minimumRetention <= now
         case .undecided: true
         }
     }

@@ -58,11 +58,12 @@ struct StoreRequestHandler: Hashable, Sendable {
             }
         switch datagramHandler.take(datagram, from: client, unless: refusal, at: turn.now) {
         case .reply(let report): peer.reply(report, to: client, &turn.peer)
-        case .ask(.change(let request), let ticket):
+        case .execute(.change(let request), let ticket):
             peer.propose(request.encoded, ticket: room.admit(.datagram(ticket)), &turn.peer)
         // Even a request for the log position is a linearizable read. With an outdated position,
         // the store might reject the client's transaction as too old.
-        case .ask(_, let ticket): peer.read(ticket: room.admitReader(.datagram(ticket)), &turn.peer)
+        case .execute(_, let ticket):
+            peer.read(ticket: room.admitReader(.datagram(ticket)), &turn.peer)
         }
     }
 
@@ -71,15 +72,17 @@ struct StoreRequestHandler: Hashable, Sendable {
     mutating func serve<Machine: StoreKeeper>(
         by peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
-        if alarm.isFull(by: turn.peer.answers, at: turn.now), let store = peer.stateMachine?.store {
+        if alarm.isFull(by: turn.peer.responses, at: turn.now), let store = peer.stateMachine?.store
+        {
             turn.note(.storeFull(keys: store.entries.count, bytes: store.size))
         }
         if peer.stateMachine != nil { turn.note(alarm.watch(peer.node, at: turn.now)) }
         datagramHandler.forget(at: turn.now)
-        for answer in turn.peer.answers {
+        for answer in turn.peer.responses {
             switch room.call(answer) {
             case .socket(let ticket):
-                turn.actions.answers.append(ClientAnswer(ticket: ticket, outcome: answer.outcome))
+                turn.actions.responses.append(
+                    ClientResponse(ticket: ticket, outcome: answer.outcome))
             case .datagram(let ticket):
                 let reply = reply(
                     to: ticket, answer.outcome, peer.stateMachine?.store, at: turn.now)
@@ -93,7 +96,7 @@ struct StoreRequestHandler: Hashable, Sendable {
             switch listing {
             case .socket(let request) where request.isStale: true
             case .socket(let request): peer.node.isLeader && request.term == peer.node.durable.term
-            case .datagram(let ticket, _): handler.question(with: ticket) != nil
+            case .datagram(let ticket, _): handler.request(withTicket: ticket) != nil
             }
         }
         turn.actions.listingJob = listing.map { ListingJob(listing: $0, store: store) }
@@ -107,9 +110,8 @@ struct StoreRequestHandler: Hashable, Sendable {
         case .socket(let request):
             turn.actions.listings.append(FinishedListing(request: request, json: listing))
         case .datagram(let ticket, _):
-            guard let reply = datagramHandler.answer(listing, to: ticket, at: turn.now) else {
-                return
-            }
+            guard let reply = datagramHandler.complete(with: listing, ticket: ticket, at: turn.now)
+            else { return }
             peer.reply(reply.report, to: reply.client, &turn.peer)
         case nil: break
         }
@@ -120,19 +122,19 @@ struct StoreRequestHandler: Hashable, Sendable {
     /// Returns `nil` if the client has to wait for a key listing, or if its request has been
     /// forgotten.
     private mutating func reply(
-        to ticket: UInt64, _ outcome: ClientAnswer.Outcome, _ store: Store?, at now: Instant
+        to ticket: UInt64, _ outcome: ClientResponse.Outcome, _ store: Store?, at now: Instant
     ) -> (client: Correspondent, report: StoreReply)? {
         switch outcome {
         case .applied(_, let response):
-            let answer = StoreOutcome(response).map { StoreAnswer.outcome($0) } ?? .notUnderstood
-            return datagramHandler.answer(answer.encoded, to: ticket, at: now)
+            let answer = StoreOutcome(response).map { StoreResponse.outcome($0) } ?? .notUnderstood
+            return datagramHandler.complete(with: answer.encoded, ticket: ticket, at: now)
         case .readable:
-            guard let request = datagramHandler.question(with: ticket), let store else {
+            guard let request = datagramHandler.request(withTicket: ticket), let store else {
                 return datagramHandler.end(ticket, with: .noStore)
             }
             guard case .keys = request else {
-                return datagramHandler.answer(
-                    store.answer(to: request).encoded, to: ticket, at: now)
+                return datagramHandler.complete(
+                    with: store.response(to: request).encoded, ticket: ticket, at: now)
             }
             room.queue(.datagram(ticket: ticket, request))
             return nil

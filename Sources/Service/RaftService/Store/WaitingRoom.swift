@@ -57,7 +57,7 @@ struct WaitingRoom: Hashable, Sendable {
     /// Removes and returns the client that is waiting for this answer from the Raft peer.
     ///
     /// Returns `nil` if no client has the answer's ticket.
-    mutating func call(_ answer: ClientAnswer) -> Client? {
+    mutating func call(_ answer: ClientResponse) -> Client? {
         guard let operation = seats.removeValue(forKey: answer.ticket) else { return nil }
         if operation.isChange { outcomes[ChangeOutcome(answer.outcome), default: 0] += 1 }
         return operation.client
@@ -95,7 +95,7 @@ struct WaitingRoom: Hashable, Sendable {
 enum ChangeOutcome: String, CaseIterable {
     case done, conflict, full, fenced, busy, unknown
 
-    fileprivate init(_ outcome: ClientAnswer.Outcome) {
+    fileprivate init(_ outcome: ClientResponse.Outcome) {
         guard case .applied(_, let response) = outcome else {
             self = outcome == .unknown ? .unknown : .busy
             return

@@ -19,7 +19,7 @@ extension ClusterView {
             return [Finding(.noEligiblePeer, reports.map(\.id))]
         }
         return switch agreement {
-        case .tooFewAnswer: [Finding(.noMajority, members.filter { report(of: $0) == nil })]
+        case .tooFewReplies: [Finding(.noMajority, members.filter { report(of: $0) == nil })]
         case .doubled(let leaders, let term): [Finding(.twoLeaders, leaders, detail: "\(term)")]
         case .leader, .nobodyNamed, .leaderSilent, .leaderDenies, .divided: [Finding(.noLeader)]
         }

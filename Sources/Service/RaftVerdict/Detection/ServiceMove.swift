@@ -48,13 +48,13 @@ package struct ServiceMove {
     ///
     /// They are remembered so that a single lost reply does not rule a peer out as a new home for
     /// the service.
-    private var answered: [NodeID]
+    private var previouslyReachablePeers: [NodeID]
 
     /// Creates a tracker from a view of the cluster that was taken before the drain.
     package init(awayFrom drained: [NodeID], before view: ClusterView, at now: Instant) {
         self.drained = drained
         start = now
-        answered = view.reports.map(\.id)
+        previouslyReachablePeers = view.reports.map(\.id)
         for peer in view.reports { earlierExits[peer.id] = peer.command?.exits }
     }
 
@@ -62,8 +62,8 @@ package struct ServiceMove {
     package mutating func update(with view: ClusterView, at now: Instant) -> Status {
         let others = view.reports.filter { !drained.contains($0.id) }
         for peer in others { recordFailure(of: peer, at: now) }
-        let hasLostReply = answered.contains { view.report(of: $0) == nil }
-        answered = view.reports.map(\.id)
+        let hasLostReply = previouslyReachablePeers.contains { view.report(of: $0) == nil }
+        previouslyReachablePeers = view.reports.map(\.id)
 
         guard view.obstacleToService(without: drained) != nil else { return .works }
         guard let leader = view.leaderReport, !drained.contains(leader.id) else {

@@ -6,9 +6,9 @@ import Glibc
 /// own thread. If this value is released before the lookup finishes, the result is discarded and
 /// the thread exits.
 package struct NameLookup {
-    package typealias Answer = Result<[SocketAddress], ResolveError>
+    package typealias LookupResult = Result<[SocketAddress], ResolveError>
 
-    private let worker: Worker<String, Answer>
+    private let worker: Worker<String, LookupResult>
 
     /// The descriptor to wait on with ``Poll``, which is readable when the lookup has finished.
     package var descriptor: CInt { worker.descriptor }
@@ -19,7 +19,7 @@ package struct NameLookup {
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
     package init(host: String, port: UInt16) throws(SystemError) {
         worker = try Worker { host in
-            Answer { () throws(ResolveError) in try resolve(host: host, port: port) }
+            LookupResult { () throws(ResolveError) in try resolve(host: host, port: port) }
         }
         try worker.give(host)
     }
@@ -27,7 +27,7 @@ package struct NameLookup {
     /// Returns the result of the lookup, or `nil` if the lookup has not finished.
     ///
     /// The result is returned only once.
-    package func answer() -> Answer? { try? worker.answer() }
+    package func takeResult() -> LookupResult? { try? worker.nextResult() }
 }
 
 /// An error that says why a host name could not be resolved.

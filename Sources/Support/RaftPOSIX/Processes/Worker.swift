@@ -6,11 +6,11 @@
 package final class Worker<Job: Sendable, Output: Sendable> {
     private var jobs: FileDescriptor?
     private let thread: SystemThread
-    private let answers: FileDescriptor
+    private let results: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``, which is readable when the result of a job is
     /// available.
-    package var descriptor: CInt { answers.rawValue }
+    package var descriptor: CInt { results.rawValue }
 
     /// Starts a thread that runs each job through `work` until the worker is released.
     ///
@@ -23,7 +23,7 @@ package final class Worker<Job: Sendable, Output: Sendable> {
         try reader.makeBlocking()
         let writer = resultPipe.takeWriter()
         jobs = jobPipe.takeWriter()
-        answers = resultPipe.takeReader()
+        results = resultPipe.takeReader()
         thread = try SystemThread {
             while let job: Job = try? Parcel.receive(from: reader) {
                 guard (try? Parcel(work(job)).send(to: writer)) != nil else { return }
@@ -50,7 +50,7 @@ package final class Worker<Job: Sendable, Output: Sendable> {
 
     /// Returns the result of the oldest job whose result has not been collected, or `nil` if that
     /// job has not finished.
-    package func answer() throws(SystemError) -> Output? { try Parcel.receive(from: answers) }
+    package func nextResult() throws(SystemError) -> Output? { try Parcel.receive(from: results) }
 }
 
 /// A heap box for passing a value to another thread, which receives only the address of the box.

@@ -46,7 +46,7 @@ struct Peer {
         authenticator.receive(query: query, at: .milliseconds(time))
     }
 
-    mutating func challenge(_ asker: Asker, at time: Int = 0) -> [UInt8]? {
+    mutating func challenge(_ asker: QuerySender, at time: Int = 0) -> [UInt8]? {
         authenticator.challenge(asker, at: .milliseconds(time), using: &generator)
     }
 }

@@ -98,7 +98,7 @@ private struct KillStorm {
     @discardableResult
     private mutating func noteEverything(_ reports: Cluster.Reports) -> [CapturedDatagram] {
         for report in reports.values {
-            guard let asked = cluster.lastAsked(report.id) else { continue }
+            guard let asked = cluster.lastQueryTime(of: report.id) else { continue }
             record.note(report, askedAt: asked)
         }
         let captured = proxy.takeCaptured()

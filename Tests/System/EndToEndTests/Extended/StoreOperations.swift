@@ -136,7 +136,7 @@ final class OutsideDoor: StoreDoor {
 
     func read(_ key: String) -> StoreDoorAnswer {
         guard let key = StoreKey(Array(key.utf8)),
-            case .value(let entry)? = try? client.ask(.value(key, unless: nil))
+            case .value(let entry)? = try? client.read(.value(key, unless: nil))
         else { return .unknown }
         found = entry?.revision ?? .zero
         return .value(entry.map { String(decoding: $0.value, as: UTF8.self) })

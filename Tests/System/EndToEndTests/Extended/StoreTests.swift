@@ -42,7 +42,7 @@ private final class Appender: Sendable {
     }
 
     private func append(_ token: String, _ store: inout StoreClient) -> Told? {
-        guard case .value(let entry)? = try? store.ask(.value(list, unless: nil)) else {
+        guard case .value(let entry)? = try? store.read(.value(list, unless: nil)) else {
             return nil
         }
         let isUnchanged = StoreCondition(list, .revision(entry?.revision ?? .zero))

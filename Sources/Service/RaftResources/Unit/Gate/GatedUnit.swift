@@ -106,16 +106,17 @@ extension GatedUnit {
     package init(_ name: UnitName, cluster: String) throws(ResourceProblem) {
         self = try ResourceProblem.calling(for: "systemd does not answer") {
             () throws(SystemError) in
-            try Self.ask(SystemdConnection(), about: UnitGate(name, cluster: cluster))
+            try Self.query(SystemdConnection(), about: UnitGate(name, cluster: cluster))
         }
     }
 
-    private static func ask(_ systemd: SystemdConnection, about gate: UnitGate) throws(SystemError)
+    private static func query(_ systemd: SystemdConnection, about gate: UnitGate)
+        throws(SystemError)
         -> GatedUnit
     {
         let limit = Instant.now + SystemdConnection.timeout
         func result(of call: BusCall) throws(SystemError) -> BusValue {
-            let reply = try systemd.ask([call], until: limit)[0]
+            let reply = try systemd.sendAndWait([call], until: limit)[0]
             return reply.kind == .reply ? reply.body[0] : .list([])
         }
         let rules = UnitRules(gate.unit, try result(of: .properties(of: gate.unit)))

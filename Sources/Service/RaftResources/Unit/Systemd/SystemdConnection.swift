@@ -66,7 +66,7 @@ final class SystemdConnection {
 
     /// Sends method calls, and blocks until all of their replies have arrived or `limit` is
     /// reached.
-    func ask(_ calls: [BusCall], until limit: Instant) throws(SystemError) -> [BusMessage] {
+    func sendAndWait(_ calls: [BusCall], until limit: Instant) throws(SystemError) -> [BusMessage] {
         queue(calls)
         var replies = try exchange().filter { $0.kind != .signal }
         while replies.count < calls.count {

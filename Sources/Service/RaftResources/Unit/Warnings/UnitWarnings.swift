@@ -167,7 +167,7 @@ extension UnitWarnings {
     /// Creates the warnings for the given units, using this machine's systemd and file system.
     package init(units: [InstalledUnit], options: ServiceOptions) {
         self.init(
-            units: units.map(\.rules), options: options, properties: Self.askSystemd,
+            units: units.map(\.rules), options: options, properties: Self.readProperties,
             readFile: { path in
                 (try? WholeFile.read(path, atMost: 1 << 18)).map {
                     String(decoding: $0, as: UTF8.self)
@@ -175,9 +175,10 @@ extension UnitWarnings {
             })
     }
 
-    private static func askSystemd(about unit: String) -> BusValue {
+    private static func readProperties(of unit: String) -> BusValue {
         let call = BusCall.properties(ofAnyUnit: unit)
-        let replies = try? SystemdConnection().ask([call], until: .now + SystemdConnection.timeout)
+        let replies = try? SystemdConnection().sendAndWait(
+            [call], until: .now + SystemdConnection.timeout)
         return replies?.first?.body[0] ?? .list([])
     }
 }

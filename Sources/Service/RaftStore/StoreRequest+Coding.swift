@@ -2,7 +2,7 @@ internal import Raft
 
 // The encoding of requests and responses in datagrams, which uses the same binary format as the
 // log.
-extension StoreQuestion {
+extension StoreRequest {
     /// The request in the binary format that is sent in datagrams.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
@@ -29,7 +29,7 @@ extension StoreQuestion {
         self = request
     }
 
-    private static func read(_ reader: inout ByteReader) throws -> StoreQuestion {
+    private static func read(_ reader: inout ByteReader) throws -> StoreRequest {
         switch try reader.number() {
         case 0: return .position
         case 1: return .change(try reader.text { StoreTransaction($0) })
@@ -43,7 +43,7 @@ extension StoreQuestion {
     }
 }
 
-extension StoreAnswer {
+extension StoreResponse {
     /// The response in the binary format that is sent in datagrams.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
@@ -80,7 +80,7 @@ extension StoreAnswer {
         self = response
     }
 
-    private static func read(_ reader: inout ByteReader) throws -> StoreAnswer {
+    private static func read(_ reader: inout ByteReader) throws -> StoreResponse {
         switch try reader.number() {
         case 0: return .position(try reader.index())
         case 1: return .outcome(try reader.text { StoreOutcome($0) })

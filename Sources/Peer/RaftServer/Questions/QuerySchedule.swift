@@ -6,7 +6,7 @@ internal import RaftWire
 /// In each step, the server works out from its current state which queries are open. No code
 /// therefore has to remember to start or cancel a query, and a peer without open queries neither
 /// sends anything nor wakes up.
-struct QuestionSchedule: Hashable, Sendable {
+struct QuerySchedule: Hashable, Sendable {
     /// What a query is meant to find out.
     enum Topic: Hashable {
         /// Whether the other peers have the entries of this peer's damaged log.
@@ -22,7 +22,7 @@ struct QuestionSchedule: Hashable, Sendable {
     }
 
     /// A query that still needs an answer, and the interval at which it is repeated.
-    struct Question {
+    struct OpenQuery {
         let topic: Topic
         let interval: Duration
 
@@ -41,7 +41,7 @@ struct QuestionSchedule: Hashable, Sendable {
 
     /// Replaces the list of open queries, and returns the topics of those that are due now, in the
     /// given order.
-    mutating func takeDue(of open: [Question], at now: Instant) -> [Topic] {
+    mutating func takeDue(of open: [OpenQuery], at now: Instant) -> [Topic] {
         guard !open.isEmpty || !entries.isEmpty else { return [] }
         var dueTopics: [Topic] = []
         entries = open.map { query in
@@ -58,20 +58,20 @@ struct QuestionSchedule: Hashable, Sendable {
 }
 
 extension RaftServer {
-    mutating func ask(_ turn: inout ServerStep) {
-        for topic in schedule.takeDue(of: openQuestions(at: turn.now), at: turn.now) {
+    mutating func sendDueQueries(_ turn: inout ServerStep) {
+        for topic in schedule.takeDue(of: openQueries(at: turn.now), at: turn.now) {
             switch topic {
-            case .logs: askForLogs(&turn)
+            case .logs: queryPeerLogs(&turn)
             case .path(let peer), .memory(let peer): probe(peer, &turn)
-            case .records: askForRecords(&turn)
+            case .records: queryRecords(&turn)
             case .founders: greetFounders(&turn)
             }
         }
     }
 
-    private func openQuestions(at now: Instant) -> [QuestionSchedule.Question] {
+    private func openQueries(at now: Instant) -> [QuerySchedule.OpenQuery] {
         guard repair == nil else { return [.init(topic: .logs, interval: LogRepair.probeInterval)] }
-        var open: [QuestionSchedule.Question] = []
+        var open: [QuerySchedule.OpenQuery] = []
         for peer in paths.tried(at: now) {
             open.append(.init(topic: .path(peer), interval: PathTrials.probeInterval))
         }
@@ -84,7 +84,7 @@ extension RaftServer {
                 open.append(.init(topic: .founders, interval: interval))
             }
         }
-        for peer in memory.peersToAsk(at: now) where !node.isAsking(peer) {
+        for peer in memory.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {
             open.append(.init(topic: .memory(peer), interval: MemoryKeeper.saveDelay))
         }
         return open

@@ -6,7 +6,7 @@ internal import RaftClient
 /// All HTTP clients share one query of each kind, and its result is reused while it is fresh. So
 /// the load on the peers does not grow with the number of clients, and there is none without
 /// clients. While a client watches the event stream, the state query repeats continuously.
-struct Questions {
+struct QueryScheduler {
     /// What a query asks the peers for.
     enum Kind: Int, CaseIterable {
         /// The state of the peers on this machine, which answers `/leader` and `/health`.

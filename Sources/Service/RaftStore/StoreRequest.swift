@@ -2,7 +2,7 @@ package import RaftJSON
 package import Raft
 
 /// A client's request to the leader to read or change the store.
-package enum StoreQuestion: Hashable, Sendable {
+package enum StoreRequest: Hashable, Sendable {
     /// Asks for the store's current log position, which the client needs for a
     /// ``StoreTransaction/IdempotencyToken``.
     case position
@@ -21,7 +21,7 @@ package enum StoreQuestion: Hashable, Sendable {
 }
 
 /// The leader's response to a ``StoreRequest``.
-package enum StoreAnswer: Hashable, Sendable {
+package enum StoreResponse: Hashable, Sendable {
     case position(LogIndex)
     case outcome(StoreOutcome)
     /// The value of the requested key and its revision, or `nil` if the key does not exist.
@@ -74,7 +74,7 @@ extension Store {
     /// Returns the response to a read-only request.
     ///
     /// A request for a change must go through the log, and gets `notUnderstood` here.
-    package func answer(to request: StoreQuestion) -> StoreAnswer {
+    package func response(to request: StoreRequest) -> StoreResponse {
         switch request {
         case .position: return .position(position)
         case .value(let key, let knownRevision):
