@@ -13,10 +13,10 @@ struct ClusterMemoryTests {
             ([1, 2, 3, 4, 5], [1, 2, 3], .settledByAll), ([1, 2, 3, 4], [1, 2], .settledByAll),
             ([1, 2, 3, 4, 5], [1, 2], .settledByLeader), ([1, 2, 3], [1], .settledByLeader),
             ([1], [2], .settledByLeader),
-        ] as [([UInt64], [UInt64], MembersDoubt?)])
-    func members(_ known: [UInt64], _ configured: [UInt64], _ doubt: MembersDoubt?) {
+        ] as [([UInt64], [UInt64], MembershipMismatch?)])
+    func members(_ known: [UInt64], _ configured: [UInt64], _ doubt: MembershipMismatch?) {
         let memory = ClusterMemory(members: known.map { NodeID($0) })
-        #expect(memory.doubt(about: Membership(configured.map { NodeID($0) })) == doubt)
+        #expect(memory.mismatch(with: Membership(configured.map { NodeID($0) })) == doubt)
     }
 
     @Test("the latest term of each peer is kept, and a peer that left is forgotten")

@@ -17,7 +17,7 @@ extension ClusterConfiguration {
         do throws(ConfigurationError) {
             var configuration = try ClusterConfiguration(json: file.bytes, fileName: path)
             configuration.fileName = path
-            if file.isCutOff { configuration.objections.append("\(tooLarge(path))") }
+            if file.isCutOff { configuration.warnings.append("\(tooLarge(path))") }
             return configuration
         } catch {
             throw file.isCutOff ? tooLarge(path) : error

@@ -76,7 +76,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
     ///
     /// Only `--check` rejects such a file, because a cluster that already runs with it must still
     /// start after an upgrade.
-    package internal(set) var objections: [String] = []
+    package internal(set) var warnings: [String] = []
 
     /// The ids and priorities of the peers that the cluster file lists.
     package var membership: Membership {
@@ -112,7 +112,7 @@ extension ClusterConfiguration {
         do throws(JSONProblem) {
             file = Item(file: fileName, key: "", value: try JSONParser.value(of: json))
         } catch {
-            throw JSONMistake(file: fileName, bytes: json, problem: error).error
+            throw JSONErrorExplainer(file: fileName, bytes: json, problem: error).error
         }
         try file.checkKeys(
             [
@@ -130,7 +130,7 @@ extension ClusterConfiguration {
         logLevel = try file["logLevel", default: .null].logLevel()
         peers = try file["peers"].peers()
         if cluster.isKey {
-            objections.append("cluster: this looks like a key, and every datagram shows it")
+            warnings.append("cluster: this looks like a key, and every datagram shows it")
         }
     }
 

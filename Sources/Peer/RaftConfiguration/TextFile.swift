@@ -27,7 +27,7 @@ struct TextFile {
         } catch {
             let found =
                 switch error.number {
-                case .notFound: "no such file; \(path.pathMistake ?? advice)"
+                case .notFound: "no such file; \(path.pathWarning ?? advice)"
                 case .accessDenied: "permission denied" + (remedy.map { "; \($0)" } ?? "")
                 case .isADirectory: "it is a directory"
                 case _: "cannot be read: \(error.number)"

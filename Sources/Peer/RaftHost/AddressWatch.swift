@@ -18,7 +18,7 @@ package struct AddressWatch {
         /// The machine no longer has this address, and no replacement was found.
         case lost(SocketAddress)
         /// A reloaded cluster file has this problem, which the previous file did not have.
-        case mistake(String)
+        case misconfigured(String)
     }
 
     /// How long all other peers must be silent before an address search starts, and also the
@@ -47,7 +47,7 @@ package struct AddressWatch {
     var listed: [PeerAddress] = []
 
     /// The configuration problems that have already been logged, which a reload does not log again.
-    var mistakes: [String] = []
+    var loggedProblems: [String] = []
 
     var search: AddressSearch?
     var havePeersChanged = false
@@ -96,7 +96,7 @@ package struct AddressWatch {
             }
             guard let outcome = try search?.outcome(at: now) else { return [] }
             defer { endSearch(at: now) }
-            return newMistakes(among: outcome.problems) + [judge(outcome.place)].compactMap(\.self)
+            return newProblems(among: outcome.problems) + [judge(outcome.place)].compactMap(\.self)
         } catch {
             // The name server may be down, so leave it to the next search to try again.
             endSearch(at: now)
@@ -110,11 +110,11 @@ package struct AddressWatch {
         lastLook = now
     }
 
-    private mutating func newMistakes(among problems: [String]) -> [Finding] {
+    private mutating func newProblems(among problems: [String]) -> [Finding] {
         guard havePeersChanged else { return [] }
-        let all = configuration.objections + problems
-        defer { mistakes = all }
-        return all.filter { !mistakes.contains($0) }.map(Finding.mistake)
+        let all = configuration.warnings + problems
+        defer { loggedProblems = all }
+        return all.filter { !loggedProblems.contains($0) }.map(Finding.misconfigured)
     }
 
     /// Compares newly found listen addresses with the current ones, and returns a finding if the

@@ -137,7 +137,7 @@ private final class StorageKeeper: @unchecked Sendable {
     /// The reason why the disk is unwritable, as last reported to the server.
     ///
     /// The value is `nil` if the disk was writable.
-    private var obstacle: StorageError?
+    private var reportedWriteError: StorageError?
     /// The shortage of disk space that was last reported to the server, or `nil` if there was
     /// enough space.
     private var room: DiskRoom?
@@ -181,7 +181,7 @@ private final class StorageKeeper: @unchecked Sendable {
             return .saved(.saved(Instant.now - lastWrite))
         } catch {
             if storage.isFull { return .saved(.full(error.problem)) }
-            guard storage.obstacle != nil else { return .failed(error) }
+            guard storage.saveBlocker != nil else { return .failed(error) }
             waiting = change
             return nil
         }
@@ -205,10 +205,11 @@ private final class StorageKeeper: @unchecked Sendable {
     private func collectEvents(measuringSpace: Bool = true) -> [DiskEvent] {
         var events: [DiskEvent] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
         storage.rewritten = []
-        if storage.obstacle != obstacle {
-            obstacle = storage.obstacle
+        if storage.saveBlocker != reportedWriteError {
+            reportedWriteError = storage.saveBlocker
             events.append(
-                obstacle.map { .unwritable($0.problem, isReadOnly: $0.isReadOnly) } ?? .writable)
+                reportedWriteError.map { .unwritable($0.problem, isReadOnly: $0.isReadOnly) }
+                    ?? .writable)
         }
         guard measuringSpace || storage.isFull else { return events }
         let currentSpace = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }

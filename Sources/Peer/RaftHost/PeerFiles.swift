@@ -84,7 +84,7 @@ package struct PeerFiles: ~Copyable {
         let addresses = AddressWatch(
             id: id, configuration: configuration, listening: binding.listening,
             place: binding.place,
-            recorded: recorded, mistakes: configuration.objections + binding.problems
+            recorded: recorded, loggedProblems: configuration.warnings + binding.problems
         )
         return try PeerIO(binding.sockets, storage, watching: addresses)
     }

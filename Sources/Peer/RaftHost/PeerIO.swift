@@ -117,7 +117,7 @@ package struct PeerIO: ~Copyable {
         case .needed(let found):
             return listen(at: found, isHeard: true, .addressAdded(to: found.shown))
         case .lost(let address): lines.append(.addressLost(address))
-        case .mistake(let sentence): lines.append(.misconfigured(sentence))
+        case .misconfigured(let sentence): lines.append(.misconfigured(sentence))
         }
         return nil
     }

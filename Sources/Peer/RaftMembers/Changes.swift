@@ -114,7 +114,7 @@ extension Outlook {
         var next = record
         var reason = followFile(&next)
         if Set(file.ids) != Set(record.ids) {
-            let idBlocker = obstacleToIDs(after: record)
+            let idBlocker = memberChangeBlocker(after: record)
             if idBlocker == nil {
                 let newcomers = file.peers.filter { !record.ids.contains($0.id) }
                 next.replaceMembers(keeping: file.ids, adding: newcomers.compactMap(member))
@@ -197,8 +197,8 @@ extension Outlook {
             // this file, and the address is not disputed.
             let isDisputed =
                 layouts.contains(where: isMajority) || old.formerAddress == listed.address
-            let diskBlocker = obstacleToDisk(
-                of: old.id, isDisputed: hasMoved && !isAgreed && isDisputed)
+            let diskBlocker = diskReplacementBlocker(
+                for: old.id, isDisputed: hasMoved && !isAgreed && isDisputed)
             if diskBlocker == nil { record.replaceDisk(of: old.id, by: new.disk) }
             reason = reason ?? diskBlocker
         }
@@ -207,7 +207,7 @@ extension Outlook {
 
     /// Returns the reason why a member's new disk cannot be given the member's vote yet, or `nil`
     /// if it can.
-    private func obstacleToDisk(of peer: NodeID, isDisputed: Bool) -> String? {
+    private func diskReplacementBlocker(for peer: NodeID, isDisputed: Bool) -> String? {
         if let reason = lack(of: peer) { return reason }
         guard !isDisputed, !circumstances.misplaced.contains(peer) else {
             return "most files have another address for the new disk of peer \(peer)"
@@ -221,8 +221,8 @@ extension Outlook {
     ///
     /// A majority of the old members and a majority of the new members must have the same ids in
     /// their own files. That keeps a later leader with an outdated file from undoing the change.
-    private func obstacleToIDs(after record: MembershipRecord) -> String? {
-        if let error = file.mistake(after: record) { return error }
+    private func memberChangeBlocker(after record: MembershipRecord) -> String? {
+        if let error = file.validationError(against: record) { return error }
         let wanted = file.ids
         let old = record.ids
         let new = wanted.filter { !old.contains($0) }

@@ -69,7 +69,7 @@ package struct ClusterFile: Hashable, Sendable {
     /// can.
     ///
     /// If a membership record is given, the file must keep at least one of its members.
-    package func mistake(after record: MembershipRecord?) -> String? {
+    package func validationError(against record: MembershipRecord?) -> String? {
         guard peers.contains(where: { $0.priority > 0 }) else {
             return "all peers of the file have priority 0, so none of them could lead"
         }

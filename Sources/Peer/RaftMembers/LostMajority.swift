@@ -64,7 +64,7 @@ extension MembersPolicy {
         guard request != recoveryRequest else { return .underWay }
         noteSearch(of: node, context.file, at: context.now)
         let planner = Outlook(self, node, context)
-        if let reason = planner.obstacle(toDropping: gone, of: old) { return .refused(reason) }
+        if let reason = planner.removalBlocker(gone: gone, of: old) { return .refused(reason) }
         guard !canElect(node, at: context.now) else {
             return old.isUnanimous ? .underWay : .refused("a majority is left")
         }
@@ -125,7 +125,7 @@ extension Outlook {
     {
         func isPresent(_ peer: NodeID) -> Bool { policy.isPresent(peer, to: node, at: now) }
         func isKept(_ peer: NodeID) -> Bool { file.lists(peer) && isPresent(peer) }
-        guard obstacleToRecovery == nil, file.mistake(after: record) == nil,
+        guard recoveryBlocker == nil, file.validationError(against: record) == nil,
             !record.membership().isQuorum(where: isPresent)
         else { return nil }
         let isLossless =
@@ -149,7 +149,7 @@ extension Outlook {
 
     /// Returns the reason why the cluster cannot be recovered without the members in `gone`, or
     /// `nil` if it can.
-    fileprivate func obstacle(toDropping gone: [NodeID]?, of record: MembershipRecord) -> String? {
+    fileprivate func removalBlocker(gone: [NodeID]?, of record: MembershipRecord) -> String? {
         let missing = record.members.filter { $0.votes && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
             return circumstances.refusal.map { "it has refused its new file: \($0)" }
@@ -163,12 +163,12 @@ extension Outlook {
             return "--gone must name all members that its file lacks: \(ids)"
         }
         let alive = missing.first { policy.wasHeard($0, by: node, at: now) }
-        return obstacleToRecovery ?? alive.map { "peer \($0) answers" }
+        return recoveryBlocker ?? alive.map { "peer \($0) answers" }
     }
 
     /// The reason why the peers in the cluster file cannot start a recovery now, or `nil` if they
     /// can.
-    private var obstacleToRecovery: String? {
+    private var recoveryBlocker: String? {
         guard policy.isLeaderless else { return "it hears a leader" }
         guard file.lists(node.id) else { return "its file omits it" }
         guard node.storage != .damaged else { return "its log is damaged" }
@@ -176,18 +176,18 @@ extension Outlook {
             return "it cannot write its files"
         }
         guard !circumstances.isStateTooLarge else { return "its state is too large for a snapshot" }
-        if let error = file.mistake(after: nil) { return error }
+        if let error = file.validationError(against: nil) { return error }
         if let member = policy.livingMember(node, at: now) {
             return "peer \(member.id) runs at \(member.address)"
         }
-        if let reason = file.ids.lazy.compactMap(objection).first { return reason }
+        if let reason = file.ids.lazy.compactMap(readinessBlocker).first { return reason }
         return policy.hasListened(node, at: now)
             ? nil : "it has only just lost its leader, or started"
     }
 
     /// Returns the reason why another peer in the cluster file is not ready for a recovery, or
     /// `nil` if it is ready.
-    private func objection(of peer: NodeID) -> String? {
+    private func readinessBlocker(for peer: NodeID) -> String? {
         guard peer != node.id else { return nil }
         guard let contact = policy.contacts[peer], let probed = contact.probed,
             now < probed.at + node.contactTimeout

@@ -52,7 +52,7 @@ extension MembersPolicy {
             "the file gives \(peer.address) to peer \(peer.id), but peer \(owner) runs there; "
                 + "keep the ids, or stop peer \(owner) and reload again"
         }
-        if let error = file.mistake(after: known) ?? renumbering {
+        if let error = file.validationError(against: known) ?? renumbering {
             return .refused(error, keepsNoMember: file.keepsNoMember(of: known))
         }
         return node.accepts(file.membership) ? .applied : .postponed

@@ -3,7 +3,7 @@ package import Raft
 /// The effect that `raftctl vouch` has on a peer.
 package enum Vouching: Hashable, Sendable {
     /// The peer may vote, because the operator has ruled out the risk that kept it from voting.
-    case settlesDoubt
+    case allowsVoting
     /// The peer is able to vote and its cluster can elect a leader, so there is nothing to do.
     case changesNothing
     /// The peer recovers the cluster without the members that its cluster file omits.
@@ -31,7 +31,7 @@ extension MembersPolicy {
             return .refused("it has heard no cluster, and may found none")
         }
         guard node.isMember else { return .refused("it is no member yet; see raftctl members") }
-        guard !node.mayVote, node.isDoubtingMembers != isForFile else { return .settlesDoubt }
+        guard !node.mayVote, node.mayHaveOutdatedMembers != isForFile else { return .allowsVoting }
         return .refused(
             isForFile ? "its disk was empty or rolled back" : "it has run; see --current-file")
     }

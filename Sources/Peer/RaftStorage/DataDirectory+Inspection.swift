@@ -24,11 +24,11 @@ extension DataDirectory {
     /// metadata, and neither reads nor writes the contents of a file.
     package mutating func inspect() {
         if let denial {
-            obstacle = .failed(denial)
+            saveBlocker = .failed(denial)
             return
         }
         restoreFiles()
-        guard obstacle == nil, damage == nil else { return }
+        guard saveBlocker == nil, damage == nil else { return }
         try? restoreMemory()
     }
 
@@ -37,7 +37,7 @@ extension DataDirectory {
     ///
     /// This file is used because no vote or acknowledged entry depends on it.
     package mutating func probe() {
-        guard obstacle == nil, damage == nil, memory != ClusterMemory() else { return }
+        guard saveBlocker == nil, damage == nil, memory != ClusterMemory() else { return }
         try? peersFile.write(memory, flushing: true)
     }
 
@@ -74,9 +74,9 @@ extension DataDirectory {
             stale.formUnion(lost)
             try withStorageErrors { () throws(SystemError) in try rewriteStaleFiles() }
             rewritten += lost.map(\.rawValue)
-            obstacle = nil
+            saveBlocker = nil
         } catch {
-            obstacle = error
+            saveBlocker = error
         }
     }
 

@@ -96,7 +96,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///
     /// The value is `nil` if saving is possible. A change that failed for this reason can be saved
     /// again later.
-    package internal(set) var obstacle: StorageError?
+    package internal(set) var saveBlocker: StorageError?
 
     /// The names of the files that were lost while the peer ran and have been written again.
     ///
@@ -173,8 +173,8 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     package mutating func save(_ durableChange: DurableChange) throws(StorageError) {
         if let failure { throw failure }
         isFull = false
-        if obstacle != nil { inspect() }
-        if let obstacle { throw obstacle }
+        if saveBlocker != nil { inspect() }
+        if let saveBlocker { throw saveBlocker }
         let previousRevision = stateFile.newest
         let spaceError: SystemError?
         do throws(SystemError) {
@@ -183,7 +183,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
             throw note(error)
         }
         restoreFiles(afterAppending: stale.isEmpty && stateFile.newest == previousRevision)
-        if let obstacle { throw obstacle }
+        if let saveBlocker { throw saveBlocker }
         isFull = spaceError != nil
         if let spaceError { throw .failed(spaceError) }
     }
@@ -206,7 +206,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     package mutating func save(
         record: [UInt8], settingLogAside: Bool = false
     ) throws(StorageError) -> String? {
-        if let obstacle { throw obstacle }
+        if let saveBlocker { throw saveBlocker }
         let copy = settingLogAside ? try copyLog() : nil
         let bytes = IdentityImage(owner: place.owner).encoded(with: record)
         try withStorageErrors { () throws(SystemError) in _ = try replace(.identity, by: bytes) }
@@ -223,7 +223,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         let failure = StorageError.failed(error)
         if error.isDenial || error.isOutOfDescriptors {
             stale.formUnion([.state, .log])
-            obstacle = failure
+            saveBlocker = failure
         } else {
             self.failure = failure
         }

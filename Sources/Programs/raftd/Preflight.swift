@@ -58,8 +58,8 @@ struct Preflight {
             "\(run.path.printable): peer \(run.id) of \(count) in cluster "
                 + run.configuration.cluster)
         for sentence in run.configuration.summary { checklist.add(.good, sentence) }
-        for error in run.objections { checklist.add(.bad, error) }
-        for warning in run.doubts { checklist.add(.doubtful, warning) }
+        for error in run.toleratedErrors { checklist.add(.bad, error) }
+        for warning in run.warnings { checklist.add(.doubtful, warning) }
         if let advice = run.configuration.membership.evenNumberAdvice {
             checklist.add(.doubtful, advice)
         }
@@ -154,7 +154,7 @@ struct Preflight {
     /// knew.
     private mutating func checkMembers(_ memory: ClusterMemory) {
         let membership = run.configuration.membership
-        guard memory.doubt(about: membership) != nil,
+        guard memory.mismatch(with: membership) != nil,
             !ClusterConfiguration.hasRecord(in: run.options.directory)
         else { return }
         checklist.add(

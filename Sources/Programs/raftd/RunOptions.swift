@@ -30,10 +30,10 @@ struct RunOptions {
     ///
     /// They are tolerated so that a cluster that already runs with them can still start after an
     /// upgrade.
-    let objections: [String]
+    let toleratedErrors: [String]
 
     /// Warnings about settings that have no effect, or a different effect than people expect.
-    let doubts: [String]
+    let warnings: [String]
 
     /// The text of the warning that the service could start processes that `raftd` has no
     /// permission to kill.
@@ -83,23 +83,23 @@ struct RunOptions {
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.directory(configuration, id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
-        if let problem = options.directory.pathMistake, !WholeFile.exists(options.directory) {
+        if let problem = options.directory.pathWarning, !WholeFile.exists(options.directory) {
             throw UsageError("--data-dir \(options.directory.printable): \(problem)")
         }
-        objections =
-            configuration.objections
+        toleratedErrors =
+            configuration.warnings
             + [path, options.directory, options.keyFile].compactMap(\.self).compactMap { path in
-                path.pathMistake.map { "\(path.printable): \($0)" }
+                path.pathWarning.map { "\(path.printable): \($0)" }
             }
         let mayEscape = !options.guarding.command.isEmpty && ThisProcess.mayStartUnkillable
         let capabilityWarning = mayEscape ? "raftd \(Self.escape)" : nil
         let unsignedWarning = configuration.unsignedAdvice(keyFile: options.keyFile)
-        doubts =
+        warnings =
             [unsignedWarning, capabilityWarning].compactMap(\.self)
             + arguments.conflicts(except: ServiceOptions.repeatable).map {
                 "\($0); the last one counts"
             }
-        options.warnings = objections + doubts
+        options.warnings = toleratedErrors + warnings
         self.options = options
     }
 

@@ -52,7 +52,7 @@ extension RaftNode {
         else { return }
         guard isLeader else { return suspect(.deposed, &step) }
         if case .refused = follower.failureDetector {
-            role.follower?.following?.isRefusalDoubted = true
+            role.follower?.following?.ignoresConnectionRefusals = true
         }
         hearLeader(&step)
     }
@@ -106,7 +106,8 @@ extension RaftNode {
         recovery?.refusing.insert(peer)
         noteAfterRestart(peer, isLeaderless: true, asked: step.now, &step)
         guard timing.isProbing, let follower = role.follower, follower.leader == peer,
-            follower.failureDetector.suspicion == nil, follower.following?.isRefusalDoubted == false
+            follower.failureDetector.suspicion == nil,
+            follower.following?.ignoresConnectionRefusals == false
         else { return }
         suspect(.refused, &step)
         probe(peer, &step)

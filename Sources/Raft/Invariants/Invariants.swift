@@ -33,7 +33,7 @@ extension Invariants {
         expect(node.log.last.term <= state.term, "no entry is of a later term than its log's peer")
         expect(node.commitIndex <= node.log.last.index, "what is committed is in the log (§5.3)")
         expect(
-            state.votingRights == nil || node.recovery == nil || node.isDoubtingMembers,
+            state.votingRights == nil || node.recovery == nil || node.mayHaveOutdatedMembers,
             "a peer asks what it may vote for only until it knows")
         if state.vote != nil {
             expect(

@@ -132,7 +132,7 @@ extension RaftNode {
         roster?.forgetFormerSenders()
         if next.clusterID != old?.clusterID { enterCluster(of: next, after: old, &step) }
         recount(&step)
-        if isDoubtingMembers { trustOwnDisk() }
+        if mayHaveOutdatedMembers { trustOwnDisk() }
     }
 
     /// Handles a record that changes this peer's cluster id, which happens with its first record

@@ -37,7 +37,7 @@ struct Recovery: Hashable, Sendable {
     /// voting.
     ///
     /// The value is `nil` if the peer is instead probing because it may have forgotten its votes.
-    let doubt: MembersDoubt?
+    let mismatch: MembershipMismatch?
 
     /// The parts of a probe reply that determine the voting rights.
     struct Reply: Hashable, Sendable {
@@ -46,10 +46,10 @@ struct Recovery: Hashable, Sendable {
         let isEmpty: Bool
     }
 
-    init(at now: Instant, _ mismatch: MembersDoubt? = nil) {
+    init(at now: Instant, _ mismatch: MembershipMismatch? = nil) {
         requests = RequestSchedule(at: now)
         requests.backoff = RequestSchedule.startupBackoff
-        self.doubt = mismatch
+        self.mismatch = mismatch
     }
 
     func lacks(_ peer: NodeID) -> Bool { replies[peer] == nil }
@@ -178,7 +178,7 @@ extension RaftNode {
     /// Grants voting rights, or starts or stops bootstrapping, according to the replies so far.
     private mutating func settleRecovery(_ step: inout Step) {
         let votingRights = recovery?.votingRights(of: self)
-        if let mismatch = recovery?.doubt {
+        if let mismatch = recovery?.mismatch {
             if let votingRights, mismatch == .settledByAll {
                 narrowVotingRights(votingRights, &step)
             }
@@ -220,7 +220,7 @@ extension RaftNode {
     /// reports an empty disk. Otherwise the next peer to bootstrap would not find a majority of
     /// empty peers.
     var votingRights: VotingRights? {
-        guard !isDoubtingMembers else { return nil }
+        guard !mayHaveOutdatedMembers else { return nil }
         return durable.votingRights ?? (isBootstrapping ? .unlimited : nil)
     }
 
@@ -244,7 +244,7 @@ extension RaftNode {
 /// If the two sets differ by more than one peer, a majority of one set and a majority of the other
 /// may have no peer in common. The peer then stops voting, because its cluster file may be
 /// outdated.
-package enum MembersDoubt: Hashable, Sendable {
+package enum MembershipMismatch: Hashable, Sendable {
     /// The peer may vote again once all configured peers have replied.
     ///
     /// The peers that the cluster file omits are not a majority of the remembered set, so they
@@ -261,13 +261,13 @@ package enum MembersDoubt: Hashable, Sendable {
 extension RaftNode {
     /// Whether this peer has stopped voting because the members in its cluster file may be
     /// outdated.
-    package var isDoubtingMembers: Bool { abstains(because: .outdatedFile) }
+    package var mayHaveOutdatedMembers: Bool { abstains(because: .outdatedFile) }
 
     /// Stops voting until this peer hears from a leader of the configured members, or until the
     /// operator vouches for the cluster file.
     ///
     /// For some kinds of ``MembershipMismatch``, it is also enough that all other peers reply.
-    package mutating func doubtMembers(_ mismatch: MembersDoubt, at now: Instant) {
+    package mutating func suspendVoting(for mismatch: MembershipMismatch, at now: Instant) {
         if recovery == nil { recovery = Recovery(at: now, mismatch) }
     }
 

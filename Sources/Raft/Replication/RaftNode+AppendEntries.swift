@@ -110,7 +110,7 @@ extension RaftNode {
     ///
     /// "If AppendEntries RPC received from new leader: convert to follower" (Figure 2, Candidates).
     mutating func follow(_ peer: NodeID, _ cause: ElectionCause?, _ step: inout Step) {
-        if isDoubtingMembers { recovery = nil }
+        if mayHaveOutdatedMembers { recovery = nil }
         noteLeaderOfSameTiming()
         if role.follower == nil { role = .follower(Follower(electionDeadline: step.now)) }
         if leader == nil {

@@ -140,7 +140,7 @@ struct Following: Hashable, Sendable {
 
     /// Whether refused connections to the leader are ignored, because the leader proved to be alive
     /// after an earlier refusal.
-    var isRefusalDoubted = false
+    var ignoresConnectionRefusals = false
 
     /// The index up to which this follower's log is known to match the leader's log.
     var agreed = LogIndex.zero

@@ -96,12 +96,12 @@ package struct ServiceOptions: Hashable, Sendable {
         plannedGrace = usesUnitTimeout ? .seconds(86_400) : grace
         stopSignal = try arguments.stopSignal() ?? defaults.plan.stopSignal
         stopsMainFirst = arguments.has(.stopMainFirst)
-        if let conflict = mistake(in: arguments) { throw arguments.mistake(conflict) }
+        if let conflict = firstConflict(in: arguments) { throw arguments.usageError(conflict) }
     }
 
     /// Returns an error message for the first flags that do not fit together, or `nil` if all of
     /// them do.
-    private func mistake(in arguments: ParsedArguments) -> String? {
+    private func firstConflict(in arguments: ParsedArguments) -> String? {
         if !units.isEmpty {
             guard command.isEmpty else { return "--unit excludes a command: give one of the two" }
             guard !isStandby else { return "--unit excludes --standby, which needs a command" }

@@ -35,7 +35,7 @@ package struct Verdict: Sendable {
     package let findings: [Finding]
 
     /// The findings that must go away before a rolling restart may stop the next peer.
-    package let obstaclesToRollout: [Finding]
+    package let rolloutBlockers: [Finding]
 
     /// Judges the health of the cluster that a view describes.
     ///
@@ -54,7 +54,7 @@ package struct Verdict: Sendable {
         // follower in a healthy cluster often lacks the latest entry, which matters only to a
         // rolling restart.
         findings = causes.filter { $0.severity > .advice || !$0.holdsRollout }
-        obstaclesToRollout = causes.filter(\.holdsRollout)
+        rolloutBlockers = causes.filter(\.holdsRollout)
     }
 
     /// The severity of the worst finding, or `advice` if there are no findings.
@@ -73,7 +73,7 @@ package struct Verdict: Sendable {
     /// Whether a rolling restart may stop the next peer.
     ///
     /// This decides the exit status of `raftctl wait --ready`.
-    package var isReady: Bool { obstaclesToRollout.isEmpty }
+    package var isReady: Bool { rolloutBlockers.isEmpty }
 
     /// Whether a health check can stop polling the peers, because the cluster is healthy or a peer
     /// is down.

@@ -7,7 +7,7 @@ extension CommandReport {
     /// status 1`.
     ///
     /// It is `nil` if there is no problem.
-    package var trouble: String? {
+    package var problemDescription: String? {
         switch state {
         case .idle, .starting, .running, .stopping: reason?.printable ?? keepsFailing
         case .backingOff: "\(ends)\(reason.map { ", \($0.printable)" } ?? "")"
@@ -23,7 +23,7 @@ extension CommandReport {
     package var predicate: String? {
         let isPlainReason =
             [.idle, .starting, .running, .stopping].contains(state) && reason != nil
-        return trouble.map { isPlainReason ? "does not run, because \($0)" : $0 }
+        return problemDescription.map { isPlainReason ? "does not run, because \($0)" : $0 }
     }
 
     /// A phrase for a service that is running again but keeps failing, such as `keeps failing with

@@ -73,7 +73,7 @@ package struct ParsedArguments: Hashable, Sendable {
             let hint =
                 mayBeNegativeNumber
                 ? "; if it is a value, write -- before it" : name.flagHint(own.map(\.name))
-            throw mistake("there is no flag \(name.printable)\(hint)")
+            throw usageError("there is no flag \(name.printable)\(hint)")
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
         let isFollowedByFlag = remaining.first.map { syntax.isOwn($0, in: command) } ?? false
@@ -88,16 +88,16 @@ package struct ParsedArguments: Hashable, Sendable {
     ) throws(UsageError) -> String {
         switch flag.value {
         case .none:
-            guard attached == nil else { throw mistake("\(flag.name) takes no value") }
+            guard attached == nil else { throw usageError("\(flag.name) takes no value") }
             return ""
         case .required, .file, .directory, .choice:
             guard attached != nil || remaining.first?.hasPrefix("=") != true else {
-                throw mistake("there is a space before =; write \(flag.name)=VALUE")
+                throw usageError("there is a space before =; write \(flag.name)=VALUE")
             }
             guard let value = attached ?? remaining.popFirst(), flag.mayBeEmpty || !value.isEmpty
             else {
                 let name = flag.valueName.map { ", \($0)" } ?? ""
-                throw mistake("\(flag.name) needs a value\(name)")
+                throw usageError("\(flag.name) needs a value\(name)")
             }
             return value
         case .optional:
@@ -188,13 +188,13 @@ extension ParsedArguments {
     }
 
     /// Creates a usage error with the given message, for the subcommand of this command line.
-    package func mistake(_ description: String) -> UsageError {
+    package func usageError(_ description: String) -> UsageError {
         UsageError(description, command: command)
     }
 
     /// Creates the usage error for a flag whose value is not of the expected kind.
     package func refusal(_ flag: Flag, _ expected: String, _ found: String) -> UsageError {
-        mistake("\(flag.name) takes \(expected), not \(found.printable)")
+        usageError("\(flag.name) takes \(expected), not \(found.printable)")
     }
 }
 

@@ -49,7 +49,7 @@ extension ProgramSyntax {
             throw UsageError("\(subject) has no flag \(name)", command: command?.name)
         }
         if let rest = parsed.rest, rest.isEmpty {
-            throw parsed.mistake("there is no command after --")
+            throw parsed.usageError("there is no command after --")
         }
         if rest != nil, parsed.rest == nil, let count = parsed.wordsBeforeOperands {
             throw commandWithoutDashes(arguments, at: count)

@@ -64,7 +64,7 @@ extension String {
     /// No shell expands `~` or `$HOME` after `--data-dir=`, inside quotes, in a file, or under
     /// systemd. Docker keeps the quotation marks in an environment file. A script with Windows line
     /// endings adds a carriage return to the last word of a line.
-    package var pathMistake: String? {
+    package var pathWarning: String? {
         if isKey { return "this is a key, not a path" }
         if let part = unreplacedPart { return "no shell replaced \(part); write the whole path" }
         guard let first, let last else { return nil }

@@ -107,7 +107,7 @@ struct ConfigurationTests {
                 == "unsigned: has no effect without keys; nothing is signed")
         let key = String(repeating: "0123456789abcdef", count: 4)
         #expect(
-            try configuration(#"{"cluster":"\#(key)",\#(peers)}"#).objections
+            try configuration(#"{"cluster":"\#(key)",\#(peers)}"#).warnings
                 == ["cluster: this looks like a key, and every datagram shows it"])
     }
 

@@ -93,9 +93,9 @@ struct FileTests {
             let space = String(repeating: " ", count: 1 << 20)
             check(try write(Array((space + Self.json).utf8)), words)
             let path = try write(Array((Self.json + space).utf8))
-            #expect(try ClusterConfiguration.load(path).objections == ["\(path): \(words)"])
+            #expect(try ClusterConfiguration.load(path).warnings == ["\(path): \(words)"])
             let fitting = try write(Array((Self.json + space).utf8.prefix(1 << 20)))
-            #expect(try ClusterConfiguration.load(fitting).objections == [])
+            #expect(try ClusterConfiguration.load(fitting).warnings == [])
         }
     }
 

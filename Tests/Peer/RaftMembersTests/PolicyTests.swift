@@ -170,7 +170,7 @@ struct PolicyTests {
     @Test(
         "an empty peer takes only the word that it never ran, and only if it may found a cluster",
         arguments: [
-            (false, true, .settlesDoubt),
+            (false, true, .allowsVoting),
             (true, true, .refused("its disk was empty or rolled back")),
             (false, false, .refused("it has heard no cluster, and may found none")),
         ] as [(Bool, Bool, Vouching)])

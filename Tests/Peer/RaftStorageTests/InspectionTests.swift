@@ -120,8 +120,9 @@ final class InspectionTests {
         disk.isReadOnly = true
         if isIdle { storage.inspect() }
         for _ in 1...2 { #expect(throws: StorageError.self) { try storage.save(Self.change) } }
-        let obstacle = storage.obstacle
-        #expect(obstacle == .failed(SystemError(call: "open state", number: .readOnlyFileSystem)))
+        let saveBlocker = storage.saveBlocker
+        #expect(
+            saveBlocker == .failed(SystemError(call: "open state", number: .readOnlyFileSystem)))
         disk.isReadOnly = false
         try storage.save(Self.change)
         let rewritten = storage.rewritten

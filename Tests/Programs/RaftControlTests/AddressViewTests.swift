@@ -75,7 +75,7 @@ struct AddressViewTests {
         }
         #expect(view.codes == [.checkFails])
         #expect(view.verdict.passesCheck == (count == 1))
-        #expect((view.obstacle(toDraining: [NodeID(1)]) == nil) == (count == 1))
+        #expect((view.drainBlocker(for: [NodeID(1)]) == nil) == (count == 1))
     }
 
     @Test("a long list of addresses has a short summary that ignores their order")

@@ -93,18 +93,18 @@ struct FindingTests {
     func cutMajority() throws {
         let three = try servingView { $0[1].unheard = [NodeID(3)] }
         let reason = "its path to another follower is cut"
-        #expect(three.peers.map(three.obstacleToReadiness) == [nil, reason, reason])
-        #expect(three.verdict.obstaclesToRollout == three.pathFindings)
+        #expect(three.peers.map(three.notReadyMessage) == [nil, reason, reason])
+        #expect(three.verdict.rolloutBlockers == three.pathFindings)
         #expect(
             three.peers.map { three.cutPath(afterLossOf: [$0.id]) != nil } == [true, false, false])
         let five = try servingView(of: 5) { $0[1].unheard = [NodeID(3)] }
-        #expect(five.peers.compactMap(five.obstacleToReadiness) == [])
+        #expect(five.peers.compactMap(five.notReadyMessage) == [])
     }
 
     @Test("peers without the command are no successors, but a rollout goes on")
     func onlyLeaderHasCommand() throws {
         let view = try servingView { ($0[1].command, $0[2].command) = (nil, nil) }
-        #expect(view.obstacle(toDraining: [NodeID(1)])?.code == .commandMissing)
+        #expect(view.drainBlocker(for: [NodeID(1)])?.code == .commandMissing)
         #expect(gates(view) == [false, true])
     }
 
@@ -132,7 +132,7 @@ struct FindingTests {
             ])
         #expect(view.spare == 1)
         #expect(gates(view) == [false, false])
-        #expect(view.obstacleToReadiness(of: view.peers[2]) == "its path to the leader is cut")
+        #expect(view.notReadyMessage(for: view.peers[2]) == "its path to the leader is cut")
     }
 
     @Test("a rollout waits for paths that are still being tried")
@@ -255,7 +255,7 @@ struct FindingTests {
         let broken = try standbys(.warming, .warming, reason: "the standby exited with status 1")
         #expect(
             broken.codes == [.standbysFail])
-        #expect(broken.obstacleToReadiness(of: broken.peers[1]) == "its standby keeps failing")
+        #expect(broken.notReadyMessage(for: broken.peers[1]) == "its standby keeps failing")
     }
 
     @Test("a drain is a warning, and holds up a rollout only if no other peer would lead")
@@ -306,7 +306,7 @@ struct FindingTests {
     @Test("a peer that cannot write is not ready")
     func cannotWrite() throws {
         let view = try servingView { $0[1].isDiskFull = true }
-        #expect(view.obstacleToReadiness(of: view.peers[1]) == "its disk takes no writes")
+        #expect(view.notReadyMessage(for: view.peers[1]) == "its disk takes no writes")
     }
 
     @Test("a change of the members holds up a rollout")

@@ -134,8 +134,9 @@ struct FoundingTests {
         ])
     func others(_ saying: Saying, _ goesOn: Bool, _ goesOnIfForced: Bool) throws {
         let others = try view([.refuses, saying]).peers
-        #expect((Founding.objection(after: others, isForced: false) == nil) == goesOn)
-        #expect((Founding.objection(after: others, isForced: true) == nil) == goesOnIfForced)
+        #expect((Founding.existingClusterError(among: others, isForced: false) == nil) == goesOn)
+        #expect(
+            (Founding.existingClusterError(among: others, isForced: true) == nil) == goesOnIfForced)
     }
 
     @Test("init returns when the service has run for a moment and passed its check, or has failed")

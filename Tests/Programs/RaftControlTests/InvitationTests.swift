@@ -84,10 +84,10 @@ struct InvitationTests {
     func undoing(_ other: MembershipRecord.Member.Part, _ may: Bool, _ mayByForce: Bool) {
         var traces = member(of: 2)
         traces.record?.members[1].part = other
-        #expect((traces.objectionToUndo(nil, isForced: false) == nil) == may)
-        #expect((traces.objectionToUndo(nil, isForced: true) == nil) == mayByForce)
+        #expect((traces.reasonToRefuseUndo(nil, isForced: false) == nil) == may)
+        #expect((traces.reasonToRefuseUndo(nil, isForced: true) == nil) == mayByForce)
         traces.record?.members[0].part = .removed
-        #expect(traces.objectionToUndo(nil, isForced: false) == nil)
+        #expect(traces.reasonToRefuseUndo(nil, isForced: false) == nil)
     }
 
     @Test("a name cannot lead out of /etc/raft")
@@ -103,7 +103,7 @@ struct InvitationTests {
             ([5, 7], true), ([5], true), ([5, 7, 8], false), ([5, 6], false), ([9], false),
         ])
     func histories(_ own: [UInt64], _ isTaken: Bool) {
-        #expect((member(histories: own).objection(to: invitation) == nil) == isTaken)
+        #expect((member(histories: own).reasonToReject(invitation) == nil) == isTaken)
     }
 
     @Test("a machine that has not heard the cluster is bound to its invitation until it leaves")
@@ -113,9 +113,9 @@ struct InvitationTests {
         traces.record = nil
         other.clusterIDs = [9]
         other.age = .init()
-        #expect(traces.objection(to: other)?.contains("another history") == true)
+        #expect(traces.reasonToReject(other)?.contains("another history") == true)
         traces.hasDropIn = false
-        #expect(traces.objection(to: other) == nil)
+        #expect(traces.reasonToReject(other) == nil)
     }
 
     @Test(
@@ -124,7 +124,7 @@ struct InvitationTests {
     func age(_ changed: UInt64, _ issued: UInt64, _ isTaken: Bool) {
         var other = invitation
         other.age = .init(changed: changed, issued: issued)
-        #expect((member().objection(to: other) == nil) == isTaken)
+        #expect((member().reasonToReject(other) == nil) == isTaken)
     }
 
     @Test("files keep their age until they change, even back, and whatever the clock says")
@@ -140,15 +140,15 @@ struct InvitationTests {
 
     @Test("init runs only on a machine without a trace")
     func initializing() {
-        #expect(Traces(paths: paths).objectionToInit == nil)
-        #expect(Traces(paths: paths, hasConfiguration: true).objectionToInit != nil)
-        #expect(Traces(paths: paths, hasNewKey: true).objectionToInit != nil)
-        #expect(Traces(paths: paths, owner: NodeID(1)).objectionToInit != nil)
+        #expect(Traces(paths: paths).reasonToRefuseInit == nil)
+        #expect(Traces(paths: paths, hasConfiguration: true).reasonToRefuseInit != nil)
+        #expect(Traces(paths: paths, hasNewKey: true).reasonToRefuseInit != nil)
+        #expect(Traces(paths: paths, owner: NodeID(1)).reasonToRefuseInit != nil)
         var traces = member()
         for unfinished in [nil, SetupNote.Unfinished.joining, .founding] {
             traces.note?.unfinished = unfinished
-            #expect(traces.objectionToInit != nil)
-            #expect((traces.objectionToInvite == nil) == (unfinished == nil))
+            #expect(traces.reasonToRefuseInit != nil)
+            #expect((traces.reasonToRefuseInvite == nil) == (unfinished == nil))
         }
     }
 

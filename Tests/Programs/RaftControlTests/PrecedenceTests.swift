@@ -62,7 +62,7 @@ struct PrecedenceTests {
         #expect(view.texts == [text])
         view.configuration = new
         #expect(view.texts == [text])
-        #expect(view.verdict.obstaclesToRollout.count == 1)
+        #expect(view.verdict.rolloutBlockers.count == 1)
         view.peers[1].status = .unreachable(.refused)
         #expect(view.texts[0].hasSuffix("new timing: first bring back peer 2"))
     }
@@ -89,9 +89,9 @@ struct PrecedenceTests {
             ($0[0].distant, $0[0].fittingTimeout) = ([NodeID(3)], .seconds(1))
         }
         #expect(view.spare == 0)
-        #expect(view.verdict.obstaclesToRollout.map(\.code) == [.tooFar])
+        #expect(view.verdict.rolloutBlockers.map(\.code) == [.tooFar])
         #expect(view.texts[0].contains("[1000, 2000]"))
-        #expect(view.obstacle(toLosing: [NodeID(2)])?.hasSuffix("too far from the leader)") == true)
+        #expect(view.reasonNotToStop([NodeID(2)])?.hasSuffix("too far from the leader)") == true)
         let five = try servingView(of: 5) { $0[0].distant = [NodeID(3)] }
         #expect(five.codes == [.tooFar])
         #expect(five.verdict.isReady)
@@ -145,6 +145,6 @@ struct PrecedenceTests {
         let view = try servingView { $0[1].command = command }
         #expect(view.peers.map { view.verdict.cell(of: $0).text } == ["running", "failed", "idle"])
         command.state = .running
-        #expect(command.trouble == "keeps failing its check, 3 times in a row")
+        #expect(command.problemDescription == "keeps failing its check, 3 times in a row")
     }
 }

@@ -63,7 +63,7 @@ struct ReadinessCommandTests {
             $0[0].command?.since = .seconds(seconds)
             $0[0].command?.isUnchecked = isUnchecked
         }
-        #expect((view.obstacleToService(without: [NodeID(2)]) == nil) == mayGo)
+        #expect((view.reasonServiceIsUnproven(without: [NodeID(2)]) == nil) == mayGo)
     }
 
     @Test("drain --all does not rely on a peer that still counts as failing")
@@ -73,8 +73,8 @@ struct ReadinessCommandTests {
             $0[0].command?.failing = .run
             for index in 1...2 { $0[index].command?.failing = .check }
         }
-        #expect(view.obstacleToService(without: [NodeID(2)]) != nil)
-        #expect(view.obstacle(toDraining: [NodeID(1)])?.code == .checkFails)
+        #expect(view.reasonServiceIsUnproven(without: [NodeID(2)]) != nil)
+        #expect(view.drainBlocker(for: [NodeID(1)])?.code == .checkFails)
     }
 
     @Test("wait --ready tells people on standard error what is ready")

@@ -99,8 +99,8 @@ struct RecordedVerdictTests {
             let last = view.peers[view.peers.count - 1]
             let results = [
                 view.verdict.hasOneLeader, metrics.contains("raft_healthy{cluster=\"demo\"} 1"),
-                view.verdict.isReady, view.obstacleToReadiness(of: last) == nil,
-                view.obstacle(toLosing: [last.id]) == nil,
+                view.verdict.isReady, view.notReadyMessage(for: last) == nil,
+                view.reasonNotToStop([last.id]) == nil,
             ]
             all += String(results.reduce(0) { $0 * 2 + ($1 ? 1 : 0) }, radix: 32)
         }

@@ -157,7 +157,7 @@ struct ServicesTests {
         let configuration = try cluster(of: 3)
         func obstacle(_ third: StateReport?, without id: UInt64 = 1) -> String? {
             heard([follower(1, of: 2), leader(2), third]).view(of: configuration, at: .zero)
-                .obstacle(toLosing: [NodeID(id)])
+                .reasonNotToStop([NodeID(id)])
         }
         var third = follower(3, of: 2)
         #expect(obstacle(third) == nil)

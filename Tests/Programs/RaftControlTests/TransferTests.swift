@@ -18,10 +18,10 @@ struct TransferTests {
     @Test("the new leader must be the named peer, or any other peer if none was named")
     func done() {
         let new = Self.leadership(of: 2, in: 5)
-        #expect(new.complaint(after: old, wanted: nil) == nil)
-        #expect(new.complaint(after: old, wanted: NodeID(2)) == nil)
+        #expect(new.transferFailureMessage(after: old, target: nil) == nil)
+        #expect(new.transferFailureMessage(after: old, target: NodeID(2)) == nil)
         #expect(
-            new.complaint(after: old, wanted: NodeID(3))
+            new.transferFailureMessage(after: old, target: NodeID(3))
                 == "peer 2 leads term 5, and not peer 3; try raftctl transfer again")
     }
 
@@ -30,7 +30,7 @@ struct TransferTests {
         let new = Self.leadership(of: 1, in: 5)
         for target in [nil, NodeID(1), NodeID(2)] {
             #expect(
-                new.complaint(after: old, wanted: target)
+                new.transferFailureMessage(after: old, target: target)
                     == "peer 1 leads term 5 again: the transfer failed; see raftctl state")
         }
     }

@@ -67,8 +67,8 @@ struct Scenario {
     }
 
     /// Simulates a configuration whose membership differs from the one the peer remembers.
-    mutating func doubtMembers(_ doubt: MembersDoubt = .settledByAll) {
-        node.doubtMembers(doubt, at: now)
+    mutating func doubtMembers(_ doubt: MembershipMismatch = .settledByAll) {
+        node.suspendVoting(for: doubt, at: now)
         step(.clockAdvanced)
     }
 

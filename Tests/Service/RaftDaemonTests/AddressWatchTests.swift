@@ -109,7 +109,7 @@ struct AddressWatchTests {
         }
         let sentence =
             "peer 2 has an IPv6 address and peer 1 has an IPv4 address: they cannot talk to each other"
-        #expect(findings == [[], [.mistake(sentence)], []])
+        #expect(findings == [[], [.misconfigured(sentence)], []])
     }
 
     @Test("A peer resolves its own name to find its listening address")

@@ -137,11 +137,11 @@ struct GatedUnitTests {
         ]
         for (settings, obstacle) in cases {
             let unit = try unit(loadedGate(asRoot: false), settings)
-            #expect(unit.obstacleToStart(isAlone: true) == obstacle)
+            #expect(unit.reasonStartWouldFail(isAlone: true) == obstacle)
         }
         var needy = try unit()
         needy.brokenRequirement = GatedUnit.Requirement(name: "db.service", loadState: "masked")
-        #expect(needy.obstacleToStart(isAlone: true) == "the required db.service is masked")
+        #expect(needy.reasonStartWouldFail(isAlone: true) == "the required db.service is masked")
     }
 
     @Test("a program that may be there at the start is no obstacle")
@@ -161,12 +161,13 @@ struct GatedUnitTests {
             ["ExecStart": commands("/opt/no-such-app/server", ignoringFailure: true)],
         ]
         for settings in doubts {
-            #expect(try unit(gone, settings).obstacleToStart(isAlone: true) == nil, "\(settings)")
+            #expect(
+                try unit(gone, settings).reasonStartWouldFail(isAlone: true) == nil, "\(settings)")
         }
-        #expect(try unit(gone).obstacleToStart(isAlone: false) == nil)
+        #expect(try unit(gone).reasonStartWouldFail(isAlone: false) == nil)
 
         var automounted = try unit(gone)
         automounted.automounts = Automounts(table: "systemd-1 /opt/no-such-app autofs rw 0 0\n")
-        #expect(automounted.obstacleToStart(isAlone: true) == nil)
+        #expect(automounted.reasonStartWouldFail(isAlone: true) == nil)
     }
 }

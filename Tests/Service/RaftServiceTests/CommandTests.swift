@@ -186,7 +186,7 @@ struct CommandTests {
     @Test("a follower that could not start the service is no spare until that is repaired")
     func obstacleOnFollower() {
         var rig = Rig.commanding()
-        rig.take(.inspected(ServiceInspection(obstacle: "app.service is masked")))
+        rig.take(.inspected(ServiceInspection(startBlocker: "app.service is masked")))
         #expect(rig.state()?.command?.state == .cannotStart)
         #expect(rig.state()?.command?.reason == "app.service is masked")
         #expect(rig.server.peer.fitness.reason == .start)
@@ -203,7 +203,7 @@ struct CommandTests {
         var rig = Rig.commanding()
         rig.lead()
         rig.take(.guardReport(.started(rig.server.node.durable.term, process: 812)))
-        rig.take(.inspected(ServiceInspection(obstacle: "./svc does not exist")))
+        rig.take(.inspected(ServiceInspection(startBlocker: "./svc does not exist")))
         #expect(rig.state()?.command?.state == .running)
         #expect(rig.server.peer.fitness.reason == nil)
     }

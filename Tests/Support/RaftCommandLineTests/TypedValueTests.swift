@@ -62,7 +62,7 @@ struct TypedValueTests {
             ("a.json", nil), ("/a b/c~", nil), ("~lock.json", nil), ("/c/$", nil), ("$5/a", nil),
             ("", nil), ("\"", nil),
         ])
-    func paths(_ path: String, _ mistake: String?) { #expect(path.pathMistake == mistake) }
+    func paths(_ path: String, _ mistake: String?) { #expect(path.pathWarning == mistake) }
 }
 
 @Suite("Printable text")

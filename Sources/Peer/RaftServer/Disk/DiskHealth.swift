@@ -48,7 +48,7 @@ struct DiskHealth: Hashable, Sendable {
     /// Why nothing can be saved.
     ///
     /// The value is `nil` if the data directory is writable.
-    private var obstacle: DiskFault?
+    private var writeFault: DiskFault?
 
     /// Until when the peer reports that it had to rewrite lost data files.
     ///
@@ -60,9 +60,9 @@ struct DiskHealth: Hashable, Sendable {
     /// This leaves time for an alert to fire, and for a person to look at the peer's state.
     private static let rewriteReportDuration = Duration.seconds(600)
 
-    var isWritable: Bool { obstacle == nil }
+    var isWritable: Bool { writeFault == nil }
 
-    var fault: DiskFault? { obstacle ?? rewrittenUntil.map { _ in .rewritten } }
+    var fault: DiskFault? { writeFault ?? rewrittenUntil.map { _ in .rewritten } }
 
     /// Records that the disk is full for the given reason, or that it has space again if `reason`
     /// is `nil`.
@@ -82,13 +82,13 @@ struct DiskHealth: Hashable, Sendable {
             isInspectionLate = isLate
             return advance(to: now)
         case .unwritable(let reason, let isReadOnly):
-            let old = obstacle
-            obstacle = isReadOnly ? .readOnly : .unwritable
+            let old = writeFault
+            writeFault = isReadOnly ? .readOnly : .unwritable
             isHung = false
-            return obstacle == old ? nil : .diskUnwritable(reason)
+            return writeFault == old ? nil : .diskUnwritable(reason)
         case .writable:
             writingSince = writingSince.map { _ in now }
-            return obstacle.take().map { _ in .diskWritable }
+            return writeFault.take().map { _ in .diskWritable }
         case .rewritten(let files):
             rewrittenUntil = now + Self.rewriteReportDuration
             return .filesRewritten(files)

@@ -56,14 +56,14 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     private struct Said: Hashable, Sendable {
-        let complaint: Complaint
+        let problem: Problem
         let time: Instant
         /// Whether a datagram from the peer has been accepted since the problem was logged.
         var isSettled = false
     }
 
     /// An authentication problem with the datagrams that come from a peer's address.
-    enum Complaint: Hashable, Sendable {
+    enum Problem: Hashable, Sendable {
         /// The peer's datagrams are not signed.
         case unsigned(NodeID)
         /// The peer signs with a key that this peer does not have.
@@ -85,7 +85,7 @@ struct PeerTrust: Hashable, Sendable {
         /// Returns whether two problems count as the same for logging.
         ///
         /// Key ids are ignored, because an attacker could put a new key id into every datagram.
-        fileprivate func isLike(_ other: Complaint) -> Bool {
+        fileprivate func isLike(_ other: Problem) -> Bool {
             switch (self, other) {
             case (.otherKey(let peer, _), .otherKey(let otherPeer, _)): peer == otherPeer
             case _: self == other
@@ -151,7 +151,7 @@ struct PeerTrust: Hashable, Sendable {
     mutating func note(_ proof: Proof, of peer: NodeID) {
         switch proof {
         case .signed, .notNeeded:
-            for index in said.indices where said[index].complaint.peer == peer {
+            for index in said.indices where said[index].problem.peer == peer {
                 said[index].isSettled = true
             }
         case .unsignedAccepted: reminder?.count += 1
@@ -160,11 +160,11 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     /// Returns a log line about a problem, or `nil` if the problem has already been logged.
-    mutating func complain(_ problem: Complaint, at now: Instant) -> LogLine? {
-        let last = said.first { $0.complaint.isLike(problem) }
+    mutating func reportProblem(_ problem: Problem, at now: Instant) -> LogLine? {
+        let last = said.first { $0.problem.isLike(problem) }
         if let last, !last.isSettled || now - last.time < Self.interval { return nil }
-        said.removeAll { $0.complaint.isLike(problem) }
-        said.append(Said(complaint: problem, time: now))
+        said.removeAll { $0.problem.isLike(problem) }
+        said.append(Said(problem: problem, time: now))
         return LogLine(problem)
     }
 

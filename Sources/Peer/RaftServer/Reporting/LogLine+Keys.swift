@@ -2,7 +2,7 @@ internal import RaftAuthentication
 internal import Raft
 
 extension LogLine {
-    init(_ problem: PeerTrust.Complaint) {
+    init(_ problem: PeerTrust.Problem) {
         switch problem {
         case .unsigned(let peer):
             self.init(

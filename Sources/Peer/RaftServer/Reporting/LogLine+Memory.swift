@@ -5,7 +5,7 @@ extension LogLine {
     /// Reports that the peer may not vote yet, because its `cluster.json` lists different members
     /// than it last knew and may be outdated.
     static func otherMembers(
-        _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembersDoubt
+        _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembershipMismatch
     ) -> LogLine {
         let configured = node.membership.members.listed
         let vouching = "\"raftctl vouch \(node.id) --current-file\""

@@ -84,7 +84,7 @@ extension RaftServer {
         turn.note(trust.announcement)
         turn.note(.removal(of: node))
         if node.abstains(because: .outdatedFile),
-            let uncertainty = settings.memory.doubt(about: node.membership)
+            let uncertainty = settings.memory.mismatch(with: node.membership)
         {
             turn.note(.otherMembers(settings.memory.members, node, uncertainty))
         }

@@ -231,7 +231,7 @@ extension RaftServer {
         switch members.vouching(isForFile: isForFile, node, settings.file, at: turn.now) {
         case .refused(let reason): return reason
         case .recovers: return recover(gone: nil, request: request, &turn)
-        case .settlesDoubt: step(.firstRunVouched, &turn)
+        case .allowsVoting: step(.firstRunVouched, &turn)
         case .changesNothing: break
         }
         return nil

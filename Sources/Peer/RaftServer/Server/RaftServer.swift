@@ -142,8 +142,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
         node.keepEarlierPromises(of: settings.promiseDuration, at: now)
-        if settings.record == nil, let uncertainty = settings.memory.doubt(about: node.membership) {
-            node.doubtMembers(uncertainty, at: now)
+        if settings.record == nil, let uncertainty = settings.memory.mismatch(with: node.membership)
+        {
+            node.suspendVoting(for: uncertainty, at: now)
         }
     }
 

@@ -41,7 +41,7 @@ extension Services {
     /// conflicts between the clusters.
     private func check(_ context: CommandContext) throws -> ExitStatus {
         guard !context.isJSON else {
-            throw context.arguments.mistake("check --json is about one cluster: use --cluster")
+            throw context.arguments.usageError("check --json is about one cluster: use --cluster")
         }
         let outcomes = try each(context) { context in
             let client = try context.connect()

@@ -19,7 +19,7 @@ struct BackupLine: Hashable {
     var cost: Int { StoreLimits.cost(of: key, value) }
 
     /// The reason why a line of a backup is invalid, and where in the line the problem is.
-    struct Mistake: Error, Hashable {
+    struct ParseError: Error, Hashable {
         let problem: StoreProblem
 
         /// The column of the problem, counted in characters from 1 as in an editor.
@@ -31,17 +31,17 @@ struct BackupLine: Hashable {
 
 extension BackupLine {
     /// Parses one line of a backup, ignoring any JSON fields that the import does not need.
-    init(_ line: LineReader.Line) throws(Mistake) {
+    init(_ line: LineReader.Line) throws(ParseError) {
         let object: JSONValue
         do throws(JSONProblem) {
             object = try JSONParser.value(of: line.bytes)
         } catch {
-            throw Mistake(error, in: line)
+            throw ParseError(error, in: line)
         }
         do throws(StoreProblem) {
             try self.init(object)
         } catch {
-            throw Mistake(problem: error)
+            throw ParseError(problem: error)
         }
     }
 
@@ -72,7 +72,7 @@ extension BackupLine {
     }
 }
 
-extension BackupLine.Mistake {
+extension BackupLine.ParseError {
     /// Turns a JSON syntax error into a message that names the likely cause, such as a truncated
     /// file or the wrong encoding.
     fileprivate init(_ error: JSONProblem, in line: LineReader.Line) {

@@ -79,7 +79,7 @@ struct BackupReader {
     private mutating func add(_ text: LineReader.Line) throws(StoreProblem) {
         var location: String { "\(name), line \(text.number)" }
         let line: BackupLine
-        do throws(BackupLine.Mistake) {
+        do throws(BackupLine.ParseError) {
             line = try BackupLine(text)
         } catch {
             var problem = error.problem

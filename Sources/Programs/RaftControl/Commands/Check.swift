@@ -93,7 +93,7 @@ extension CommandContext {
             file.membership.evenNumberAdvice.map { Finding(.evenNumber, detail: $0) },
             file.peers.count == 1 ? Finding(.singlePeer) : nil,
         ]
-        return file.objections.map { Finding(.badFile, detail: $0) } + advice.compactMap(\.self)
+        return file.warnings.map { Finding(.badFile, detail: $0) } + advice.compactMap(\.self)
     }
 }
 

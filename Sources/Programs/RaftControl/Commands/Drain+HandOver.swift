@@ -50,7 +50,7 @@ struct Drain {
     func handOver() throws -> String {
         let viewBefore = try awaitSuccessor {
             let view = try viewWithOwnReports()
-            return (view, view.obstacle(toHandingOverFrom: ids))
+            return (view, view.handOverBlocker(from: ids))
         }
         let (status, view) = try moveService(from: viewBefore, usualWait: context.timeout)
         guard let leadership = view.agreement.leadership, status != .undecided else {
@@ -72,16 +72,16 @@ struct Drain {
         let viewBefore = try awaitSuccessor {
             let deadline = Instant.now + context.timeout / 4
             let view = try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
-            return (view, view.obstacle(toDraining: ids))
+            return (view, view.drainBlocker(for: ids))
         }
         let (status, viewAfterMove) = try moveService(
             from: viewBefore, usualWait: context.timeout * 2)
         guard status == .works else { throw serviceError(viewAfterMove) }
         let (newLeader, view) = try client.leader(until: .now + context.timeout) {
-            $1.obstacle(toLosing: ids) == nil
+            $1.reasonNotToStop(ids) == nil
         }
         guard let newLeader else {
-            let reason = view.obstacle(toLosing: ids) ?? view.verdict.summaryWithCause
+            let reason = view.reasonNotToStop(ids) ?? view.verdict.summaryWithCause
             throw CommandError("\(subject) drained, but \(reason)")
         }
         return "\(subject) drained; \(machines.describe(newLeader))"
@@ -164,7 +164,7 @@ struct Drain {
         guard let host = idsToUndrain.first(where: { before.report(of: $0)?.priority != 0 }) else {
             return serviceError(failure)
         }
-        let cause = "the service does not work on another machine: \(obstacle(in: failure))"
+        let cause = "the service does not work on another machine: \(failureReason(in: failure))"
         do {
             for id in idsToUndrain { _ = try context.restarted.demand(.undrain, of: id, client) }
         } catch {
@@ -188,7 +188,7 @@ struct Drain {
             let view = try currentView()
             wait.note(view)
             if let leader = view.leaderReport?.id {
-                if view.obstacleToService(without: []) == nil { return leader }
+                if view.reasonServiceIsUnproven(without: []) == nil { return leader }
                 if leader == host {
                     hasLed = true
                 } else if hasLed {
@@ -251,13 +251,13 @@ extension Drain {
     }
 
     /// Returns the reason why the service does not work without the drained peers.
-    private func obstacle(in view: ClusterView) -> String {
-        view.obstacleToService(without: ids) ?? view.verdict.summaryWithCause
+    private func failureReason(in view: ClusterView) -> String {
+        view.reasonServiceIsUnproven(without: ids) ?? view.verdict.summaryWithCause
     }
 
     /// Returns the error for a drain that remains in effect although the service does not work
     /// elsewhere.
     private func serviceError(_ view: ClusterView) -> CommandError {
-        CommandError("\(subject) drained, but \(obstacle(in: view)); \(remedy)")
+        CommandError("\(subject) drained, but \(failureReason(in: view)); \(remedy)")
     }
 }

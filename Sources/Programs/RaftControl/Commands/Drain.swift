@@ -82,7 +82,7 @@ extension CommandContext {
         let ids = try peersHere(
             client, named: named, by: "raftctl \(arguments.command ?? "drain") ID")
         guard ids.count == 1 else {
-            throw arguments.mistake(
+            throw arguments.usageError(
                 "\(ids.asPeers) have an address of this machine: name one of them")
         }
         return ids[0]

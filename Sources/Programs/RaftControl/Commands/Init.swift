@@ -88,7 +88,7 @@ extension Command {
                 return try context.reportDryRun(undo, machine.paths)
             }
         }
-        if let blocker = machine.traces.objectionToInit { throw CommandError(blocker) }
+        if let blocker = machine.traces.reasonToRefuseInit { throw CommandError(blocker) }
         let setup = try founding.check(on: machine)
         let id = setup.id
         try setup.expectSuitableUnits()
@@ -180,7 +180,7 @@ extension CheckedSetup {
         query.limit(to: configuration.peers.indices.filter { configuration.peers[$0].id != id })
         try client.run(&query, until: .now + .milliseconds(3_500))
         let others = query.view(of: configuration, at: .now).peers.filter { $0.id != id }
-        if let blocker = Founding.objection(after: others, isForced: isForced) {
+        if let blocker = Founding.existingClusterError(among: others, isForced: isForced) {
             throw CommandError(blocker)
         }
     }

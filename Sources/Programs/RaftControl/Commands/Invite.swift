@@ -37,7 +37,7 @@ extension Installation {
     /// machine.
     func sharedFiles() throws -> SharedFiles {
         let traces = traces
-        if let blocker = traces.objectionToInvite { throw CommandError(blocker) }
+        if let blocker = traces.reasonToRefuseInvite { throw CommandError(blocker) }
         let file = try ClusterConfiguration.load(paths.configuration)
         if let path = file.keyFile { _ = try KeyFile.load(path) }
         return SharedFiles(

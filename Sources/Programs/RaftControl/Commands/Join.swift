@@ -37,7 +37,7 @@ extension Command {
         )
     ) { baseContext in
         guard !StandardStream.isInputTerminal else {
-            throw baseContext.arguments.mistake(
+            throw baseContext.arguments.usageError(
                 "join reads an invitation from a pipe or a file: raftctl invite NAME | ssh MACHINE "
                     + "raftctl join")
         }
@@ -68,7 +68,7 @@ extension CommandContext {
         -> (JoinOutcome, SetupPlan)
     {
         let machine = try Installation(invitation.name, for: "join", isDryRun: isDryRun)
-        if let blocker = machine.traces.objection(to: invitation) {
+        if let blocker = machine.traces.reasonToReject(invitation) {
             throw CommandError(blocker)
         }
         let setup = try machine.check(invitation.files)

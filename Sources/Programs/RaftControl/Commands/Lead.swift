@@ -22,7 +22,7 @@ extension Command {
             examples: ["term=$(raftctl lead) || exit"])
     ) { context in
         guard let path = Environment.inherited["RAFT_SOCKET"], !path.isEmpty else {
-            throw context.arguments.mistake(
+            throw context.arguments.usageError(
                 "lead works only in a command that raftd has started: RAFT_SOCKET is not set")
         }
         let term = try SocketStore(path: path, timeout: context.storeTimeout).lead()

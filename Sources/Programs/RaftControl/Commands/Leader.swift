@@ -37,7 +37,7 @@ extension Command {
         let arguments = context.arguments
         let client = try context.connect()
         guard arguments.has(.here) || !arguments.has(.running) else {
-            throw arguments.mistake("--running needs --here")
+            throw arguments.usageError("--running needs --here")
         }
         guard arguments.has(.here) else {
             let view = try client.view(until: context.deadline) { $0.agreement.leadership != nil }

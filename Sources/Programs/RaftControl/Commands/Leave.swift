@@ -37,7 +37,7 @@ extension Command {
     ) { baseContext in
         let isUndo = baseContext.arguments.has(.undo)
         if baseContext.arguments.has(.force), !isUndo {
-            throw baseContext.arguments.mistake("--force needs --undo")
+            throw baseContext.arguments.usageError("--force needs --undo")
         }
         let name = try baseContext.arguments.instanceName()
         let machine = try Installation(name, for: "leave", isDryRun: baseContext.isDryRun)
@@ -66,7 +66,7 @@ extension CommandContext {
     /// Throws if `leave --undo` is not safe on this machine, for example because it is one of
     /// several members.
     func expectUndoable(_ traces: Traces, _ view: ClusterView?) throws {
-        if let blocker = traces.objectionToUndo(view, isForced: arguments.has(.force)) {
+        if let blocker = traces.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
             throw CommandError(blocker)
         }
     }

@@ -97,10 +97,10 @@ extension CommandContext {
     fileprivate func deletePrefix() throws -> ExitStatus {
         let prefix = arguments.operands[0].systemBytes
         guard !arguments.has(.ifRevision) else {
-            throw arguments.mistake("--prefix and --if-revision exclude each other")
+            throw arguments.usageError("--prefix and --if-revision exclude each other")
         }
         // An unset shell variable yields an empty prefix, which must not delete the whole store.
-        guard !prefix.isEmpty else { throw arguments.mistake("the prefix is empty") }
+        guard !prefix.isEmpty else { throw arguments.usageError("the prefix is empty") }
         let count = try store().delete(prefix: StoreKey.Prefix(prefix))
         console.note("deleted \(counted(count, "key"))")
         if isJSON { try console.write(JSONWriter.line { $0.write(UInt64(count), "deleted") }) }
@@ -111,7 +111,7 @@ extension CommandContext {
     fileprivate func change(_ key: StoreKey, _ change: StoreChange) throws {
         let revision = try arguments.number(.ifRevision, in: 0...UInt64(Int64.max))
         guard revision == nil || !arguments.has(.create) else {
-            throw arguments.mistake("--create and --if-revision exclude each other")
+            throw arguments.usageError("--create and --if-revision exclude each other")
         }
         let expected = arguments.has(.create) ? 0 : revision
         let conditions = expected.map { [StoreCondition(key, .revision(LogIndex($0)))] } ?? []

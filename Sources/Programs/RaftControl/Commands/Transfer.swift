@@ -45,7 +45,9 @@ extension Command {
         }
         let start = Instant.now
         let new = try context.transfer(old, to: target, client)
-        if let failure = new.complaint(after: old, wanted: target) { throw CommandError(failure) }
+        if let failure = new.transferFailureMessage(after: old, target: target) {
+            throw CommandError(failure)
+        }
         let duration = (.now - start).inWords
         let leader = view.machines.describe(new)
         let former = view.machines.names([old.leader])
@@ -128,7 +130,7 @@ extension LeaderAndTerm {
     ///
     /// A transfer has failed if the old leader was elected again, or if a peer other than `target`
     /// was elected.
-    func complaint(after old: LeaderAndTerm, wanted target: NodeID?) -> String? {
+    func transferFailureMessage(after old: LeaderAndTerm, target: NodeID?) -> String? {
         if leader == old.leader { return "\(self) again: the transfer failed; see raftctl state" }
         guard let target, leader != target else { return nil }
         return "\(self), and not peer \(target); try raftctl transfer again"

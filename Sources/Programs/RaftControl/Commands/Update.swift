@@ -185,7 +185,9 @@ extension CommandContext {
         let formerID = try installation.ownID(in: oldFile, owner: traces.owner)
         // An earlier update may still be waiting for a restart of the peer.
         let pending = JoinOutcome(of: formerID, in: oldFile, on: facts, view)
-        if file.peers != oldFile.peers, let problem = file.file.mistake(after: traces.record) {
+        if file.peers != oldFile.peers,
+            let problem = file.file.validationError(against: traces.record)
+        {
             throw CommandError(problem)
         }
         if let path = facts.overridingDropIn,
@@ -336,7 +338,7 @@ extension ParsedArguments {
                     .without, "a flag of init, such as check-command, or the word command", name)
             }
             let isAlsoGiven = flag.map(has) ?? (rest != nil)
-            if isAlsoGiven { throw mistake("\(name) is both given and removed") }
+            if isAlsoGiven { throw usageError("\(name) is both given and removed") }
         }
     }
 }

@@ -42,7 +42,7 @@ extension Command {
     ) { context in
         let isForFile = context.arguments.has(.currentFile)
         guard context.arguments.has(.neverRan) != isForFile else {
-            throw context.arguments.mistake(
+            throw context.arguments.usageError(
                 "vouch needs --never-ran (no process has ever run under this peer's id) or "
                     + "--current-file (its cluster.json is the current one)")
         }

@@ -85,7 +85,7 @@ extension CommandContext {
     /// peer.
     fileprivate func waitUntilReady() throws -> ExitStatus {
         if let other = [Flag.termAfter, .not, .here].first(where: arguments.has) {
-            throw arguments.mistake(
+            throw arguments.usageError(
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
         let client = try connect()
@@ -109,7 +109,7 @@ extension CommandContext {
         } while !view.verdict.isReady && Instant.now < deadline
         guard view.verdict.isReady, let leadership = view.agreement.leadership else {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
-            let missing = view.verdict.obstaclesToRollout.map(view.verdict.text)
+            let missing = view.verdict.rolloutBlockers.map(view.verdict.text)
             for line in missing.dropFirst() { console.note(line) }
             throw CommandError("not ready after \(wait.extendedTimeout.inWords): \(missing[0])")
         }

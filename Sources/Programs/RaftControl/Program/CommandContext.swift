@@ -130,7 +130,7 @@ struct CommandContext {
         // Querying the peers makes the client learn of members that the cluster file omits.
         if matches.isEmpty { _ = try? client.view(until: min(deadline, .now + .milliseconds(500))) }
         guard matches.count < 2 else {
-            throw arguments.mistake(
+            throw arguments.usageError(
                 "\(matches.asPeers) are on \(argument.printable): name one by its id")
         }
         guard let id = matches.first else {
@@ -138,7 +138,7 @@ struct CommandContext {
             let known =
                 UInt64(argument) == nil
                 ? MachineNames(client.configuration).list(ids, "and") : ids.asPeers
-            throw arguments.mistake(
+            throw arguments.usageError(
                 "there is no peer \(argument.printable) in \(configurationPath.printable), only \(known)"
             )
         }

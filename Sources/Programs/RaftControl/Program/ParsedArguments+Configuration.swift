@@ -33,7 +33,7 @@ extension ParsedArguments {
     private func clusterName() throws(UsageError) -> String? {
         guard let name = value(.cluster) else { return nil }
         for other in [Flag.configuration, .all] where has(other) {
-            throw mistake("--cluster and \(other.name) exclude each other")
+            throw usageError("--cluster and \(other.name) exclude each other")
         }
         guard ClusterConfiguration.isName(name), !name.hasSuffix(".json") else {
             throw refusal(.cluster, "a name such as web, for /etc/raft/web.json", name)

@@ -95,7 +95,7 @@ package enum Raftctl {
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
         let repeatable = [Flag.host, .witness, .without] + ServiceOptions.repeatable
         for conflict in arguments.conflicts(except: repeatable) where !isQuiet {
-            guard !arguments.has(.all) else { throw arguments.mistake(conflict) }
+            guard !arguments.has(.all) else { throw arguments.usageError(conflict) }
             StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")
         }
     }

@@ -39,7 +39,7 @@ extension WebService {
     /// Answers `/ready`, which tells a rolling restart whether this machine's peer is fully back,
     /// so that the next peer may be stopped.
     mutating func answerReady(_ view: ClusterView, at now: Instant) {
-        let blockers = peersHere.map { view.obstacleToReadiness(of: view.peers[$0]) }
+        let blockers = peersHere.map { view.notReadyMessage(for: view.peers[$0]) }
         let isReady = blockers.contains(nil)
         let text = JSONWriter.line { json in
             json.write(isReady, "ready")

@@ -46,7 +46,7 @@ struct Founding {
         let runTime = service.words.isEmpty ? Duration.zero : FirstStart.probation
         let minimum = timing.electionTimeout.lowerBound + runTime
         guard timeout < minimum else { return }
-        throw arguments.mistake(
+        throw arguments.usageError(
             "--timeout is \(timeout.inWords), but init needs at least \(minimum.inWords); a number "
                 + "alone means milliseconds here, so write a unit, as in --timeout 120s")
     }
@@ -77,7 +77,7 @@ struct Founding {
     /// The result is `nil` if every machine refused the query (ICMP "port unreachable"), which
     /// shows that no peer runs there. With `isForced`, machines that do not respond are accepted
     /// too.
-    static func objection(after others: [PeerView], isForced: Bool) -> String? {
+    static func existingClusterError(among others: [PeerView], isForced: Bool) -> String? {
         var silent: [String] = []
         for other in others {
             switch other.status {
@@ -141,7 +141,7 @@ enum FirstStart: Equatable {
         let hasEnded = command.failedCheck || command.exits > 0
         if isFailingCheck || hasEnded || command.state == .cannotStart {
             let status = command.lastStatus.map { " with status \($0)" } ?? ""
-            let problem = command.trouble ?? "exited\(status)"
+            let problem = command.problemDescription ?? "exited\(status)"
             self = .failed(command.failedCheck ? "failed its check" : problem)
         } else {
             let isActive =
@@ -156,7 +156,7 @@ extension ParsedArguments {
     /// and `raftd@NAME`.
     func instanceName() throws(UsageError) -> String {
         guard operands[0].isInstanceName else {
-            throw mistake(
+            throw usageError(
                 "NAME is a word such as web, of 1 to 64 letters, digits, dots, underscores or "
                     + "hyphens, not \(operands[0].printable)")
         }

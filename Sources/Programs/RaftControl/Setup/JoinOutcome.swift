@@ -47,7 +47,7 @@ struct JoinOutcome {
     var differences: [String] = []
 
     /// The warnings of `raftd --check`, with one sentence per element.
-    var doubts: [String] = []
+    var preflightWarnings: [String] = []
 
     /// The keys of the cluster file that set the timing.
     ///
@@ -75,7 +75,7 @@ struct JoinOutcome {
 
     /// The warnings that apply even if nothing is changed, so that a dry run prints them too.
     var warningsOfChecks: [String] {
-        [overriding].compactMap(\.self) + doubts.map { "Warning: \($0)." }
+        [overriding].compactMap(\.self) + preflightWarnings.map { "Warning: \($0)." }
     }
 
     /// The line with which `join` ends if the cluster is ready.

@@ -20,12 +20,12 @@ struct JoinProgress {
     ///
     /// It polls for longer if something seems to block the change, because the leader also reports
     /// a peer that it has simply not heard from yet.
-    var gracePeriod: Duration { obstacles.isEmpty ? .milliseconds(500) : .seconds(5) }
+    var gracePeriod: Duration { blockers.isEmpty ? .milliseconds(500) : .seconds(5) }
 
     /// The lines to print while the cluster's members still differ from the peers in the cluster
     /// file.
     var linesAboutMembers: [String] {
-        let lines = obstacles.map { reason in
+        let lines = blockers.map { reason in
             reason.hasSuffix(MembersStatus.gettingTheLog)
                 ? "The cluster is getting ready: \(reason)." : Self.stuck(reason)
         }
@@ -34,7 +34,7 @@ struct JoinProgress {
 
     /// The reasons why the membership change is waiting, apart from machines that have not been
     /// invited yet.
-    private var obstacles: [String] {
+    private var blockers: [String] {
         let uninvited = members.uninvited(besides: own)
         return members.reasons(ignoring: uninvited.new + uninvited.outdated)
     }
@@ -47,7 +47,7 @@ struct JoinProgress {
         var lines: [String] = []
         var isSettling = false
         let outdated = members.uninvited(besides: own).outdated
-        for finding in verdict.obstaclesToRollout {
+        for finding in verdict.rolloutBlockers {
             if finding.code == .awaitsReload, finding.peers.allSatisfy(outdated.contains) {
                 lines += invitations
             } else if finding.code == .otherTiming {

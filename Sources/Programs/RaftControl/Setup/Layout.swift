@@ -101,7 +101,7 @@ struct Layout {
         for (position, machine) in (named + witnesses).enumerated() {
             guard index(of: machine, in: new) == nil else {
                 if position >= named.count { continue }
-                throw arguments.mistake("\(machine.host) is named twice")
+                throw arguments.usageError("\(machine.host) is named twice")
             }
             if index(of: machine, in: known) == nil {
                 let last = known.compactMap(\.id).filter { $0 <= Term.last.number }.max() ?? 0
@@ -249,6 +249,6 @@ extension ParsedArguments {
     /// The port of the result is only a placeholder.
     fileprivate func parseMachine(_ word: String) throws(UsageError) -> PeerAddress {
         if let address = PeerAddress(host: word, port: 1) { return address }
-        throw mistake("a machine is a name or an address without a port, not \(word.printable)")
+        throw usageError("a machine is a name or an address without a port, not \(word.printable)")
     }
 }

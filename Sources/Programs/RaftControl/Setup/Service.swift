@@ -64,7 +64,7 @@ struct Service: Equatable {
             let defaulted = unmentioned.filter { !kept.map(\.name).contains($0.name) }
             return try Service(defaulted.flatMap(new.choice) + words)
         } catch {
-            throw given.mistake(error.description)
+            throw given.usageError(error.description)
         }
     }
 

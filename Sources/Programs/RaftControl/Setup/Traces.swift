@@ -66,7 +66,7 @@ struct Traces {
     }
 
     /// The reason why `raftctl init` must not run on this machine, or `nil` if it may run.
-    var objectionToInit: String? {
+    var reasonToRefuseInit: String? {
         guard !hasConfiguration, owner == nil else {
             return "this machine has the cluster \(name) already, in "
                 + "\(hasConfiguration ? paths.configuration : paths.data); init runs once, and the "
@@ -76,7 +76,7 @@ struct Traces {
     }
 
     /// The reason why this machine cannot issue invitations, or `nil` if it can.
-    var objectionToInvite: String? {
+    var reasonToRefuseInvite: String? {
         if let unfinished = note?.unfinished {
             return "raftctl \(unfinished.rawValue) has not finished on this machine; type it again"
         }
@@ -87,7 +87,7 @@ struct Traces {
     ///
     /// An invitation is rejected if it has another cluster id, or is older than what the machine
     /// already has.
-    func objection(to invitation: Invitation) -> String? {
+    func reasonToReject(_ invitation: Invitation) -> String? {
         if let own = clusterIDs.last, !invitation.clusterIDs.contains(own) {
             return
                 "the invitation is from another history of \(name) than this machine; to give up "
@@ -124,7 +124,7 @@ struct Traces {
 
     /// Returns the reason why `raftctl leave --undo` must not run on this machine, or `nil` if it
     /// may run.
-    func objectionToUndo(_ view: ClusterView?, isForced: Bool) -> String? {
+    func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool) -> String? {
         guard let owner, members(view).contains(owner) else { return nil }
         guard members(view) == [owner] else {
             return

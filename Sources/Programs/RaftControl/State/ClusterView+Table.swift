@@ -152,7 +152,10 @@ extension CommandReport {
     private var textOfRun: String {
         let standby = state == .idle ? waiting : nil
         let word = standby?.rawValue ?? state.rawValue
-        if let trouble { return trouble == reason?.printable ? "\(word): \(trouble)" : trouble }
+        if let problemDescription {
+            return problemDescription == reason?.printable
+                ? "\(word): \(problemDescription)" : problemDescription
+        }
         let showsDuration = standby != nil || state == .running
         return showsDuration ? "\(word) for \(since.inWords)" : word
     }

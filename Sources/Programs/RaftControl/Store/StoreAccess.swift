@@ -45,7 +45,7 @@ extension CommandContext {
     ) throws -> any StoreAccess {
         let requestTimeout = min(storeTimeout, longest ?? storeTimeout)
         guard !arguments.has(.term) || !arguments.has(.unfenced) else {
-            throw arguments.mistake("--term and --unfenced exclude each other")
+            throw arguments.usageError("--term and --unfenced exclude each other")
         }
         let bypassesSocket =
             [Flag.configuration, .cluster, .term, .unfenced].contains { arguments.has($0) }
@@ -79,7 +79,7 @@ extension CommandContext {
             let inherited = environment["RAFT_TERM"], !inherited.isEmpty
         else { return nil }
         guard let number = UInt64(inherited) else {
-            throw arguments.mistake("RAFT_TERM is a whole number, not \(inherited.quoted)")
+            throw arguments.usageError("RAFT_TERM is a whole number, not \(inherited.quoted)")
         }
         return Term(number)
     }

@@ -60,9 +60,9 @@ extension SimulationChecker {
         machines[index].founded = cluster
         clusters[cluster].entries.noteStart(of: index)
         let bootstrapsAnotherCluster = cluster > 0 && node.durable.vote == node.id
-        machines[index].objection =
+        machines[index].bootstrapViolation =
             bootstrapsAnotherCluster
-            ? objectionToFounding(by: index, peers, addresses, at: now) : nil
+            ? reasonNotToBootstrap(by: index, peers, addresses, at: now) : nil
     }
 
     /// Returns the reason why a machine should not bootstrap a new cluster while another cluster
@@ -70,7 +70,7 @@ extension SimulationChecker {
     ///
     /// The result is `nil` if the machine could not have heard from any member of the other cluster
     /// in time.
-    private func objectionToFounding(
+    private func reasonNotToBootstrap(
         by index: Int, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses, at now: TrueTime
     ) -> String? {
         let own = machines[index]
@@ -157,7 +157,7 @@ extension SimulationChecker {
             violations += begin(own, under: node)
             if clusters[own].parent == nil,
                 let reason = file.mayBootstrap
-                    ? machines[index].objection : "its file forbids that"
+                    ? machines[index].bootstrapViolation : "its file forbids that"
             {
                 violations.append("it founds a cluster, although \(reason)")
             }

@@ -85,7 +85,7 @@ struct Acquaintance: Sendable {
 
     /// The reason why the process should not have bootstrapped a new cluster, or `nil` if it has
     /// done nothing wrong.
-    var objection: String?
+    var bootstrapViolation: String?
 
     /// The time at which the process started.
     var started = TrueTime.zero

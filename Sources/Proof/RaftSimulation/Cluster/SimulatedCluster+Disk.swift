@@ -21,7 +21,7 @@ extension SimulatedCluster {
         guard duration > 0 else { return endWrite(of: change, at: index, after: 0) }
         peers[index].written = change
         if change.changesStateRecord {
-            peers[index].hindrances += 1
+            peers[index].stallCount += 1
             excuseCommand(of: index)
             checker.hooks[index].excuse()
         }

@@ -88,7 +88,7 @@ extension SimulatedCluster {
         }
         if case .ended(.zero, _) = report { return }
         guard settings.command?.exitPolicy == .exit else { return }
-        expectExit(of: index, after: hookTime, peers[index].hindrances)
+        expectExit(of: index, after: hookTime, peers[index].stallCount)
     }
 
     /// Simulates an attempt by the daemon to kill the command.

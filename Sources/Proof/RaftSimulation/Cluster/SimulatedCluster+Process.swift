@@ -60,7 +60,7 @@ extension SimulatedCluster {
     mutating func suspend(_ index: Int, for duration: Int64) {
         guard peers[index].isRunning else { return }
         peers[index].process = .suspended
-        peers[index].hindrances += 1
+        peers[index].stallCount += 1
         record(.paused, at: index)
         excuseCommand(of: index)
         checker.hooks[index].excuse()
@@ -218,7 +218,7 @@ extension SimulatedCluster {
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
         let shutdownTime = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
         plan(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
-            guard cluster.peers[index].hindrances == stallCount, cluster.peers[index].isRunning
+            guard cluster.peers[index].stallCount == stallCount, cluster.peers[index].isRunning
             else { return }
             cluster.report("\(cluster.trace.subject(index)) does not stop when asked to")
         }

@@ -59,7 +59,7 @@ extension Operator {
     mutating func requestShutdown(of victim: Int) {
         cluster.record(.custom(.stopRequest, "is asked to stop"), at: victim)
         let grace = settings.command?.plan.grace ?? .zero
-        let stallCount = peers[victim].hindrances
+        let stallCount = peers[victim].stallCount
         cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, stallCount)
         if generator.oneIn(2) {
             cluster.plan(

@@ -137,7 +137,7 @@ struct SimulatedPeer: Sendable {
 
     /// The number of times that a fault, such as a suspension or a slow disk, has kept the daemon
     /// from responding in time.
-    var hindrances = 0
+    var stallCount = 0
 
     /// The state of the daemon's process.
     enum Process: Hashable, Sendable {

@@ -74,7 +74,7 @@ extension RaftNode {
         case .notMember: !membership.contains(id)
         case .barred: isBarred
         case .forgottenPromises: durable.votingRights == nil && !isBootstrapping
-        case .outdatedFile: recovery?.doubt != nil
+        case .outdatedFile: recovery?.mismatch != nil
         case .earlierPromise: earlierPromise != nil
         }
     }

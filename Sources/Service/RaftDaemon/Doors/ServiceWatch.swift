@@ -94,7 +94,7 @@ private struct Inspector: Sendable {
     func inspected() -> Inspector {
         var next = self
         if let program {
-            next.result = ServiceInspection(obstacle: Launch.problem(ofProgram: program))
+            next.result = ServiceInspection(startBlocker: Launch.problem(ofProgram: program))
         } else {
             next.readChangedUnits()
             next.result = next.inspectionOfUnits
@@ -112,8 +112,8 @@ private struct Inspector: Sendable {
     }
 
     private var inspectionOfUnits: ServiceInspection {
-        let startProblems = units.compactMap { $0.obstacleToStart(isAlone: names.count == 1) }
-        var inspection = ServiceInspection(obstacle: startProblems.first)
+        let startProblems = units.compactMap { $0.reasonStartWouldFail(isAlone: names.count == 1) }
+        var inspection = ServiceInspection(startBlocker: startProblems.first)
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
         let isDropInRemoved = !dropIns.allSatisfy(WholeFile.exists)

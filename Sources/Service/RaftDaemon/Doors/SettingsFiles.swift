@@ -19,10 +19,10 @@ struct SettingsFiles: Sendable {
         /// The file is valid, and contains this value.
         case usable(Value)
         /// The file cannot be used, for the given reason.
-        case mistake(String)
+        case invalid(String)
 
         fileprivate init(_ load: () throws -> Value) {
-            do { self = .usable(try load()) } catch { self = .mistake("\(error)") }
+            do { self = .usable(try load()) } catch { self = .invalid("\(error)") }
         }
     }
 
@@ -52,7 +52,7 @@ struct SettingsFiles: Sendable {
         let keys: ServerInput? =
             switch contents.keys {
             case .usable(let ring): .keysRead(ring)
-            case .mistake(let reason): .keysRefused(reason)
+            case .invalid(let reason): .keysRefused(reason)
             case nil: nil
             }
         return [contents.configuration.map { input(of: $0, at: level) }, keys].compactMap(\.self)
@@ -61,7 +61,7 @@ struct SettingsFiles: Sendable {
     private func input(of content: Content<ClusterConfiguration>, at level: LogLevel) -> ServerInput
     {
         switch content {
-        case .mistake(let reason): return .configurationRefused(reason)
+        case .invalid(let reason): return .configurationRefused(reason)
         case .usable(let other):
             let wanted = options.logLevel(under: other)
             var change = configuration.change(to: other, for: id)

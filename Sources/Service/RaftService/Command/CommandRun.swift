@@ -106,7 +106,7 @@ struct CommandRun: Hashable, Sendable {
     /// A description for the operator of what keeps the service from working or from ending.
     ///
     /// It is `nil` if no problem is known.
-    var trouble: String? {
+    var problem: String? {
         if case .overdue(let reason) = end { return "it was killed, but \(Self.remainder(reason))" }
         if let stopped {
             return "process \(stopped) is stopped by a signal: kill -CONT \(stopped) lets it go on"

@@ -6,7 +6,7 @@ internal import RaftWire
 // The floating IP addresses, which the guard process holds on this machine while the service runs.
 extension LeaderCommand {
     /// A network problem that is ignored for a short time, because it may go away by itself.
-    struct NetworkDoubt: Hashable {
+    struct PendingNetworkProblem: Hashable {
         let problem: String
         /// The time at which the problem takes effect if it still exists.
         let until: Instant
@@ -24,9 +24,10 @@ extension LeaderCommand {
     /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
     /// effect only if it persists, because a link may lose its carrier for just a moment.
     mutating func noteNetwork(problem: String?, _ turn: inout ServiceStep) {
-        let until = networkDoubt.take()?.until ?? turn.now + settings.plan.networkLossTimeout
+        let until =
+            pendingNetworkProblem.take()?.until ?? turn.now + settings.plan.networkLossTimeout
         if let problem, holdsAddress, networkProblem == nil, turn.now < until {
-            networkDoubt = NetworkDoubt(problem: problem, until: until)
+            pendingNetworkProblem = PendingNetworkProblem(problem: problem, until: until)
             return
         }
         guard problem != networkProblem else { return }

@@ -31,7 +31,7 @@ extension LeaderCommand {
         fitness.hasFailedLately = now < attempts.failures.unpreferredUntil
         // A peer that expects its start to fail never preempts the leader. It still leads as a last
         // resort, because the start may work after all.
-        if obstacleToStart != nil, !settings.isStandby {
+        if startBlocker != nil, !settings.isStandby {
             fitness.failure = fitness.failure ?? Fitness.Failure(.start)
             fitness.hasFailedLately = true
         }

@@ -71,7 +71,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// It is `nil` if the network is usable.
     var networkProblem: String?
     /// A network problem that has not lasted long enough to take effect, or `nil` if there is none.
-    var networkDoubt: NetworkDoubt?
+    var pendingNetworkProblem: PendingNetworkProblem?
     /// Whether the guard process has reported that it holds the floating addresses on this machine.
     var holdsAddress = false
     /// The state of the health check that every peer runs under `--check-on all`.
@@ -363,7 +363,7 @@ extension LeaderCommand {
             report.process = run.process.map { UInt64($0) }
             if isPaused, run.state == .starting { report.state = .idle }
             report.reason =
-                run.trouble ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
+                run.problem ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
             let uptime = attempts.uptime(of: run, at: now)
             report.failures = attempts.failures.inRow(despiteRunOf: uptime, at: now)

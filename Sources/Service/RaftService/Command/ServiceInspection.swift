@@ -11,7 +11,7 @@ package struct ServiceInspection: Hashable, Sendable {
     /// The reason why a start of the service would fail, such as `app.service is masked`.
     ///
     /// It is `nil` if the inspection found no such reason.
-    package var obstacle: String?
+    package var startBlocker: String?
 
     /// Whether one of the service's systemd units has no gate, so that it could start without the
     /// lease.
@@ -37,22 +37,22 @@ package struct ServiceInspection: Hashable, Sendable {
     /// It is `nil` if that time is unknown.
     package var longestStop: Duration?
 
-    package init(obstacle: String? = nil) { self.obstacle = obstacle }
+    package init(startBlocker: String? = nil) { self.startBlocker = startBlocker }
 }
 
 extension LeaderCommand {
     /// The reason why this peer could not start the service, according to the last inspection.
     ///
     /// It is `nil` if there is no known reason, or if the service is running here anyway.
-    var obstacleToStart: String? { run == nil ? inspection.obstacle : nil }
+    var startBlocker: String? { run == nil ? inspection.startBlocker : nil }
 
     /// Stores the findings of a new inspection, and logs when a reason that blocks the service's
     /// start appears or disappears.
     mutating func update(_ new: ServiceInspection, _ turn: inout ServiceStep) {
-        let hasChanged = new.obstacle != inspection.obstacle
+        let hasChanged = new.startBlocker != inspection.startBlocker
         inspection = new
         guard hasChanged else { return }
-        if let blocker = new.obstacle {
+        if let blocker = new.startBlocker {
             return turn.note(.commandMissing(settings.name, blocker))
         }
         turn.note(.commandFound(settings.name))
@@ -71,8 +71,8 @@ extension LeaderCommand {
         report.hasOutdatedGate = inspection.hasOutdatedGate
         report.pathThatExposesRoot = inspection.pathThatExposesRoot?.cut(to: 64)
         // If a start has already failed, the report has a more precise reason.
-        guard let obstacleToStart, report.state != .cannotStart else { return }
+        guard let startBlocker, report.state != .cannotStart else { return }
         report.state = .cannotStart
-        report.reason = obstacleToStart.cut(to: 120)
+        report.reason = startBlocker.cut(to: 120)
     }
 }

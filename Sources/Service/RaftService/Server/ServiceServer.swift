@@ -67,7 +67,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
 
     package var deadline: Instant {
         peer.deadline.orEarlier(command?.deadline(of: peer.node)).orEarlier(storeHandler.deadline)
-            .orEarlier(notifier?.deadline).orEarlier(command?.networkDoubt?.until)
+            .orEarlier(notifier?.deadline).orEarlier(command?.pendingNetworkProblem?.until)
             .orEarlier(shutdown?.wait?.deadline)
     }
 
@@ -96,7 +96,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             align(&turn)
             turn.peer.input += 1
         }
-        if let pending = command?.networkDoubt {
+        if let pending = command?.pendingNetworkProblem {
             take(.networkChanged(problem: pending.problem), &turn)
         }
         command?.interruptions.follow(peer.node, at: turn.now)
@@ -143,7 +143,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             if let query = peer.take(input, &turn.peer) { handleQuery(query, &turn) }
         case .signal(let signal): take(signal, &turn)
         case .prepared(let commandProblem, let cleanupProblem):
-            command?.update(ServiceInspection(obstacle: commandProblem), &turn)
+            command?.update(ServiceInspection(startBlocker: commandProblem), &turn)
             guard let cleanupProblem else { return }
             if command == nil { turn.note(.cleanupFailed(cleanupProblem)) }
             command?.failCleanup(cleanupProblem, &turn)

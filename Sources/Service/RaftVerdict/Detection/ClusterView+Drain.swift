@@ -9,7 +9,7 @@ extension ClusterView {
     ///
     /// The cluster can do without them if another peer leads and the remaining peers form a working
     /// majority.
-    package func obstacle(toLosing ids: [NodeID]) -> String? {
+    package func reasonNotToStop(_ ids: [NodeID]) -> String? {
         guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
         guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
         let otherPeers = peers.filter { !ids.contains($0.id) }
@@ -25,9 +25,9 @@ extension ClusterView {
     ///
     /// The result is `nil` once another peer leads and the service has run there without problems
     /// for a short while.
-    package func obstacleToService(without ids: [NodeID]) -> String? {
+    package func reasonServiceIsUnproven(without ids: [NodeID]) -> String? {
         guard let leader = leaderReport, !ids.contains(leader.id) else {
-            return obstacle(toLosing: ids)
+            return reasonNotToStop(ids)
         }
         let problemCodes: [Finding.Code] = [
             .leaderLacksCommand, .serviceFails, .leaderWarming, .serviceNotRunning, .unchecked,

@@ -70,7 +70,7 @@ extension ClusterView {
     /// Returns a phrase that explains why a peer is not ready, such as "its disk takes no writes".
     ///
     /// The result is `nil` if the peer is ready. See `NotReadyReason` for the possible reasons.
-    package func obstacleToReadiness(of peer: PeerView) -> String? {
+    package func notReadyMessage(for peer: PeerView) -> String? {
         reasonNotReady(peer)?.sentence
     }
 

@@ -23,7 +23,7 @@ extension ClusterView {
             find(.checkFails) { $0.id != leader && $0.failsCheck },
             find(.cannotStart) { peer -> String? in
                 guard peer.id != leader, !peer.isUnfit, !peer.failsCheck else { return nil }
-                return peer.command?.obstacleToStart
+                return peer.command?.startError
             },
             failedFollowers, stateMachineFindings,
             find(
@@ -71,7 +71,7 @@ extension ClusterView {
         let failed = failedFollowers.flatMap(\.peers)
         return successors.filter { peer in
             guard let command = peer.command else { return !peer.lacksCommand }
-            return !command.isUnable && command.obstacleToStart == nil && command.cleanup == nil
+            return !command.isUnable && command.startError == nil && command.cleanup == nil
                 && command.failing != .stuck && !failed.contains(peer.id)
                 && command.addresses == leaderReport?.command?.addresses
         }
@@ -163,7 +163,7 @@ extension ClusterView {
         guard !warming.isEmpty else {
             // List each reason once, in the order of the peers.
             var reasons: [String] = []
-            for reason in commands.compactMap(\.obstacleToStart) where !reasons.contains(reason) {
+            for reason in commands.compactMap(\.startError) where !reasons.contains(reason) {
                 reasons.append(reason)
             }
             return [Finding(.noSuccessor, ids, detail: reasons.joined(separator: "; "))]
@@ -178,15 +178,15 @@ extension ClusterView {
     ///
     /// Draining is unsafe if the remaining peers could not elect a leader, or could not take over
     /// the service immediately.
-    package func obstacle(toDraining ids: [NodeID]) -> Finding? {
-        cutPath(afterLossOf: ids) ?? obstacle(toHandingOverFrom: ids)
+    package func drainBlocker(for ids: [NodeID]) -> Finding? {
+        cutPath(afterLossOf: ids) ?? handOverBlocker(from: ids)
     }
 
     /// Returns the finding that keeps the other peers from taking over the service immediately.
     ///
     /// The result is `nil` if a peer could take over, or if the leader is not among the given
     /// peers.
-    package func obstacle(toHandingOverFrom ids: [NodeID]) -> Finding? {
+    package func handOverBlocker(from ids: [NodeID]) -> Finding? {
         guard let leader = leaderReport, ids.contains(leader.id) else { return nil }
         let drained = changingReports { if ids.contains($0.id) { $0.isDrained = true } }
         let spares = drained.successors
@@ -241,7 +241,7 @@ extension CommandReport {
     /// cannot be killed.
     ///
     /// It is `nil` if the follower reports no such problem.
-    fileprivate var obstacleToStart: String? {
+    fileprivate var startError: String? {
         if state == .cannotStart { return reason ?? "unknown reason" }
         return state == .idle ? reason : nil
     }

@@ -65,7 +65,7 @@ package struct ServiceMove {
         let hasLostReply = previouslyReachablePeers.contains { view.report(of: $0) == nil }
         previouslyReachablePeers = view.reports.map(\.id)
 
-        guard view.obstacleToService(without: drained) != nil else { return .works }
+        guard view.reasonServiceIsUnproven(without: drained) != nil else { return .works }
         guard let leader = view.leaderReport, !drained.contains(leader.id) else {
             return .undecided
         }

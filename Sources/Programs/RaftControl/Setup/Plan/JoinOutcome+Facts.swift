@@ -52,7 +52,7 @@ extension JoinOutcome {
         if old?.service.options.units != setup.files.service.options.units {
             formerGates = facts.formerGates(after: setup)
         }
-        doubts = setup.warnings
+        preflightWarnings = setup.warnings
     }
 }
 

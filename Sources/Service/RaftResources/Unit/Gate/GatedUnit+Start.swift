@@ -10,7 +10,7 @@ extension GatedUnit {
     ///
     /// `isAlone` is true if the service has no other units. Otherwise another unit might mount a
     /// disk with the files that are missing now.
-    package func obstacleToStart(isAlone: Bool) -> String? {
+    package func reasonStartWouldFail(isAlone: Bool) -> String? {
         if let problem = Self.description(ofLoadState: rules["LoadState"].text) {
             return "\(gate.unit) \(problem)"
         }

@@ -6,7 +6,7 @@ internal import RaftJSON
 /// The JSON parser also reads datagrams, and reports little more than the position of an error.
 /// This type recognizes the errors that people typically make, such as comments, trailing commas
 /// and curly quotation marks.
-struct JSONMistake {
+struct JSONErrorExplainer {
     let file: String
     let bytes: [UInt8]
     let problem: JSONProblem
