@@ -83,16 +83,16 @@ extension MembersPolicy {
 
     /// Returns a first membership record that lists this peer as the only member.
     package func soleRecord(
-        of node: RaftNode, _ context: Circumstances,
+        of node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
         let own = context.file.peers.filter { $0.id == node.id }
-        return Outlook(self, node, context).firstRecord(of: own, using: &generator)
+        return MembershipPlanner(self, node, context).firstRecord(of: own, using: &generator)
     }
 }
 
 // A leader changes the members to those in its cluster file, by way of a joint consensus (§6).
-extension Outlook {
+extension MembershipPlanner {
     /// How long a new peer must have been replying before it gets a vote, so that a peer that keeps
     /// crashing does not become a member.
     private static let probation = Duration.seconds(2)
@@ -182,7 +182,7 @@ extension Outlook {
         func isMajority(_ layout: String?) -> Bool {
             layouts.count { $0 == layout } > file.peers.count / 2
         }
-        let isAgreed = isMajority(circumstances.digest.layout)
+        let isAgreed = isMajority(context.digest.layout)
         var reason: String?
         for (index, old) in record.members.enumerated() where old.votes {
             guard let listed = file[old.id] else { continue }
@@ -209,7 +209,7 @@ extension Outlook {
     /// if it can.
     private func diskReplacementBlocker(for peer: NodeID, isDisputed: Bool) -> String? {
         if let reason = lack(of: peer) { return reason }
-        guard !isDisputed, !circumstances.misplaced.contains(peer) else {
+        guard !isDisputed, !context.misplaced.contains(peer) else {
             return "most files have another address for the new disk of peer \(peer)"
         }
         return node.membership.isQuorum(where: isResponsive)
@@ -253,7 +253,7 @@ extension Outlook {
     /// caught up.
     private func lack(of peer: NodeID) -> String? {
         guard !node.hasCaughtUp(peer, at: now) else { return nil }
-        if circumstances.mistimed.contains(peer) { return "peer \(peer) has another timing" }
+        if context.mistimed.contains(peer) { return "peer \(peer) has another timing" }
         guard policy.wasHeard(peer, by: node, at: now) else {
             return "peer \(peer) does not answer"
         }
@@ -267,7 +267,7 @@ extension Outlook {
     /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's
     /// file.
     private func agrees(_ peer: NodeID) -> Bool {
-        isResponsive(peer) && digest(of: peer)?.hasSameIDs(as: circumstances.digest) == true
+        isResponsive(peer) && digest(of: peer)?.hasSameIDs(as: context.digest) == true
     }
 
     private func isResponsive(_ peer: NodeID) -> Bool {

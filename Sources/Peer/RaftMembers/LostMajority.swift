@@ -19,12 +19,12 @@ extension MembersPolicy {
     ///
     /// Only the peer with the lowest id in the cluster file does this.
     mutating func recoverUnattended(
-        _ node: RaftNode, _ context: Circumstances,
+        _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> [Decision] {
         let file = context.file
         guard hasListened(node, at: context.now), node.mayVote, file.ids.min() == node.id,
-            let old = node.record, case let planner = Outlook(self, node, context),
+            let old = node.record, case let planner = MembershipPlanner(self, node, context),
             let (isLossless, isNoneSilent) = planner.lostMajority(of: old),
             isLossless || isNoneSilent
         else { return [] }
@@ -52,7 +52,7 @@ extension MembersPolicy {
     /// gone on electing leaders, the recovered cluster then has the higher terms in practice, and
     /// therefore the higher fencing tokens.
     package mutating func recover(
-        gone: [NodeID]?, request: UInt64, _ node: RaftNode, _ context: Circumstances,
+        gone: [NodeID]?, request: UInt64, _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> RecoveryReply {
         guard let old = node.record else {
@@ -63,7 +63,7 @@ extension MembersPolicy {
         }
         guard request != recoveryRequest else { return .underWay }
         noteSearch(of: node, context.file, at: context.now)
-        let planner = Outlook(self, node, context)
+        let planner = MembershipPlanner(self, node, context)
         if let reason = planner.removalBlocker(gone: gone, of: old) { return .refused(reason) }
         guard !canElect(node, at: context.now) else {
             return old.isUnanimous ? .underWay : .refused("a majority is left")
@@ -104,7 +104,7 @@ extension MembersPolicy {
     }
 }
 
-extension Outlook {
+extension MembershipPlanner {
     /// The maximum number of earlier cluster ids that a membership record lists.
     ///
     /// A peer that has missed more recoveries than this is treated as part of a different cluster.
@@ -141,7 +141,7 @@ extension Outlook {
             guard file.lists(peer) else { return false }
             let isInPlace =
                 file[peer]?.address == record[peer]?.address
-                && !circumstances.misplaced.contains(peer)
+                && !context.misplaced.contains(peer)
             return isKept(peer) || isBehindRouters || isInPlace
         }
         return (isLossless, (record.ids + record.nextIDs).allSatisfy(isAccountedFor))
@@ -152,7 +152,7 @@ extension Outlook {
     fileprivate func removalBlocker(gone: [NodeID]?, of record: MembershipRecord) -> String? {
         let missing = record.members.filter { $0.votes && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
-            return circumstances.refusal.map { "it has refused its new file: \($0)" }
+            return context.refusal.map { "it has refused its new file: \($0)" }
                 ?? "its file still has peer \(peer); write the new file, and reload"
         }
         if let peer = gone?.first(where: { record[$0] == nil }) {
@@ -175,7 +175,7 @@ extension Outlook {
         guard node.storage == .writable, node.isRecordSaved else {
             return "it cannot write its files"
         }
-        guard !circumstances.isStateTooLarge else { return "its state is too large for a snapshot" }
+        guard !context.isStateTooLarge else { return "its state is too large for a snapshot" }
         if let error = file.validationError(against: nil) { return error }
         if let member = policy.livingMember(node, at: now) {
             return "peer \(member.id) runs at \(member.address)"
@@ -196,7 +196,7 @@ extension Outlook {
         guard !probed.reply.opposesRecovery else {
             return "peer \(peer) hears a missing member, or has only just started"
         }
-        guard contact.file?.hasSameIDs(as: circumstances.digest) == true else {
+        guard contact.file?.hasSameIDs(as: context.digest) == true else {
             return "peer \(peer) has other ids in its file; reload it"
         }
         let isSame =
@@ -211,7 +211,7 @@ extension Outlook {
     /// The amount includes the time of day, so that two survivors that recover separately, one
     /// after the other, get different fencing tokens.
     private var termJump: UInt64 {
-        min(MembershipRecord.leastTermJump + min(circumstances.secondsSince2026, 1 << 32), 1 << 32)
+        min(MembershipRecord.leastTermJump + min(context.secondsSince2026, 1 << 32), 1 << 32)
     }
 
     /// Returns the membership record that starts a recovery, with a new cluster id and the peers of

@@ -209,7 +209,7 @@ package struct MembersPolicy: Hashable, Sendable {
     ///
     /// The generator is used to choose a new cluster id.
     package mutating func decide(
-        _ node: RaftNode, _ context: Circumstances,
+        _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> [Decision] {
         defer { deadline = nextDeadline(of: node, context.file, at: context.now) }
@@ -222,14 +222,14 @@ package struct MembersPolicy: Hashable, Sendable {
             return waits ? reportRestraint(.awaitsCluster) : []
         case .fixed:
             guard leads, hasDiskOfEveryPeer(node, at: context.now) else { return [] }
-            let planner = Outlook(self, node, context)
+            let planner = MembershipPlanner(self, node, context)
             return [.write(planner.firstRecord(of: context.file.peers, using: &generator))]
         case .member where leads && isAsWished(node, context.file, context.digest):
             wait = nil
             return []
-        case .member where leads: return follow(Outlook(self, node, context).nextChange())
+        case .member where leads: return follow(MembershipPlanner(self, node, context).nextChange())
         case .changing where leads, .recovering where leads:
-            return follow(Outlook(self, node, context).endOfChange())
+            return follow(MembershipPlanner(self, node, context).endOfChange())
         case .joining, .member, .changing, .recovering, .removed:
             return recoverUnattended(node, context, using: &generator)
         }

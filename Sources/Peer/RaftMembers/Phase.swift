@@ -39,7 +39,7 @@ package enum Phase: Hashable, Sendable {
 
 /// The facts that the server supplies for a decision of ``MembersPolicy``, in addition to the node
 /// itself.
-package struct Circumstances: Hashable, Sendable {
+package struct PolicyContext: Hashable, Sendable {
     package var now: Instant
 
     /// The cluster file that is in use.
@@ -112,23 +112,23 @@ package enum MembershipEvent: Hashable, Sendable {
 ///
 /// ``MembersPolicy`` creates a planner for each decision, so that the many helper methods need not
 /// pass these three values around.
-struct Outlook {
+struct MembershipPlanner {
     let policy: MembersPolicy
     let node: RaftNode
-    let circumstances: Circumstances
+    let context: PolicyContext
 
-    init(_ policy: MembersPolicy, _ node: RaftNode, _ context: Circumstances) {
+    init(_ policy: MembersPolicy, _ node: RaftNode, _ context: PolicyContext) {
         self.policy = policy
         self.node = node
-        self.circumstances = context
+        self.context = context
     }
 
-    var now: Instant { circumstances.now }
-    var file: ClusterFile { circumstances.file }
+    var now: Instant { context.now }
+    var file: ClusterFile { context.file }
 
     /// Returns the digest of a peer's cluster file, or `nil` if the peer has not reported one.
     func digest(of peer: NodeID) -> ConfigurationDigest? {
-        peer == node.id ? circumstances.digest : policy.contacts[peer]?.file
+        peer == node.id ? context.digest : policy.contacts[peer]?.file
     }
 
     /// Returns the entry in a membership record for a peer from the cluster file, using the disk

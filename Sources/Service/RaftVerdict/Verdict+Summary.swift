@@ -76,10 +76,10 @@ extension Verdict: CustomStringConvertible {
     /// It is `nil` if there is no agreed leader, or if the service is already down.
     package var redundancy: String? {
         guard let leader = view.leaderReport else { return nil }
-        guard view.serviceName != nil else { return view.outlook }
+        guard view.serviceName != nil else { return view.sparePeersDescription }
         guard leaderService == .running else { return nil }
         let candidates = view.serviceSuccessors.map(\.id)
-        guard candidates.count < view.spare else { return view.outlook }
+        guard candidates.count < view.spare else { return view.sparePeersDescription }
         guard !candidates.isEmpty else {
             return "the service may not survive the loss of \(view.machines.names([leader.id]))"
         }

@@ -10,7 +10,7 @@ extension ClusterView {
     /// A phrase that says how many more peers the cluster can lose.
     ///
     /// It includes the reason if the limit is the number of peers that are willing to lead.
-    var outlook: String {
+    var sparePeersDescription: String {
         let phrase =
             spare > 0
             ? "the cluster can lose \(counted(spare, "more peer"))"

@@ -251,7 +251,7 @@ extension Verdict {
             )
         case .successorsDrained, .drained:
             ("\(names) \(are) drained", "when the work there is done, type raftctl undrain")
-        case .noSpare: (view.outlook, "stop no machine")
+        case .noSpare: (view.sparePeersDescription, "stop no machine")
         case .storeFilling: ("the store has little room left (\(detail))", makeRoom)
         case .sharedHost:
             (

@@ -38,8 +38,8 @@ struct Bench {
         policy = MembersPolicy(for: node, at: now)
     }
 
-    var circumstances: Circumstances {
-        var circumstances = Circumstances(file, file.digest(with: node.timing), at: now)
+    var circumstances: PolicyContext {
+        var circumstances = PolicyContext(file, file.digest(with: node.timing), at: now)
         circumstances.misplaced = misplaced
         return circumstances
     }

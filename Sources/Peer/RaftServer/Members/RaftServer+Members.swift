@@ -33,8 +33,8 @@ extension RaftServer {
     }
 
     /// Collects the server state that the membership policy needs for a decision.
-    func circumstances(at now: Instant) -> Circumstances {
-        var context = Circumstances(settings.file, digest, at: now)
+    func policyContext(at now: Instant) -> PolicyContext {
+        var context = PolicyContext(settings.file, digest, at: now)
         context.refusal = reloads.refusal
         context.misplaced = peers.misplaced
         context.mistimed = mismatches.configurations
@@ -52,7 +52,7 @@ extension RaftServer {
         followOrders(&turn)
         let decisions =
             members.isAtRest(node, settings.file, digest)
-            ? [] : members.decide(node, circumstances(at: turn.now), using: &turn.generator)
+            ? [] : members.decide(node, policyContext(at: turn.now), using: &turn.generator)
         for decision in decisions { carryOut(decision, &turn) }
         if members.isChanging(node) { followOrders(&turn) }
         saveRecord(&turn)
@@ -84,7 +84,7 @@ extension RaftServer {
     /// Returns the reason if the request is refused, and otherwise `nil`.
     mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout ServerStep) -> String? {
         switch members.recover(
-            gone: gone, request: request, node, circumstances(at: turn.now), using: &turn.generator)
+            gone: gone, request: request, node, policyContext(at: turn.now), using: &turn.generator)
         {
         case .begins(let record): carryOut(.recover(record), &turn)
         case .underWay: break

@@ -79,7 +79,7 @@ extension RaftServer {
     mutating func recordSoleMembership(_ turn: inout ServerStep) {
         guard members.needsSoleRecord(node, remembered: memory.memory.members) else { return }
         let record = members.soleRecord(
-            of: node, circumstances(at: turn.now), using: &turn.generator)
+            of: node, policyContext(at: turn.now), using: &turn.generator)
         use(node.isLeader ? .write(record) : .take(record), &turn)
     }
 

@@ -83,7 +83,8 @@ extension LogLine {
         return LogLine(
             .warning, "peerSilent",
             [.other(peer), .number("answering", UInt64(left)), .number("peers", UInt64(peers))],
-            "peer \(peer) does not answer: \(left) of \(peers) left; \(outlook(left, of: cluster))")
+            "peer \(peer) does not answer: \(left) of \(peers) left; \(describeRedundancy(left, of: cluster))"
+        )
     }
 
     static func peerBack(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
@@ -91,11 +92,12 @@ extension LogLine {
         return LogLine(
             .info, "peerBack",
             [.other(peer), .number("answering", UInt64(left)), .number("peers", UInt64(peers))],
-            "peer \(peer) answers again: \(left) of \(peers); \(outlook(left, of: cluster))")
+            "peer \(peer) answers again: \(left) of \(peers); \(describeRedundancy(left, of: cluster))"
+        )
     }
 
     /// Describes how many more peers the cluster can lose, given that `left` peers still answer.
-    private static func outlook(_ left: Int, of cluster: Membership) -> String {
+    private static func describeRedundancy(_ left: Int, of cluster: Membership) -> String {
         switch left - cluster.quorum {
         case ..<0: "that is no majority"
         case 0: "the cluster cannot lose another peer"
