@@ -22,7 +22,7 @@ struct JSONErrorExplainer {
 
     private func error(at offset: Int, expected: String) -> ConfigurationError {
         ConfigurationError(
-            file: file, key: place(of: offset), expected: expected, found: found(at: offset))
+            file: file, key: place(of: offset), expected: expected, found: describeText(at: offset))
     }
 
     private func error(at offset: Int, advice: String) -> ConfigurationError {
@@ -72,7 +72,7 @@ struct JSONErrorExplainer {
             return error(
                 at: offset, advice: #"JSON has no comments; write "_comment": "..." instead"#)
         }
-        guard offset < bytes.count, found(at: offset) != Self.key,
+        guard offset < bytes.count, describeText(at: offset) != Self.key,
             let last = bytes[..<offset].lastIndex(where: { !$0.isSpace })
         else { return nil }
         switch (bytes[last], bytes[offset]) {
@@ -106,7 +106,7 @@ struct JSONErrorExplainer {
     ///
     /// The parser may stop at a letter in the middle of a secret key. So the whole word is checked
     /// before any part of it is printed.
-    private func found(at offset: Int) -> String {
+    private func describeText(at offset: Int) -> String {
         guard let character = character(at: offset) else { return "the end of the file" }
         guard !character.isNewline else { return "the end of the line" }
         let start = bytes[..<offset].lastIndex { !$0.isWord }.map { $0 + 1 } ?? 0

@@ -57,7 +57,7 @@ extension MembersPolicy {
     ) -> RecoveryReply {
         guard let old = node.record else {
             return .refused(
-                Phase(of: node) == .founding
+                Phase(of: node) == .empty
                     ? "it has no data to recover from; see raftctl state"
                     : "its cluster is fixed; see raftctl members")
         }

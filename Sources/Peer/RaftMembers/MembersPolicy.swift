@@ -182,7 +182,7 @@ package struct MembersPolicy: Hashable, Sendable {
             // A peer for which the operator has vouched can be bootstrapping even without
             // permission.
             if node.mayBootstrap || node.isBootstrapping { requests.append(.bootstrap(false)) }
-        } else if node.mayBootstrap == mustQuarantine, Phase(of: node) == .founding {
+        } else if node.mayBootstrap == mustQuarantine, Phase(of: node) == .empty {
             requests.append(.bootstrap(!mustQuarantine))
         }
         guard node.disk != nil else { return requests }
@@ -217,7 +217,7 @@ package struct MembersPolicy: Hashable, Sendable {
         if !leads { wait = nil }
         noteSearch(of: node, context.file, at: context.now)
         switch Phase(of: node) {
-        case .founding:
+        case .empty:
             let waits = !context.file.mayBootstrap && hasListened(node, at: context.now)
             return waits ? reportRestraint(.awaitsCluster) : []
         case .fixed:

@@ -4,7 +4,7 @@ package import Raft
 package enum Phase: Hashable, Sendable {
     /// The peer has no term, vote or membership record, so it will either bootstrap a cluster or
     /// join one.
-    case founding
+    case empty
     /// The peer takes its members from the cluster file, because no leader has written a membership
     /// record yet.
     case fixed
@@ -22,7 +22,7 @@ package enum Phase: Hashable, Sendable {
 
     package init(of node: borrowing RaftNode) {
         guard let record = node.record else {
-            self = node.durable.isEmpty ? .founding : .fixed
+            self = node.durable.isEmpty ? .empty : .fixed
             return
         }
         guard record.counts(node.id, disk: node.disk) else {

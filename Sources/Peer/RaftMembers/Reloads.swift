@@ -109,7 +109,7 @@ extension MembersPolicy {
     ///
     /// The members have to contact these machines first, because a newcomer cannot probe a member
     /// that its own cluster file omits.
-    package func possibleFounders(_ node: RaftNode, _ file: ClusterFile) -> [NodeID] {
+    package func newcomersThatMayBootstrap(_ node: RaftNode, _ file: ClusterFile) -> [NodeID] {
         let newcomers = node.learners.filter {
             contacts[$0]?.membershipHeader?.clusterID != node.record?.clusterID
         }

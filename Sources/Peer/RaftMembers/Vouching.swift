@@ -27,7 +27,7 @@ extension MembersPolicy {
             return file.mayBootstrap
                 ? .recovers : .refused("bootstrap is false; see raftctl recover")
         }
-        guard file.mayBootstrap || Phase(of: node) != .founding else {
+        guard file.mayBootstrap || Phase(of: node) != .empty else {
             return .refused("it has heard no cluster, and may found none")
         }
         guard node.isMember else { return .refused("it is no member yet; see raftctl members") }

@@ -43,7 +43,7 @@ struct QuestionScheduleTests {
         var schedule = QuerySchedule()
         let deadlines = [(0, 1_000), (100, 250), (200, 1_000)].map { now, pause in
             _ = schedule.takeDue(
-                of: [Question(topic: .founders, interval: .milliseconds(pause))], at: at(now))
+                of: [Question(topic: .newMachines, interval: .milliseconds(pause))], at: at(now))
             return schedule.deadline
         }
         #expect(deadlines == [at(1_000), at(350), at(350)])

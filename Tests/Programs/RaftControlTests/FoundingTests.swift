@@ -9,12 +9,12 @@ import Testing
 
 @Suite("What init concludes from its arguments and from the other machines")
 struct FoundingTests {
-    private func founding(_ line: String) throws -> Founding {
+    private func founding(_ line: String) throws -> InitRequest {
         let words = ["init"] + line.split(separator: " ").map(String.init)
         guard case .run(let arguments) = try Raftctl.syntax.parse(words) else {
             throw UsageError("it prints something instead")
         }
-        return try Founding(arguments)
+        return try InitRequest(arguments)
     }
 
     private func file(_ text: String) throws -> ClusterConfiguration {
@@ -77,7 +77,7 @@ struct FoundingTests {
     @Test("the founder is alone in its file, and invites all others")
     func founder() throws {
         let founding = try founding("web db1 db2 db3 --port 7005")
-        let file = try file(founding.configuration(ofFounder: NodeID(2)))
+        let file = try file(founding.bootstrapFileText(for: NodeID(2)))
         #expect(file.peers.map { "\($0.id) \($0.address)" } == ["2 db2:7005"])
         #expect(
             founding.nextSteps(after: NodeID(2)) == [
@@ -134,9 +134,10 @@ struct FoundingTests {
         ])
     func others(_ saying: Saying, _ goesOn: Bool, _ goesOnIfForced: Bool) throws {
         let others = try view([.refuses, saying]).peers
-        #expect((Founding.existingClusterError(among: others, isForced: false) == nil) == goesOn)
+        #expect((InitRequest.existingClusterError(among: others, isForced: false) == nil) == goesOn)
         #expect(
-            (Founding.existingClusterError(among: others, isForced: true) == nil) == goesOnIfForced)
+            (InitRequest.existingClusterError(among: others, isForced: true) == nil)
+                == goesOnIfForced)
     }
 
     @Test("init returns when the service has run for a moment and passed its check, or has failed")

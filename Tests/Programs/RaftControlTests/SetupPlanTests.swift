@@ -12,19 +12,19 @@ struct SetupPlanTests {
     private let gate = "/etc/systemd/system/app.service.d/raft-web.conf"
     private let bootLink = "/etc/systemd/system/multi-user.target.wants/app.service"
     private let app: UnitName
-    private let founding: Founding
+    private let founding: InitRequest
 
     init() throws {
         app = try #require(UnitName("app"))
         founding = try Self.founding("")
     }
 
-    private static func founding(_ options: String) throws -> Founding {
+    private static func founding(_ options: String) throws -> InitRequest {
         let words = "init web db1 db2 db3 --unit app \(options)".split(separator: " ")
         guard case .run(let arguments) = try Raftctl.syntax.parse(words.map(String.init)) else {
             throw UsageError("it prints something instead")
         }
-        return try Founding(arguments)
+        return try InitRequest(arguments)
     }
 
     private func setup(_ options: String = "") throws -> CheckedSetup {

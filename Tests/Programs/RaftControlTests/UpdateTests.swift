@@ -21,7 +21,7 @@ struct UpdateTests {
     /// The files after `init` on three machines with the first words, and an `update` after each `;`.
     private func files(_ life: String) throws -> SharedFiles {
         let lines = life.split(separator: ";", omittingEmptySubsequences: false)
-        let founding = try Founding(arguments("init web db1 db2 db3 \(lines[0])"))
+        let founding = try InitRequest(arguments("init web db1 db2 db3 \(lines[0])"))
         var files = SharedFiles(configuration: founding.configuration, service: founding.service)
         for line in lines.dropFirst() {
             let given = try arguments("update web \(line)")

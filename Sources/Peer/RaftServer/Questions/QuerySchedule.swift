@@ -16,7 +16,7 @@ struct QuerySchedule: Hashable, Sendable {
         /// Which disk ids and membership records the other peers have.
         case records
         /// Whether new machines are about to bootstrap a second cluster.
-        case founders
+        case newMachines
         /// The latest term in which another peer remembers hearing from this peer.
         case memory(NodeID)
     }
@@ -64,7 +64,7 @@ extension RaftServer {
             case .logs: queryPeerLogs(&turn)
             case .path(let peer), .memory(let peer): probe(peer, &turn)
             case .records: queryRecords(&turn)
-            case .founders: greetFounders(&turn)
+            case .newMachines: announceClusterToNewMachines(&turn)
             }
         }
     }
@@ -81,7 +81,7 @@ extension RaftServer {
                 open.append(.init(topic: .records, interval: interval, delaysFirstAttempt: true))
             }
             if let interval = announcementInterval(at: now) {
-                open.append(.init(topic: .founders, interval: interval))
+                open.append(.init(topic: .newMachines, interval: interval))
             }
         }
         for peer in memory.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {

@@ -91,13 +91,13 @@ extension RaftServer {
     func announcementInterval(at now: Instant) -> Duration? {
         guard node.hasRecord, node.isMember,
             !placesToGreet(at: now).isEmpty
-                || !members.possibleFounders(node, settings.file).isEmpty
+                || !members.newcomersThatMayBootstrap(node, settings.file).isEmpty
         else { return nil }
         return .milliseconds(now < reloads.hurriesUntil ? 20 : 100)
     }
 
-    mutating func greetFounders(_ turn: inout ServerStep) {
-        for peer in members.possibleFounders(node, settings.file) { probe(peer, &turn) }
+    mutating func announceClusterToNewMachines(_ turn: inout ServerStep) {
+        for peer in members.newcomersThatMayBootstrap(node, settings.file) { probe(peer, &turn) }
         for target in placesToGreet(at: turn.now) { greet(target, &turn) }
     }
 

@@ -92,13 +92,13 @@ extension LogLine {
 
     static func heard(_ peer: ForeignPeer) -> LogLine {
         switch peer.kind {
-        case .elder: .foundingHeld(by: peer)
+        case .elder: .bootstrapBlocked(by: peer)
         case .member: .recoveryHeld(by: peer)
         case .foreign: .secondCluster(peer)
         }
     }
 
-    private static func foundingHeld(by peer: ForeignPeer) -> LogLine {
+    private static func bootstrapBlocked(by peer: ForeignPeer) -> LogLine {
         LogLine(
             .warning, "foundingHeld", [.other(peer.id), .text("address", peer.address)],
             "founds no cluster, because peer \(peer.id) at \(peer.address) already belongs to one; "

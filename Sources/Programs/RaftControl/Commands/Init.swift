@@ -71,12 +71,12 @@ extension Command {
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
             ])
     ) { context in
-        let founding = try Founding(context.arguments)
+        let founding = try InitRequest(context.arguments)
         let machine = try Installation(founding.name, for: "init", isDryRun: context.isDryRun)
         let interruptions = try Interruptions()
         var executor = SetupExecutor(
             installation: machine, context: context, interruptions: interruptions)
-        if machine.traces.isFounding {
+        if machine.traces.hasUnfinishedInit {
             let facts = try machine.facts(cluster: founding.name)
             let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
             if !context.isDryRun { context.console.note("undoing an unfinished init") }
@@ -127,7 +127,7 @@ extension Command {
     }
 }
 
-extension Founding {
+extension InitRequest {
     /// Generates the cluster's key, and checks that this machine can run the first peer and the
     /// service.
     fileprivate func check(on machine: Installation) throws -> CheckedSetup {
@@ -180,7 +180,7 @@ extension CheckedSetup {
         query.limit(to: configuration.peers.indices.filter { configuration.peers[$0].id != id })
         try client.run(&query, until: .now + .milliseconds(3_500))
         let others = query.view(of: configuration, at: .now).peers.filter { $0.id != id }
-        if let blocker = Founding.existingClusterError(among: others, isForced: isForced) {
+        if let blocker = InitRequest.existingClusterError(among: others, isForced: isForced) {
             throw CommandError(blocker)
         }
     }

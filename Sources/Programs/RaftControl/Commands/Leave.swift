@@ -54,7 +54,7 @@ extension Command {
         guard isUndo else { return try executor.leave(cluster) }
         try context.expectUndoable(traces, view)
         let canRevertInit = traces.note?.undo != nil || traces.record == nil
-        if traces.isFounding, canRevertInit {
+        if traces.hasUnfinishedInit, canRevertInit {
             let plan = SetupPlan.undoingInit(on: try machine.facts(cluster: name), data: .setAside)
             return try executor.run(plan, thenSay: ["This machine is as it was before init."])
         }

@@ -32,7 +32,7 @@ final class ClusterSite {
     let client: ClusterClient
     private(set) var service: WebService
     private var scheduler: QueryScheduler
-    private var foundPeersHereAt: Instant?
+    private var lastLocalPeerSearch: Instant?
     private var nextFollowing = Instant.zero
     /// The earliest time at which all peers may be queried again in order to find a local peer that
     /// the cluster file omits.
@@ -137,12 +137,12 @@ final class ClusterSite {
     /// The search has to be repeated, because host names may resolve late and the machine's
     /// addresses may change.
     private func findPeersHere(at now: Instant) {
-        if let lastSearch = foundPeersHereAt, now - lastSearch < Self.refreshInterval { return }
+        if let lastSearch = lastLocalPeerSearch, now - lastSearch < Self.refreshInterval { return }
         if (try? client.peersHere())?.isEmpty == true {
             try? client.followSignposts()
             if client.configuration != service.configuration { beginAnew() }
         }
-        foundPeersHereAt = now
+        lastLocalPeerSearch = now
         // This fails if no file descriptor is available. The previous result then stays in use.
         if let found = try? client.peersHere() { service.peersHere = found }
         if service.peersHere.isEmpty { try? client.lookUpNames() }
@@ -212,7 +212,7 @@ final class ClusterSite {
     private func beginAnew() {
         service.configuration = client.configuration
         service.peersHere = []
-        foundPeersHereAt = nil
+        lastLocalPeerSearch = nil
         for kind in QueryScheduler.Kind.allCases { scheduler.end(kind) }
         isHistoryOld = true
     }

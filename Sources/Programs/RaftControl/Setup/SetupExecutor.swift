@@ -76,7 +76,7 @@ struct SetupExecutor {
             }
             return error
         case .undoInit(let kept):
-            guard installation.traces.isFounding else { return error }
+            guard installation.traces.hasUnfinishedInit else { return error }
             console.note("\(error)")
             console.note("undoing init, which waits for the service")
             let facts = try installation.facts(cluster: paths.name)

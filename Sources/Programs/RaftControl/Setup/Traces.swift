@@ -52,7 +52,7 @@ struct Traces {
 
     private var name: String { paths.name }
 
-    var isFounding: Bool { note?.unfinished == .founding }
+    var hasUnfinishedInit: Bool { note?.unfinished == .founding }
 
     /// The ids of the earlier clusters that this machine's cluster continues, followed by its
     /// current cluster id.

@@ -152,7 +152,7 @@ struct MembersOperator: Sendable {
     /// Waits until the new cluster has saved its first membership record.
     ///
     /// In a third of the runs, the operator then sets `"bootstrap": false` in the cluster file.
-    mutating func found() {
+    mutating func bootstrapCluster() {
         involved = members
         settle()
         guard generator.oneIn(3) else { return }

@@ -30,7 +30,7 @@ extension SimulationChecker {
     /// empty.
     func clusterIndex(ofDiskAt index: Int, _ disk: SimulatedDisk) -> Int? {
         if let record = disk.record { return clusterIndicesByID[record.clusterID] }
-        return disk.state.term > .zero ? machines[index].founded : nil
+        return disk.state.term > .zero ? machines[index].bootstrappedCluster : nil
     }
 
     // MARK: Bootstrap
@@ -47,17 +47,20 @@ extension SimulationChecker {
         let ids = peers[index].file.ids
         let inProgress = clusters.indices.last { cluster in
             guard clusters[cluster].parent == nil else { return false }
-            if let bootstrapIDs = clusters[cluster].founders, bootstrapIDs != ids { return false }
+            if let bootstrapIDs = clusters[cluster].bootstrapIDs, bootstrapIDs != ids {
+                return false
+            }
             guard clusters[cluster].isRecorded else { return true }
             return peers.indices.contains {
-                $0 != index && machines[$0].clusterID == nil && machines[$0].founded == cluster
+                $0 != index && machines[$0].clusterID == nil
+                    && machines[$0].bootstrappedCluster == cluster
             }
         }
         let cluster = settings.changesMachines ? (inProgress ?? clusters.count) : 0
         if cluster == clusters.count { clusters.append(TrackedCluster(service: cluster)) }
-        clusters[cluster].founders = ids
+        clusters[cluster].bootstrapIDs = ids
         machines[index].clusterIndex = cluster
-        machines[index].founded = cluster
+        machines[index].bootstrappedCluster = cluster
         clusters[cluster].entries.noteStart(of: index)
         let bootstrapsAnotherCluster = cluster > 0 && node.durable.vote == node.id
         machines[index].bootstrapViolation =
@@ -111,9 +114,10 @@ extension SimulationChecker {
         }
         // A cluster's first record can be seen later in this iteration than the election of the
         // leader that wrote it.
-        guard let cluster = clusterIndicesByID[record.clusterID] ?? machines[index].founded else {
-            return []
-        }
+        guard
+            let cluster = clusterIndicesByID[record.clusterID]
+                ?? machines[index].bootstrappedCluster
+        else { return [] }
         clusterIndicesByID[record.clusterID] = cluster
         if cluster != machines[index].clusterIndex {
             clusters[cluster].entries.noteStart(of: index, after: applied)

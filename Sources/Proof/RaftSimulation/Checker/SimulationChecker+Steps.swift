@@ -184,7 +184,8 @@ extension SimulationChecker {
         machines[index] = Acquaintance(
             clusterIndex: own, clusterID: peer.disk.record?.clusterID,
             version: peer.disk.record?.stamp,
-            founded: peer.disk.record == nil ? known : nil, started: now, steadySince: now)
+            bootstrappedCluster: peer.disk.record == nil ? known : nil, started: now,
+            steadySince: now)
         clusters[own].entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
         // Peers that keep a membership record accept a cluster file with different ids.
         let usual = settings.file(of: index)

@@ -84,7 +84,7 @@ struct SimulationChecker: Sendable {
                 clusters[cluster].elections.noteWipe(of: NodeID(at: index))
             }
         }
-        machines[index].founded = nil
+        machines[index].bootstrappedCluster = nil
         noteLostLog(of: id, upTo: term)
     }
 

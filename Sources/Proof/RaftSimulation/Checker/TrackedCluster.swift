@@ -38,7 +38,7 @@ struct TrackedCluster: Sendable {
     /// The peer ids in the cluster file with which this cluster was bootstrapped.
     ///
     /// This is `nil` if no peer has bootstrapped the cluster.
-    var founders: [Int]?
+    var bootstrapIDs: [Int]?
 
     /// Whether any peer has had a membership record with this cluster's id.
     var isRecorded = false
@@ -81,7 +81,7 @@ struct Acquaintance: Sendable {
     ///
     /// This is `nil` if the machine has not taken part in a bootstrap with its current disk, or if
     /// the process started with a record.
-    var founded: Int?
+    var bootstrappedCluster: Int?
 
     /// The reason why the process should not have bootstrapped a new cluster, or `nil` if it has
     /// done nothing wrong.

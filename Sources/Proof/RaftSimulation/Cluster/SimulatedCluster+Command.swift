@@ -86,7 +86,7 @@ extension SimulatedCluster {
     ///
     /// The guard's first attempt can miss descendants that have left the command's process group,
     /// because searching for them would take too long.
-    mutating func killWhatIsFound(of index: Int) {
+    mutating func killVisibleProcesses(of index: Int) {
         guard let command = peers[index].command, command.rest != nil, !command.wasKilled,
             command.run.isMultiple(of: 2)
         else { return killCommand(of: index) }

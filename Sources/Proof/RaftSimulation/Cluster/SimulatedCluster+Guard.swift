@@ -101,7 +101,7 @@ extension SimulatedCluster {
                 $0.standby?.isFrozen == true ? $0.run : nil
             }
             return [.looked(stopped: frozen.map { UInt32($0) })]
-        case .killAll: killWhatIsFound(of: index)
+        case .killAll: killVisibleProcesses(of: index)
         case .kill(let task):
             if peers[index].guardian?.shell?.task == task { killShell(of: index) }
         case .holdAddress: return [holdAddress(at: index)]

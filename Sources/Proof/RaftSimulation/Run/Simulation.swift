@@ -129,7 +129,7 @@ package struct Simulation: Hashable, Sendable {
 
     private func changeMembers(_ count: Int) -> SimulatedCluster {
         var run = MembersOperator(settings)
-        run.found()
+        run.bootstrapCluster()
         for _ in 0..<count where run.isSound { run.makeRandomChange() }
         run.cluster.checkOperations()
         return run.cluster

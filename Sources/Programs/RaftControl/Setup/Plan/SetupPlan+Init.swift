@@ -19,7 +19,7 @@ extension SetupPlan {
     ///
     /// The first step saves the undo commands in the `SetupNote`, so that `init` can be undone even
     /// after a power cut.
-    static func initializing(_ request: Founding, _ setup: CheckedSetup, on facts: MachineFacts)
+    static func initializing(_ request: InitRequest, _ setup: CheckedSetup, on facts: MachineFacts)
         -> SetupPlan
     {
         let service = setup.service
@@ -31,7 +31,7 @@ extension SetupPlan {
             writing(
                 keys: setup.files.keys ?? "", to: facts.paths.newKey, isForRoot: service.needsRoot),
             .bootstrap(
-                configuration: request.configuration(ofFounder: setup.id), id: setup.id,
+                configuration: request.bootstrapFileText(for: setup.id), id: setup.id,
                 raftd: setup.line.program),
         ]
         steps += writingFiles(of: setup, on: facts)

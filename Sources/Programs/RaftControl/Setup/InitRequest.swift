@@ -7,7 +7,7 @@ internal import RaftVerdict
 internal import RaftWire
 
 /// The new cluster that the arguments of `raftctl init` describe.
-struct Founding {
+struct InitRequest {
     let name: String
 
     let service: Service
@@ -56,7 +56,7 @@ struct Founding {
     ///
     /// This file is never written to `/etc/raft`. It keeps the short default election timeout,
     /// because the peer has no other peers to wait for.
-    func configuration(ofFounder id: NodeID) -> String {
+    func bootstrapFileText(for id: NodeID) -> String {
         let address = "\(machines[Int(id.number) - 1])".quoted
         return #"{ "cluster": "\#(name)", "peers": [{ "id": \#(id), "address": \#(address) }] }"#
     }
