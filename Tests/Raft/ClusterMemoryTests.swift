@@ -28,7 +28,7 @@ struct ClusterMemoryTests {
         #expect(areLater == [true, false, false, true])
         #expect(memory.latestTerm(of: 2) == 4)
         #expect(memory.latestTerm(of: 1) == nil)
-        memory.note(Membership([1, 2]))
+        memory.updateMembers(Membership([1, 2]))
         #expect(memory.latestTerm(of: 3) == nil)
         #expect(memory.members == [1, 2])
     }
@@ -38,20 +38,22 @@ struct ClusterMemoryTests {
         let second: UInt64 = 1_000_000
         var memory = ClusterMemory()
         let first = ClusterMemory.ObservedLeadership(of: 2, in: 7, sequence: second)
-        #expect(memory.note(first) == nil)
-        #expect(memory.note(.init(of: 2, in: 7, sequence: 86_400 * second)) == nil)
-        #expect(memory.note(.init(of: 2, in: 7, sequence: 0)) == nil, "it was overtaken")
-        #expect(memory.note(.init(of: 3, in: 6, sequence: 5)) == nil, "its term is over")
-        #expect(memory.note(.init(of: 2, in: 7, sequence: 1 << 52)) == first)
-        #expect(memory.note(.init(of: 2, in: 7, sequence: 1 << 52)) == nil)
-        #expect(memory.note(.init(of: 3, in: 7, sequence: 1 << 52))?.leader == 2)
-        #expect(memory.note(.init(of: 3, in: 8, sequence: 0)) == nil)
+        #expect(memory.recordLeadership(first) == nil)
+        #expect(memory.recordLeadership(.init(of: 2, in: 7, sequence: 86_400 * second)) == nil)
+        #expect(
+            memory.recordLeadership(.init(of: 2, in: 7, sequence: 0)) == nil, "it was overtaken")
+        #expect(
+            memory.recordLeadership(.init(of: 3, in: 6, sequence: 5)) == nil, "its term is over")
+        #expect(memory.recordLeadership(.init(of: 2, in: 7, sequence: 1 << 52)) == first)
+        #expect(memory.recordLeadership(.init(of: 2, in: 7, sequence: 1 << 52)) == nil)
+        #expect(memory.recordLeadership(.init(of: 3, in: 7, sequence: 1 << 52))?.leader == 2)
+        #expect(memory.recordLeadership(.init(of: 3, in: 8, sequence: 0)) == nil)
     }
 
     @Test("the sequence numbers of one leadership can wrap around")
     func wrapsAround() {
         var memory = ClusterMemory()
-        #expect(memory.note(.init(of: 2, in: 7, sequence: 1 << 53 - 10)) == nil)
-        #expect(memory.note(.init(of: 2, in: 7, sequence: 10)) == nil)
+        #expect(memory.recordLeadership(.init(of: 2, in: 7, sequence: 1 << 53 - 10)) == nil)
+        #expect(memory.recordLeadership(.init(of: 2, in: 7, sequence: 10)) == nil)
     }
 }

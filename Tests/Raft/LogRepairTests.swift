@@ -42,7 +42,7 @@ struct LogRepairTests {
                 guard let reply = replies[question.to] else { continue }
                 let told =
                     (question.to == 2 ? membershipHeader : nil) ?? record?.standing(of: question.to)
-                repair.note(reply, from: question.to, told, question.sequence)
+                repair.recordReply(reply, from: question.to, told, question.sequence)
             }
             let memory = ClusterMemory(members: members, lastReplies: [.init(1, in: 4)])
             #expect(repair.waits(of: node, memory) == waits, sourceLocation: line)
@@ -178,7 +178,7 @@ struct LogRepairTests {
         let peer = Scenario(peers: [0, 1])
         var repair = LogRepair(at: peer.now)
         for question in repair.beginRound(of: peer.node, at: peer.now) {
-            repair.note(whole, from: question.to, nil, question.sequence + 1)
+            repair.recordReply(whole, from: question.to, nil, question.sequence + 1)
         }
         #expect(repair.waits(of: peer.node, ClusterMemory()) == [1: .silent])
     }

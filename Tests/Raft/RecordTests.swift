@@ -48,7 +48,7 @@ struct RecordTests {
     func entersTerm() {
         var peer = Scenario(under: first)
         peer.reconfigure(.storage(.unwritable))
-        peer.reconfigure(.take(.of(term: 8)))
+        peer.reconfigure(.adopt(.of(term: 8)))
         #expect(peer.disk.term == 5)
         #expect(peer.node.abstention == .unwritableDisk)
         peer.reconfigure(.storage(.writable))
@@ -62,7 +62,7 @@ struct RecordTests {
         for _ in 1...2 {
             #expect(voter.hear(.vote(6, for: 2), from: 2).messages(to: 2) == [.voted(true, 6)])
         }
-        voter.reconfigure(.take(.of(term: 5)))
+        voter.reconfigure(.adopt(.of(term: 5)))
         let outcome = voter.hear(.vote(6, for: 2), from: 2)
         #expect(outcome.observations == [.voteRefused(2, 6, .alreadyVoted(for: 2))])
     }
@@ -100,7 +100,7 @@ struct RecordTests {
     @Test("rule 6: another record ends a campaign, even with the same members")
     func campaignEnds() {
         var peer = candidate()
-        #expect(peer.reconfigure(.take(.of(term: 5))).observations == [.electionLost(6)])
+        #expect(peer.reconfigure(.adopt(.of(term: 5))).observations == [.electionLost(6)])
         peer.hear(.voted(true, 6), from: 1)
         #expect(peer.node.state == .follower)
     }
@@ -110,7 +110,7 @@ struct RecordTests {
         var peer = leader()
         peer.step(.proposed(command: [7]))
         peer.reconfigure(.storage(.unwritable))
-        let outcome = peer.reconfigure(.take(.of([0], term: 7, number: 3)))
+        let outcome = peer.reconfigure(.adopt(.of([0], term: 7, number: 3)))
         #expect(outcome == Outcome(observations: [.leadershipLost(6, .lostQuorum)]))
     }
 
@@ -124,7 +124,7 @@ struct RecordTests {
     @Test("a disk that is no member, or has not saved its first record, says why it does not vote")
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)
-        peer.reconfigure(.take(first))
+        peer.reconfigure(.adopt(first))
         #expect(peer.node.abstention == .unsavedRecord)
         #expect(peer.hear(.probe(5), from: 1) == .nothing)
         peer.reconfigure(.saved(first))
@@ -286,11 +286,11 @@ struct RecordTests {
     @Test("a peer takes no older record, and with entries none of a history that it had no part in")
     func refusedRecords() {
         var member = Scenario(under: first)
-        member.reconfigure(.take(.of(term: 3, number: 9)))
+        member.reconfigure(.adopt(.of(term: 3, number: 9)))
         #expect(member.node.record == first)
         var fixed = Scenario(
             disk: 999, under: nil, log: Log(LogEntry.of([5], after: .zero), after: .zero))
-        fixed.reconfigure(.take(first))
+        fixed.reconfigure(.adopt(first))
         #expect(fixed.node.record == nil)
     }
 
@@ -340,7 +340,7 @@ struct RecordTests {
         record.ancestors = [7]
         record.phase = .recovering
         var voter = Scenario(under: first)
-        voter.reconfigure(.take(record))
+        voter.reconfigure(.adopt(record))
         voter.hear(.vote(7, for: 1), from: 1)
         #expect(voter.toldLease == voter.node.timing.electionTimeout.lowerBound)
     }

@@ -21,7 +21,8 @@ struct RollbackTests {
         arguments: [(101, 7), (999, nil)] as [(UInt64, Term?)])
     func tells(disk: UInt64, remembered: Term?) {
         var memory = started
-        _ = memory.note(.voted(true, 7), from: 1, disk: disk, 0, to: peer.node, at: peer.now)
+        _ = memory.checkForRollback(
+            .voted(true, 7), from: 1, disk: disk, 0, to: peer.node, at: peer.now)
         #expect(memory.complete(.probe(9), to: 1, at: peer.now) == probe(remembering: remembered))
     }
 
@@ -32,7 +33,7 @@ struct RollbackTests {
     func proves(remembered: Term, answered: Term, isProof: Bool) {
         var memory = started
         _ = memory.complete(.voted(false, answered), to: 1, at: peer.now)
-        let rollback = memory.note(
+        let rollback = memory.checkForRollback(
             probe(remembering: remembered), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
         #expect(rollback == (isProof ? .own(5, 1, remembers: remembered) : nil))
         #expect(memory.isUnsettled == isProof)
@@ -45,7 +46,7 @@ struct RollbackTests {
         var reply = Probe.Reply(term: 6, isLeader: false, isEmpty: false, lastLog: .zero)
         reply.rememberedTerm = 6
         reply.rememberedSpan = .seconds(1)
-        let rollback = memory.note(
+        let rollback = memory.checkForRollback(
             .probeReply(reply), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
         #expect(rollback == .own(5, 1, remembers: 6))
     }

@@ -100,7 +100,7 @@ package struct ClientTransport: ~Copyable {
             bytes = encode(.state, sequence, in: Query.state.datagramBytes)
         }
         try peerAddresses.refresh(index, at: .now)
-        if peerAddresses.noteRequest(to: index, at: .now) >= Self.silence { readSignposts() }
+        if peerAddresses.recordRequest(to: index, at: .now) >= Self.silence { readSignposts() }
         let signed = requests.sign(bytes, to: index)
         send(signed, to: index)
         if let receiver = formerReceiver(of: index), orders[index]?.sequence == sequence {
@@ -158,7 +158,7 @@ package struct ClientTransport: ~Copyable {
         for redirect in Signpost.all(for: configuration) {
             guard let index = configuration.peers.firstIndex(where: { $0.id == redirect.id })
             else { continue }
-            _ = peerAddresses.note(index, elsewhere: redirect.address, at: .now)
+            _ = peerAddresses.setAlternateAddress(index, to: redirect.address, at: .now)
         }
     }
 
@@ -215,21 +215,21 @@ extension ClientTransport {
         for _ in 0..<Self.maximumDatagramsPerRead {
             guard let datagram = try owner.socket.receive(maximumBytes: Limits.datagramBytes)
             else { break }
-            take(datagram)
+            handleDatagram(datagram)
         }
-        while let failure = owner.socket.nextDeliveryFailure() { take(failure) }
+        while let failure = owner.socket.nextDeliveryFailure() { handleDeliveryFailure(failure) }
     }
 
     /// Authenticates and handles a datagram from a peer's address.
     ///
     /// Datagrams from other addresses are dropped.
-    private mutating func take(_ datagram: RaftPOSIX.Datagram) {
+    private mutating func handleDatagram(_ datagram: RaftPOSIX.Datagram) {
         guard !datagram.isTruncated else { return }
         let source = datagram.source
         let former = orders.keys.filter { formerReceiver(of: $0) == source }.sorted()
         for index in peerAddresses.indices(of: source) + former {
             switch requests.receive(datagram.bytes, from: index) {
-            case .taken: take(datagram.bytes, from: index, at: source)
+            case .accepted: handleReply(datagram.bytes, from: index, at: source)
             case .challenged(let bytes): _ = send(bytes, at: source)
             case .unsigned: events.append(.unsigned(index))
             case .dropped: break
@@ -237,14 +237,14 @@ extension ClientTransport {
         }
     }
 
-    private mutating func take(_ bytes: [UInt8], from index: Int, at source: SocketAddress) {
+    private mutating func handleReply(_ bytes: [UInt8], from index: Int, at source: SocketAddress) {
         guard case .reply(let reply, let id, let sequence)? = try? codec.decode(bytes)
         else { return }
         let claimedSender = reply.claimedSender ?? id
         guard id == configuration.peers[index].id, claimedSender == id else {
-            return note(.otherPeer(id), of: index, at: source)
+            return recordUnreachable(.otherPeer(id), of: index, at: source)
         }
-        peerAddresses.noteContact(index, from: source, at: .now)
+        peerAddresses.recordReply(index, from: source, at: .now)
         events.append(.reply(reply, from: index, sequence: sequence))
         if case .state = reply { sendOrder(sequence, to: index, at: source) }
     }
@@ -259,23 +259,28 @@ extension ClientTransport {
         _ = send(requests.sign(bytes, to: index), at: source)
     }
 
-    private mutating func take(_ failure: DeliveryFailure) {
+    private mutating func handleDeliveryFailure(_ failure: DeliveryFailure) {
         switch failure {
-        case .refused(let address): note(.refused, at: address)
-        case .unreachable(let address): note(.noRoute, at: address)
+        case .refused(let address): recordUnreachable(.refused, at: address)
+        case .unreachable(let address): recordUnreachable(.noRoute, at: address)
         case .tooLong, .other: break
         }
     }
 
-    private mutating func note(_ reason: UnreachableReason, at address: SocketAddress) {
-        for index in peerAddresses.indices(of: address) { note(reason, of: index, at: address) }
+    private mutating func recordUnreachable(_ reason: UnreachableReason, at address: SocketAddress)
+    {
+        for index in peerAddresses.indices(of: address) {
+            recordUnreachable(reason, of: index, at: address)
+        }
     }
 
-    private mutating func note(
+    private mutating func recordUnreachable(
         _ reason: UnreachableReason, of index: Int, at address: SocketAddress
     ) {
         readSignposts()
-        guard let reason = peerAddresses.noteMiss(of: index, at: address, reason) else { return }
+        guard let reason = peerAddresses.recordFailure(of: index, at: address, reason) else {
+            return
+        }
         events.append(.unreachable(reason, index))
     }
 }

@@ -41,7 +41,8 @@ extension ClusterClient {
             else { return nil }
             // A loopback address is useful only if the reporting peer is on this machine.
             let isUsable = !address.isLoopback || transport.peerAddresses.lastRepliedLocally(sender)
-            guard isUsable, transport.peerAddresses.note(index, elsewhere: address, at: .now)
+            guard isUsable,
+                transport.peerAddresses.setAlternateAddress(index, to: address, at: .now)
             else { return nil }
             return index
         }
@@ -73,7 +74,7 @@ extension ClusterClient {
             query = queries[0]
         }
         while !query.isFinished, .now < deadline { try advance(&query, until: deadline) }
-        noteUnresolved(in: &query)
+        markUnresolvedPeers(in: &query)
     }
 
     /// Returns whether a search for moved peers can end.

@@ -55,7 +55,7 @@ package final class ClusterClient {
         transport.peerAddresses.inherit(from: known)
         configuration = other
         expected = localPeer.flatMap { index(of: $0.id) }
-        if let index = expected { transport.peerAddresses.noteHere(index) }
+        if let index = expected { transport.peerAddresses.markAsLocal(index) }
     }
 
     /// Switches to other keys.
@@ -125,12 +125,12 @@ package final class ClusterClient {
         repeat {
             try advance(&query, until: deadline)
         } while !isEnough(query) && !query.isFinished && .now < deadline
-        noteUnresolved(in: &query)
+        markUnresolvedPeers(in: &query)
     }
 
     /// Marks each peer whose host name is still being resolved as unreachable, so that a query that
     /// ends now can say why the peer did not reply.
-    func noteUnresolved(in query: inout PeerQuery) {
+    func markUnresolvedPeers(in query: inout PeerQuery) {
         for index in query.targets.indices {
             if let reason = transport.peerAddresses.silence(of: index, at: .now) {
                 query.handle(.unreachable(reason, index), at: .now)
@@ -250,7 +250,7 @@ extension ClusterClient {
     /// Starts resolving the host names of silent peers again.
     ///
     /// A later call of `advance` picks up the results.
-    package func lookUpNames() throws(SystemError) {
+    package func refreshNameLookups() throws(SystemError) {
         for index in configuration.peers.indices {
             try transport.peerAddresses.refresh(index, at: .now)
         }
@@ -290,7 +290,7 @@ extension ClusterClient {
     /// back to the machine they came from.
     package func expectHere(_ id: NodeID) {
         expected = index(of: id)
-        if let index = expected { transport.peerAddresses.noteHere(index) }
+        if let index = expected { transport.peerAddresses.markAsLocal(index) }
     }
 
     /// Finds the leader, without waiting for a majority if a peer on this machine leads and holds

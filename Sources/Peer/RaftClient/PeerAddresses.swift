@@ -119,7 +119,7 @@ struct PeerAddresses {
     }
 
     /// Records that a peer runs on this machine.
-    mutating func noteHere(_ index: Int) { entries[index].isHere = true }
+    mutating func markAsLocal(_ index: Int) { entries[index].isHere = true }
 
     /// Returns an `unresolved` reason if the client is still waiting for a name server to resolve
     /// the peer's host name.
@@ -148,7 +148,7 @@ struct PeerAddresses {
     /// Records that a request is being sent to all addresses of a peer.
     ///
     /// - Returns: How long the oldest unanswered request to that peer has been waiting.
-    mutating func noteRequest(to index: Int, at now: Instant) -> Duration {
+    mutating func recordRequest(to index: Int, at now: Instant) -> Duration {
         let since = entries[index].awaitedSince ?? now
         entries[index].misses = [:]
         entries[index].awaitedSince = since
@@ -156,7 +156,7 @@ struct PeerAddresses {
     }
 
     /// Records that a peer has replied from the given address.
-    mutating func noteContact(_ index: Int, from source: SocketAddress, at now: Instant) {
+    mutating func recordReply(_ index: Int, from source: SocketAddress, at now: Instant) {
         entries[index].lastContact = now
         entries[index].source = source
         entries[index].misses = [:]
@@ -169,7 +169,7 @@ struct PeerAddresses {
     /// - Returns: `nil` if the peer may still be at another address. Otherwise, the reason for the
     ///   failure at the peer's first address, because a failure at a guessed address would not help
     ///   the user.
-    mutating func noteMiss(
+    mutating func recordFailure(
         of index: Int, at address: SocketAddress, _ reason: UnreachableReason
     ) -> UnreachableReason? {
         entries[index].misses[address] = reason
@@ -196,7 +196,7 @@ struct PeerAddresses {
         entries.indices.filter { finishLookup(of: $0) }
     }
 
-    mutating func take(_ addresses: [SocketAddress], of index: Int) {
+    mutating func setResolvedAddresses(_ addresses: [SocketAddress], of index: Int) {
         entries[index].addresses = addresses
         entries[index].failure = nil
         entries[index].misses = [:]
@@ -209,7 +209,7 @@ struct PeerAddresses {
         guard let answer = entries[index].lookup?.takeResult() else { return false }
         entries[index].lookup = nil
         switch answer {
-        case .success(let addresses): take(addresses, of: index)
+        case .success(let addresses): setResolvedAddresses(addresses, of: index)
         case .failure(let error):
             entries[index].failure = entries[index].addresses.isEmpty ? error.reason : nil
         }
@@ -238,7 +238,9 @@ extension PeerAddresses {
     ///
     /// The address is ignored if the peer has replied recently, is pinned to an address, or is
     /// already tried there.
-    mutating func note(_ index: Int, elsewhere address: SocketAddress, at now: Instant) -> Bool {
+    mutating func setAlternateAddress(_ index: Int, to address: SocketAddress, at now: Instant)
+        -> Bool
+    {
         let entry = entries[index]
         let hasRepliedRecently = entry.source != nil && now - entry.lastContact < Self.loyalty
         guard !hasRepliedRecently, !entry.isPinned, !addresses(of: index).contains(address) else {

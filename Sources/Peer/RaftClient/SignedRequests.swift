@@ -9,7 +9,7 @@ internal import RaftWire
 /// If the client has no keys, it signs nothing and accepts every reply.
 package struct SignedRequests: Sendable {
     package enum VerificationResult: Equatable {
-        case taken
+        case accepted
         /// The peer wants proof that the request is not a replay.
         ///
         /// The value is the request with a new signature, which the caller must send.
@@ -65,10 +65,10 @@ package struct SignedRequests: Sendable {
 
     /// Verifies the signature of a datagram from the peer at `index`.
     package mutating func receive(_ datagram: [UInt8], from index: Int) -> VerificationResult {
-        guard hasKeys else { return .taken }
+        guard hasKeys else { return .accepted }
         switch sessions[index].receive(datagram) {
-        case .reply: return .taken
-        case .unsigned: return acceptsUnsigned ? .taken : .unsigned
+        case .reply: return .accepted
+        case .unsigned: return acceptsUnsigned ? .accepted : .unsigned
         case .dropped: return .dropped
         case .challenged:
             return sent[index].map { .challenged(sessions[index].sign($0)) } ?? .dropped

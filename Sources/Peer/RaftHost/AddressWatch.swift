@@ -83,7 +83,7 @@ package struct AddressWatch {
 
     /// Starts or continues an address search if one is due, and returns the findings once the
     /// search has finished.
-    mutating func look(heard lastHeard: Instant, at now: Instant) -> [Finding] {
+    mutating func poll(lastHeard: Instant, at now: Instant) -> [Finding] {
         var isIsolated: Bool {
             now >= max(lastHeard, lastLook) + Self.searchInterval && !others.isEmpty
         }

@@ -30,7 +30,7 @@ package protocol Host: ~Copyable {
 
     /// Returns all pending inputs that do not come from the network, such as signals, requests of
     /// local clients and resolved host names.
-    mutating func takeFromElsewhere(for server: Composition) throws(Failure)
+    mutating func collectLocalInputs(for server: Composition) throws(Failure)
         -> [Composition.Input]
 
     /// Sends datagrams, and returns an input for each one that could not be sent.
@@ -43,7 +43,7 @@ package protocol Host: ~Copyable {
 
     /// Returns the outcome of the write that ``save(_:)`` started, or `nil` if no write has
     /// finished.
-    mutating func takeSaved() throws(Failure) -> WriteOutcome?
+    mutating func pollSaveOutcome() throws(Failure) -> WriteOutcome?
 
     /// Performs actions of the server, after any state that they depend on has been saved.
     ///
@@ -77,12 +77,12 @@ extension Host where Self: ~Copyable {
 
     @inlinable
     mutating func gather(into loop: inout EventLoop<Composition>) throws(Failure) {
-        if let outcome = try takeSaved() { loop.endWrite(outcome, at: now) }
+        if let outcome = try pollSaveOutcome() { loop.endWrite(outcome, at: now) }
         for _ in 0..<ServerInput.datagramsPerIteration {
             guard let input = try nextFromNetwork() else { break }
             loop.add(input)
         }
-        let inputs = try takeFromElsewhere(for: loop.server)
+        let inputs = try collectLocalInputs(for: loop.server)
         loop.add(inputs)
     }
 

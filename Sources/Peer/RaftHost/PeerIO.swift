@@ -76,9 +76,9 @@ package struct PeerIO: ~Copyable {
 
     /// Returns the results of background work, such as resolved host names, disk events and a
     /// finished snapshot job, as inputs for the server.
-    package mutating func takeResults() -> [ServerInput] {
+    package mutating func collectBackgroundResults() -> [ServerInput] {
         let now = Instant.now
-        let findings = addresses?.look(heard: sockets.lastHeard, at: now) ?? []
+        let findings = addresses?.poll(lastHeard: sockets.lastHeard, at: now) ?? []
         var inputs = findings.compactMap { act(on: $0) }
         inputs += lookups.collectResults() + disk.advance(to: now)
         if let input = recordSaved.take() { inputs.append(input) }
@@ -144,10 +144,10 @@ package struct PeerIO: ~Copyable {
     }
 
     /// Removes and returns the log lines that the I/O layer has produced since the last call.
-    package mutating func takeLines() -> [LogLine] {
-        guard !lines.isEmpty else { return sockets.takeLines() }
+    package mutating func drainLogLines() -> [LogLine] {
+        guard !lines.isEmpty else { return sockets.drainLogLines() }
         defer { lines = [] }
-        return lines + sockets.takeLines()
+        return lines + sockets.drainLogLines()
     }
 
     package mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] {
@@ -160,13 +160,13 @@ package struct PeerIO: ~Copyable {
 
     /// Handles the disk thread's finished jobs, and returns the outcome of a write of the Raft
     /// state if one has finished.
-    package mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
+    package mutating func pollSaveOutcome() throws(HostFailure) -> WriteOutcome? {
         guard watched.isReady(disk.descriptor) else { return nil }
         while let answer = try disk.nextResult() {
             switch answer {
             case .saved(let outcome): return outcome
             case .failed(let error): throw .storage(error)
-            case .remembered(let failure): noteMemory(failure)
+            case .remembered(let failure): logMemorySaveFailure(failure)
             case .unrecorded(let error): recordSaved = .recordSaved(failure: error.problem)
             case .recorded(let copy):
                 if let copy { lines.append(.logSetAside(at: copy)) }
@@ -201,7 +201,7 @@ package struct PeerIO: ~Copyable {
 
     /// Logs a failure to save what this peer remembers about the other peers, unless the previous
     /// attempt also failed.
-    private mutating func noteMemory(_ failure: SystemError?) {
+    private mutating func logMemorySaveFailure(_ failure: SystemError?) {
         if let failure, !isMemoryUnsaved { lines.append(.memoryUnsaved("\(failure)")) }
         isMemoryUnsaved = failure != nil
     }

@@ -97,7 +97,7 @@ extension MembersPolicy {
     ///
     /// Call this for every message whose sender has a contact, even if the node ignores the
     /// message.
-    package mutating func note(
+    package mutating func observeMessage(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ node: RaftNode,
         _ now: Instant
     ) {

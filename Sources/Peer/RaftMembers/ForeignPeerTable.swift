@@ -14,7 +14,7 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
         let source: SocketAddress
         let since: Instant
         let until: Instant
-        let note: Value
+        let value: Value
     }
 
     /// The entries, ordered from the least recently heard to the most recently heard.
@@ -38,8 +38,8 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
 
     /// Returns the value that is stored for a machine, or `nil` if the machine has not been heard
     /// recently.
-    package func note(on id: NodeID, at source: SocketAddress, _ now: Instant) -> Value? {
-        entry(for: id, at: source, now)?.note
+    package func value(for id: NodeID, at source: SocketAddress, _ now: Instant) -> Value? {
+        entry(for: id, at: source, now)?.value
     }
 
     /// Stores the value for a machine that was just heard, evicting the least recently heard
@@ -52,6 +52,6 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
         all.removeAll { $0.id == id && $0.source == source }
         if all.count == Self.capacity { all.removeFirst() }
         let until = now + MembersPolicy.observationLifetime
-        all.append(Entry(id: id, source: source, since: since, until: until, note: value))
+        all.append(Entry(id: id, source: source, since: since, until: until, value: value))
     }
 }

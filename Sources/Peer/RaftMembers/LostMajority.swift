@@ -62,7 +62,7 @@ extension MembersPolicy {
                     : "its cluster is fixed; see raftctl members")
         }
         guard request != recoveryRequest else { return .underWay }
-        noteSearch(of: node, context.file, at: context.now)
+        updateSearchIdleState(of: node, context.file, at: context.now)
         let planner = MembershipPlanner(self, node, context)
         if let reason = planner.removalBlocker(gone: gone, of: old) { return .refused(reason) }
         guard !canElect(node, at: context.now) else {

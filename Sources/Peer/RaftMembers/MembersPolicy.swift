@@ -156,7 +156,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Updates the policy after the node has switched from the membership record `old` to a new
     /// one.
-    package mutating func noteRecord(of node: RaftNode, after old: MembershipRecord?) {
+    package mutating func handleRecordChange(of node: RaftNode, after old: MembershipRecord?) {
         hasReportedRestraint = false
         // After a real change, keep leading for now. A successor that has only just become a member
         // has not said yet whether it is willing to lead.
@@ -215,7 +215,7 @@ package struct MembersPolicy: Hashable, Sendable {
         defer { deadline = nextDeadline(of: node, context.file, at: context.now) }
         let leads = node.isLeader && node.storage == .writable
         if !leads { wait = nil }
-        noteSearch(of: node, context.file, at: context.now)
+        updateSearchIdleState(of: node, context.file, at: context.now)
         switch Phase(of: node) {
         case .empty:
             let waits = !context.file.mayBootstrap && hasListened(node, at: context.now)
@@ -240,7 +240,7 @@ package struct MembersPolicy: Hashable, Sendable {
     ///
     /// The other peers send nothing to a removed peer unless it asks, so their silence before it
     /// starts probing proves nothing.
-    mutating func noteSearch(of node: RaftNode, _ file: ClusterFile, at now: Instant) {
+    mutating func updateSearchIdleState(of node: RaftNode, _ file: ClusterFile, at now: Instant) {
         guard let wasIdle = search?.isIdle else { return }
         let isIdle = node.hasRecord && !isSearching(node, file)
         if wasIdle, !isIdle { search?.listeningSince = now }

@@ -35,7 +35,7 @@ extension MembersPolicy {
         _ node: RaftNode, _ now: Instant
     ) -> MembershipEvent? {
         let known = foreignPeerTable.entry(for: id, at: source, now)
-        var state = known?.note ?? ForeignPeerState()
+        var state = known?.value ?? ForeignPeerState()
         state.membershipHeader = header
         if isAnswer { state.confirmedUntil = now + Self.observationLifetime }
         defer { foreignPeerTable.keep(state, on: id, at: source, now) }
@@ -76,7 +76,7 @@ extension MembersPolicy {
     /// heard.
     package func foreignPeers(_ node: RaftNode, at now: Instant) -> [ForeignPeer] {
         foreignPeerTable.current(at: now).compactMap { entry in
-            kind(of: entry.id, entry.note, node, at: now).map {
+            kind(of: entry.id, entry.value, node, at: now).map {
                 ForeignPeer($0, id: entry.id, at: "\(entry.source)")
             }
         }
@@ -135,7 +135,7 @@ extension MembersPolicy {
     /// overwrite those entries, and carrying on would run the service twice. So they keep their
     /// data and stop voting and leading until the operator has chosen a cluster. Peer 1 keeps
     /// running.
-    package mutating func noteForeign(
+    package mutating func recordClusterConflict(
         _ theirs: MembershipRecord, of peer: NodeID, _ node: RaftNode, _ now: Instant
     ) -> MembershipEvent? {
         // A cluster that counts this peer as a voter takes priority over a cluster that this peer
@@ -180,7 +180,9 @@ extension MembersPolicy {
     /// Returns the next time at which one of the reasons for a quarantine expires, or `nil` if none
     /// is pending.
     func endOfBar(at now: Instant) -> Instant? {
-        let ends = foreignPeerTable.current(at: now).flatMap { [$0.until, $0.note.confirmedUntil] }
+        let ends = foreignPeerTable.current(at: now).flatMap {
+            [$0.until, $0.value.confirmedUntil]
+        }
         return (ends + conflicts.values.map(\.until) + [unsureUntil]).filter { $0 > now }.min()
     }
 

@@ -55,7 +55,7 @@ struct Callers {
     private static var entryOverheadBytes: Int { 64 }
 
     /// Registers a request from the mailbox, and returns the resulting inputs for the server.
-    mutating func take(_ request: Request) -> [Input] {
+    mutating func handle(_ request: Request) -> [Input] {
         switch request {
         case .propose(let proposal):
             if backlog.count > nextSweep { sweep() }
@@ -94,7 +94,7 @@ struct Callers {
             }
         }
         var unqueued = actions.jobs[...]
-        for answer in actions.responses { take(answer, after: &unqueued) }
+        for answer in actions.responses { completeCall(with: answer, after: &unqueued) }
         jobs += unqueued.lazy.map { .server($0) }
         return admit()
     }
@@ -103,8 +103,8 @@ struct Callers {
     /// if it succeeded.
     ///
     /// Jobs that must run before the call completes are moved from `unqueued` to the queue first.
-    private mutating func take(
-        _ answer: ClientResponse, after unqueued: inout ArraySlice<StateMachineJob>
+    private mutating func completeCall(
+        with answer: ClientResponse, after unqueued: inout ArraySlice<StateMachineJob>
     ) {
         let error = PeerError(answer.outcome)
         if let reader = reads.removeValue(forKey: answer.ticket) {
@@ -127,7 +127,7 @@ struct Callers {
     }
 
     /// Removes and returns the jobs that have been collected for the state machine's thread.
-    mutating func takeJobs() -> [Job] {
+    mutating func drainJobs() -> [Job] {
         defer { jobs = [] }
         return jobs
     }

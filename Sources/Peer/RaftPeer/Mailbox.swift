@@ -148,7 +148,7 @@ final class Mailbox: Sendable {
 
     func takeFiles() -> PeerFiles? { files.withLock { $0.take() } }
 
-    func takeRequests() -> [Request] {
+    func drainRequests() -> [Request] {
         bell.reset()
         return state.withLock { state in
             defer { state.requests = [] }

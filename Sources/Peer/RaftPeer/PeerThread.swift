@@ -96,7 +96,7 @@ struct PeerThread: Host, ~Copyable {
     /// Doing this just before the event loop waits wakes that thread only once per iteration, after
     /// datagrams have been sent and any write has started.
     private mutating func flushJobs() {
-        let jobs = callers.takeJobs()
+        let jobs = callers.drainJobs()
         if !jobs.isEmpty { stateMachineThread.add(jobs) }
     }
 
@@ -104,20 +104,20 @@ struct PeerThread: Host, ~Copyable {
         try peerIO.nextFromNetwork()
     }
 
-    mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [Composition
+    mutating func collectLocalInputs(for server: Composition) throws(HostFailure) -> [Composition
         .Input]
     {
-        defer { write(peerIO.takeLines()) }
-        var inputs = peerIO.takeResults().map(Composition.input)
+        defer { write(peerIO.drainLogLines()) }
+        var inputs = peerIO.collectBackgroundResults().map(Composition.input)
         if now >= nextSample {
             nextSample = now + .milliseconds(50)
             inputs.append(.sampled(stateMachineThread.activity))
         }
         guard peerIO.isReady(mailbox.descriptor) else { return inputs }
         callers.hasLeft = server.peer.hasLeft
-        for var request in mailbox.takeRequests() {
+        for var request in mailbox.drainRequests() {
             if case .reload(let files) = request { request = .reload(follow(files)) }
-            inputs += callers.take(request)
+            inputs += callers.handle(request)
         }
         return inputs
     }
@@ -140,7 +140,9 @@ struct PeerThread: Host, ~Copyable {
 
     mutating func save(_ change: DurableChange) throws(HostFailure) { try peerIO.save(change) }
 
-    mutating func takeSaved() throws(HostFailure) -> WriteOutcome? { try peerIO.takeSaved() }
+    mutating func pollSaveOutcome() throws(HostFailure) -> WriteOutcome? {
+        try peerIO.pollSaveOutcome()
+    }
 
     mutating func perform(
         _ actions: Composition.Actions, of server: Composition

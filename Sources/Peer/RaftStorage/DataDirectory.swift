@@ -180,7 +180,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         do throws(SystemError) {
             spaceError = try write(durableChange)
         } catch {
-            throw note(error)
+            throw recordWriteFailure(error)
         }
         restoreFiles(afterAppending: stale.isEmpty && stateFile.newest == previousRevision)
         if let saveBlocker { throw saveBlocker }
@@ -219,7 +219,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///
     /// If access was denied or the process ran out of descriptors, the files are rewritten from
     /// memory later. Any other failure is permanent.
-    private mutating func note(_ error: SystemError) -> StorageError {
+    private mutating func recordWriteFailure(_ error: SystemError) -> StorageError {
         let failure = StorageError.failed(error)
         if error.isDenial || error.isOutOfDescriptors {
             stale.formUnion([.state, .log])

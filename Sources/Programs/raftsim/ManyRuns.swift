@@ -35,7 +35,9 @@ struct ManyRuns {
             _ = try Poll.wait(
                 for: workers.filter { !$0.hasEnded }.map(\.descriptor),
                 until: .now + .seconds(1))
-            for worker in workers { for line in try worker.newLines() { take(line, from: worker) } }
+            for worker in workers {
+                for line in try worker.newLines() { handleOutputLine(line, from: worker) }
+            }
             progress.show(
                 "\(done) of \(seeds.count) runs (\(done * 100 / seeds.count) %), \(rate) a second, "
                     + "\(failed.count) violations ")
@@ -58,7 +60,7 @@ struct ManyRuns {
     }
 
     /// Updates the progress and the statistics from one line of a worker's output.
-    private mutating func take(_ line: Substring, from worker: WorkerProcess) {
+    private mutating func handleOutputLine(_ line: Substring, from worker: WorkerProcess) {
         let words = line.split(separator: " ", maxSplits: 1).map(String.init)
         guard words.count == 2 else { return }
         switch words[0] {

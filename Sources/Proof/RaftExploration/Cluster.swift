@@ -78,9 +78,9 @@ struct Cluster: Equatable {
 
     /// Records that the entry at a log index is committed, unless a commit is already recorded for
     /// that index.
-    mutating func noteCommitted(_ index: Int, term: Int, by leader: Int) {
+    mutating func recordCommit(at index: Int, entryTerm: Int, leaderTerm leader: Int) {
         guard committed(at: index) == nil else { return }
-        committed |= UInt64(term << 4 | leader) << UInt64(8 * (index - 1))
+        committed |= UInt64(entryTerm << 4 | leader) << UInt64(8 * (index - 1))
     }
 
     /// Records which peer led the given term, or forgets the term's leader if `peer` is `nil`.

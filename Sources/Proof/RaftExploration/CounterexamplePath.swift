@@ -36,7 +36,7 @@ struct CounterexamplePath {
         for number in search.path(to: state).dropFirst() { advance(to: search.table[number]) }
         for (peer, move) in relation.moves(in: cluster) where violations.isEmpty {
             violations = relation.violations(of: move, of: peer, in: cluster)
-            if !violations.isEmpty { note(move, of: peer, isNeeded: true) }
+            if !violations.isEmpty { appendStep(move, of: peer, isNeeded: true) }
         }
     }
 
@@ -58,7 +58,7 @@ struct CounterexamplePath {
             move.edge.violations.isEmpty && relation.after(move, of: peer, in: cluster) == next
         }
         guard let step else { preconditionFailure("each state is a step from its parent") }
-        note(step.move, of: step.peer, isNeeded: true)
+        appendStep(step.move, of: step.peer, isNeeded: true)
         cluster = next
         let remaining = origins.compactMap { message, origin in
             relation.kept(message, in: next).map { ($0, origin) }
@@ -68,7 +68,7 @@ struct CounterexamplePath {
         giveReplies()
     }
 
-    private mutating func note(_ move: Automaton.Move, of peer: Int, isNeeded: Bool) {
+    private mutating func appendStep(_ move: Automaton.Move, of peer: Int, isNeeded: Bool) {
         let cause = move.trigger.flatMap { origins[$0] }
         steps.append(Step(peer: peer, move: move, cause: cause, isNeeded: isNeeded))
     }
@@ -98,7 +98,7 @@ struct CounterexamplePath {
             isComplete = true
             for (peer, state) in cluster.states.enumerated() {
                 for reply in relation.automaton.replies[state] where canGive(reply) {
-                    note(reply, of: peer, isNeeded: false)
+                    appendStep(reply, of: peer, isNeeded: false)
                     let isNew = attribute(reply.edge.messages)
                     if isNew { isComplete = false } else { steps.removeLast() }
                 }

@@ -70,7 +70,7 @@ struct SuccessorGenerator {
             }
         case .receive(let message):
             switch message.content {
-            case .record(let record): return steps(.order(.take(record)))
+            case .record(let record): return steps(.order(.adopt(record)))
             case .rpc(let rpc, let membershipHeader):
                 return timeAbstraction.sequences(of: message, to: state).flatMap {
                     let event = Event.received(rpc, from: message.from, sequence: $0)

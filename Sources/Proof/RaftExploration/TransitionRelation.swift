@@ -99,7 +99,8 @@ struct TransitionRelation {
         let views = cluster.states.map { automaton.views[$0] }
         for view in views {
             for index in 0..<view.commitIndex {
-                cluster.noteCommitted(index + 1, term: view.entryTerms[index], by: view.term)
+                cluster.recordCommit(
+                    at: index + 1, entryTerm: view.entryTerms[index], leaderTerm: view.term)
             }
             if view.leads { cluster.setLeader(of: view.term, to: view.voterIndex) }
         }

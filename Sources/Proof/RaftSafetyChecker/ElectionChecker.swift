@@ -53,7 +53,8 @@ package struct ElectionChecker: Sendable {
     /// candidate for itself.
     ///
     /// "Each server will vote for at most one candidate in a given term" (§5.2).
-    package mutating func note(vote candidate: NodeID, of voter: NodeID, in term: Term) -> [String]
+    package mutating func recordVote(for candidate: NodeID, by voter: NodeID, in term: Term)
+        -> [String]
     {
         terms[voter] = max(terms[voter] ?? .zero, term)
         let ballot = Ballot(voter: voter, term: term)
@@ -71,7 +72,7 @@ package struct ElectionChecker: Sendable {
     /// Records the leader of a term, and returns a violation if another peer has led the same term.
     ///
     /// Election Safety: "at most one leader can be elected in a given term" (Figure 3).
-    package mutating func note(leader: NodeID, in term: Term) -> [String] {
+    package mutating func recordLeader(_ leader: NodeID, in term: Term) -> [String] {
         guard let other = leaders.updateValue(leader, forKey: term), other != leader else {
             return []
         }
@@ -80,7 +81,7 @@ package struct ElectionChecker: Sendable {
 
     /// Records a peer's current term, and returns a violation if the peer was in a higher term
     /// before (§5.1).
-    package mutating func note(term: Term, of peer: NodeID) -> [String] {
+    package mutating func recordTerm(_ term: Term, of peer: NodeID) -> [String] {
         let before = terms[peer] ?? .zero
         terms[peer] = max(before, term)
         return term < before ? ["peer \(peer)'s term decreases from \(before) to \(term)"] : []
@@ -88,7 +89,7 @@ package struct ElectionChecker: Sendable {
 
     /// Records that a candidate died before it had saved its vote for itself, so that the votes it
     /// received can no longer elect it.
-    package mutating func noteUnsavedCandidacy(of peer: NodeID, in term: Term) {
+    package mutating func recordUnsavedCandidacy(of peer: NodeID, in term: Term) {
         unsaved.insert(Ballot(voter: peer, term: term))
         for ballot in forgotten where ballot.term == term && votes[ballot] == peer {
             votes[ballot] = nil
@@ -105,7 +106,7 @@ package struct ElectionChecker: Sendable {
     /// There are two exceptions, in which the earlier vote cannot elect anybody. A peer's vote for
     /// itself ends with its candidacy, so the peer may vote again in that term. A vote for another
     /// peer does not count either if that candidate died before saving its candidacy.
-    package mutating func noteWipe(of peer: NodeID) {
+    package mutating func recordLostDisk(of peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { ballot, candidate in
             guard ballot.voter == peer else { return true }
@@ -120,7 +121,7 @@ package struct ElectionChecker: Sendable {
     ///
     /// The other members treat the peer as a new voter, so none of its earlier votes or terms bind
     /// it.
-    package mutating func noteNewVoter(_ peer: NodeID) {
+    package mutating func recordNewVoter(_ peer: NodeID) {
         terms[peer] = .zero
         votes = votes.filter { $0.key.voter != peer }
     }

@@ -50,7 +50,7 @@ package struct EntryChecker: Sendable {
     /// "If two logs contain an entry with the same index and term, then the logs are identical in
     /// all entries up through the given index" (Figure 3). By induction, it is enough to check that
     /// such entries have the same command, and that the entries before them have the same term.
-    package mutating func note(_ change: LogChange, to log: Log) -> [String] {
+    package mutating func checkWrite(_ change: LogChange, to log: Log) -> [String] {
         guard change.start <= log.last.index.next else {
             return ["it writes entry \(change.start), but its disk ends at \(log.last) (§5.3)"]
         }
@@ -91,7 +91,7 @@ package struct EntryChecker: Sendable {
     ///
     /// `node` is the peer's state after the step. If the peer restored a snapshot before it applied
     /// the entries, `base` is the position of the last entry in that snapshot.
-    package mutating func noteApplied(
+    package mutating func checkApplied(
         _ entries: [LogEntry], by peerIndex: Int, _ node: RaftNode, after base: LogPosition? = nil
     ) -> [String] {
         if let base {
@@ -102,7 +102,7 @@ package struct EntryChecker: Sendable {
             }
             applied[peerIndex] = base.index
         }
-        var broken = entries.flatMap { noteApplied($0, by: peerIndex, in: node.durable.term) }
+        var broken = entries.flatMap { checkApplied($0, by: peerIndex, in: node.durable.term) }
         let last = applied[peerIndex] ?? .zero
         if last != node.commitIndex {
             broken.append(
@@ -114,7 +114,7 @@ package struct EntryChecker: Sendable {
 
     /// Records one applied entry, and checks that it directly follows the peer's previous entry and
     /// matches the committed entry at its index.
-    private mutating func noteApplied(_ entry: LogEntry, by peerIndex: Int, in term: Term)
+    private mutating func checkApplied(_ entry: LogEntry, by peerIndex: Int, in term: Term)
         -> [String]
     {
         let last = applied.updateValue(entry.index, forKey: peerIndex) ?? .zero
@@ -136,7 +136,7 @@ package struct EntryChecker: Sendable {
 
     /// Records that a peer has started, and will apply entries again from the end of its snapshot
     /// at `base`.
-    package mutating func noteStart(of peerIndex: Int, after base: LogIndex = .zero) {
+    package mutating func recordStart(of peerIndex: Int, after base: LogIndex = .zero) {
         applied[peerIndex] = base
     }
 
@@ -164,7 +164,7 @@ package struct EntryChecker: Sendable {
     ///
     /// A leader of that term or an earlier one may believe that the peer still has its old log, so
     /// its match index for the peer is not checked.
-    package mutating func noteWipe(of peer: NodeID, upTo term: Term) { wipes[peer] = term }
+    package mutating func recordLostDisk(of peer: NodeID, upTo term: Term) { wipes[peer] = term }
 
     /// Checks that a follower's disk really holds the entry that the leader's match index for that
     /// follower points to.

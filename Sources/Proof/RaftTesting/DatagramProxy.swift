@@ -124,7 +124,7 @@ extension DatagramProxy {
         for (standIn, state) in zip(standIns, ready) where !state.isEmpty {
             while standIn.socket.nextDeliveryFailure() != nil {}
             while let datagram = try standIn.socket.receive(maximumBytes: Limits.datagramBytes) {
-                take(datagram, at: standIn)
+                enqueueOrDrop(datagram, at: standIn)
             }
         }
         let now = Instant.now
@@ -134,7 +134,7 @@ extension DatagramProxy {
 
     /// Records a datagram that has arrived, and then either drops it or schedules its delivery,
     /// according to the route's quality.
-    private func take(_ datagram: RaftPOSIX.Datagram, at standIn: StandIn) {
+    private func enqueueOrDrop(_ datagram: RaftPOSIX.Datagram, at standIn: StandIn) {
         let route = standIn.route
         let quality = standIn.quality
         guard datagram.source == address(of: route.from) else { return }

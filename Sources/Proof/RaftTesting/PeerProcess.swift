@@ -96,7 +96,7 @@ package final class PeerProcess {
     func readLog() {
         while true {
             switch try? errors?.read(maximumBytes: 1 << 16) {
-            case .bytes(let bytes): take(bytes)
+            case .bytes(let bytes): appendToLog(bytes)
             case .ended:
                 errors = nil
                 return
@@ -105,7 +105,7 @@ package final class PeerProcess {
         }
     }
 
-    private func take(_ bytes: [UInt8]) {
+    private func appendToLog(_ bytes: [UInt8]) {
         log += String(decoding: bytes, as: UTF8.self)
         var lines = (begunLine + bytes).split(
             separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)

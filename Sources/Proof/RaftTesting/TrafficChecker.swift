@@ -59,20 +59,20 @@ package struct TrafficChecker: Sendable {
 
     /// Records the vote, leader and term that a captured datagram reveals, and checks them against
     /// earlier observations.
-    package mutating func note(_ datagram: CapturedDatagram) {
+    package mutating func record(_ datagram: CapturedDatagram) {
         let from = datagram.route.from
         let to = datagram.route.to
         // A vote request or a probe may be sent before the sender has saved its term and vote. If
         // the process then dies, it is allowed to forget them.
         guard let message = datagram.message, message.kind != .request else { return }
         if case .requestVoteReply(let reply) = message, reply.isGranted, !reply.isPreVote {
-            note(vote: to, of: from, in: reply.term, at: datagram.at)
+            recordVote(for: to, by: from, in: reply.term, at: datagram.at)
         }
         if case .appendEntries(let request) = message {
-            note(vote: from, of: from, in: request.term, at: datagram.at)
-            note(leader: from, in: request.term)
+            recordVote(for: from, by: from, in: request.term, at: datagram.at)
+            recordLeader(from, in: request.term)
         }
-        note(message.term, on: datagram.route)
+        recordSentTerm(message.term, on: datagram.route)
     }
 
     /// Records the state that a peer has reported, and checks it against earlier observations.
@@ -81,16 +81,16 @@ package struct TrafficChecker: Sendable {
     /// report. Suppose that peer 2 answers a query in term 5 and then votes for peer 1, and that
     /// the test sees the vote before it reads the report. The report shows no vote in term 5,
     /// although peer 2 has forgotten nothing.
-    package mutating func note(_ report: StateReport, askedAt requestTime: Instant) {
+    package mutating func record(_ report: StateReport, requestedAt requestTime: Instant) {
         if let vote = report.votedFor {
-            note(vote: vote, of: report.id, in: report.term, at: .now)
+            recordVote(for: vote, by: report.id, in: report.term, at: .now)
         } else if let vote = elections.vote(of: report.id, in: report.term),
             let firstSeen = seen[Ballot(voter: report.id, term: report.term)],
             firstSeen < requestTime
         {
             blame("peer \(report.id) forgot its vote for \(vote) in term \(report.term)")
         }
-        if report.isLeader { note(leader: report.id, in: report.term) }
+        if report.isLeader { recordLeader(report.id, in: report.term) }
         if let before = lastReportedTerms[report.id], before > report.term,
             !mayForgetTerms.contains(report.id)
         {
@@ -99,16 +99,18 @@ package struct TrafficChecker: Sendable {
         lastReportedTerms[report.id] = report.term
     }
 
-    private mutating func note(
-        vote candidate: NodeID, of voter: NodeID, in term: Term, at time: Instant
+    private mutating func recordVote(
+        for candidate: NodeID, by voter: NodeID, in term: Term, at time: Instant
     ) {
         let ballot = Ballot(voter: voter, term: term)
         if seen[ballot] == nil { seen[ballot] = time }
-        for violation in elections.note(vote: candidate, of: voter, in: term) { blame(violation) }
+        for violation in elections.recordVote(for: candidate, by: voter, in: term) {
+            blame(violation)
+        }
     }
 
-    private mutating func note(leader: NodeID, in term: Term) {
-        for violation in elections.note(leader: leader, in: term) { blame(violation) }
+    private mutating func recordLeader(_ leader: NodeID, in term: Term) {
+        for violation in elections.recordLeader(leader, in: term) { blame(violation) }
     }
 
     /// Adds a violation to the list, unless the same violation is already there.
@@ -120,7 +122,7 @@ package struct TrafficChecker: Sendable {
     ///
     /// Each route is checked separately, because the order in which datagrams on different routes
     /// were sent is unknown.
-    private mutating func note(_ term: Term, on route: Route) {
+    private mutating func recordSentTerm(_ term: Term, on route: Route) {
         if let before = sent[route], before > term, !mayForgetTerms.contains(route.from) {
             blame("peer \(route.from) sent term \(term) after \(before)")
         }

@@ -85,14 +85,14 @@ struct Calm {
             return
         }
         let duration = Duration.seconds(60 * options.minutes)
-        while Instant.now < start + duration { try look(for: .seconds(1)) }
+        while Instant.now < start + duration { try pollForLeaderChanges(for: .seconds(1)) }
     }
 
     /// Polls the peers for the given duration, and records each change of leader.
     ///
     /// A leader that comes and goes between two polls is missed, but it still shows up in the
     /// number of terms used.
-    private mutating func look(for duration: Duration) throws {
+    private mutating func pollForLeaderChanges(for duration: Duration) throws {
         let end = Instant.now + duration
         while Instant.now < end {
             var latestReports: Cluster.Reports = [:]
@@ -100,13 +100,13 @@ struct Calm {
                 latestReports = reports
                 return nil as Never?
             }
-            note(latestReports)
+            recordLeaderChanges(in: latestReports)
         }
         let elapsed = Instant.now - start
         try progress.show("\(elapsed.components.seconds) s, changes of leader: \(changes.count)")
     }
 
-    private mutating func note(_ reports: Cluster.Reports) {
+    private mutating func recordLeaderChanges(in reports: Cluster.Reports) {
         highestTerm = max(highestTerm, reports.values.map(\.term).max() ?? .zero)
         for report in reports.values where report.isLeader && report.term > newest.term {
             newest = LeaderAndTerm(leader: report.id, term: report.term)
@@ -121,7 +121,7 @@ struct Calm {
         guard let id = followers.randomElement() else { throw Timeout("there is no follower") }
         cluster[id].send(signal)
         try cluster.revive(id, after: signal)
-        try look(for: .milliseconds(Int.random(in: 50...1_000)))
+        try pollForLeaderChanges(for: .milliseconds(Int.random(in: 50...1_000)))
     }
 
     private func report(of variant: Variant) -> Report {

@@ -34,7 +34,7 @@ final class HTTPClient {
         while true {
             guard try !Poll.wait(for: [connection.rawValue], until: limit)[0].isEmpty
             else { throw Timeout("no answer within \(Self.responseTimeout)") }
-            if let answer = try take() { return answer.body }
+            if let answer = try readResponse() { return answer.body }
         }
     }
 
@@ -48,7 +48,7 @@ final class HTTPClient {
         ) {
             _ in
             try Poll.wait(for: [connection.rawValue], until: .now)[0].isEmpty
-                ? nil : take()?.latency
+                ? nil : readResponse()?.latency
         }
         guard let latency else { throw Timeout("no answer within \(Self.responseTimeout)") }
         return latency
@@ -75,7 +75,7 @@ final class HTTPClient {
                 throw Timeout("\(waiting) clients have no answer within \(responseTimeout)")
             }
             for index in states.indices where !states[index].isEmpty {
-                guard let answer = try clients[index].take() else { continue }
+                guard let answer = try clients[index].readResponse() else { continue }
                 latencies.append(answer.latency)
                 if Instant.now < end {
                     try clients[index].send(requests[index])
@@ -111,7 +111,7 @@ final class HTTPClient {
     /// Reads from the connection once, and returns the body and the latency of the response.
     ///
     /// The result is `nil` if the response is not complete yet.
-    private func take() throws -> (body: [UInt8], latency: Duration)? {
+    private func readResponse() throws -> (body: [UInt8], latency: Duration)? {
         guard case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16) else {
             throw Self.closed
         }

@@ -73,7 +73,7 @@ struct Lab: ~Copyable {
         var buffer: [UInt8] = []
         if let snapshot = storage.snapshot { reportInstalled(snapshot) }
         guard let ownIndex = peers.firstIndex(of: server.settings.id) else { return }
-        try take(.started(Startup(at: Self.endpoint(at: ownIndex))))
+        try deliver(.started(Startup(at: Self.endpoint(at: ownIndex))))
         while true {
             let states = try Poll.wait(
                 for: [input.rawValue], until: loop.deadline)
@@ -81,30 +81,30 @@ struct Lab: ~Copyable {
                 guard case .bytes(let bytes) = try input.read(maximumBytes: 1 << 16) else { return }
                 let hasLine = bytes.contains(UInt8(ascii: "\n"))
                 buffer += bytes
-                if hasLine { try takeLines(&buffer) }
+                if hasLine { try handleCompleteLines(&buffer) }
             }
             try runUntilIdle()
         }
     }
 
     /// Handles every complete line in the buffer, and leaves an incomplete last line there.
-    private mutating func takeLines(_ buffer: inout [UInt8]) throws {
+    private mutating func handleCompleteLines(_ buffer: inout [UInt8]) throws {
         var rest = buffer[...]
         while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
             let line = rest[..<end]
             rest = rest[(end + 1)...]
-            if !line.isEmpty { try take(try Line(Array(line))) }
+            if !line.isEmpty { try handle(try Line(Array(line))) }
         }
         buffer = Array(rest)
     }
 
-    private mutating func take(_ line: Line) throws {
+    private mutating func handle(_ line: Line) throws {
         switch line {
         case .receive(let datagram, let id):
             guard let senderIndex = peers.firstIndex(of: NodeID(id)) else {
                 throw UnreadableLine(description: "peer \(id) is none of --peers")
             }
-            try take(.datagram(ArrivedDatagram(datagram, from: Self.endpoint(at: senderIndex))))
+            try deliver(.datagram(ArrivedDatagram(datagram, from: Self.endpoint(at: senderIndex))))
         case .propose(let command): try propose(command)
         case .state:
             write("state") {
@@ -160,13 +160,13 @@ struct Lab: ~Copyable {
                 last: positions[count - 1], data: Service(count: index, data: data).snapshot())
             snapshotCount = index
             positions = Array(positions.dropFirst(count))
-            try take(.event(.snapshotTaken(snapshot)))
+            try deliver(.event(.snapshotTaken(snapshot)))
         }
         write("snapshot") { $0.write(UInt64(storage.logBytes), "logBytes") }
     }
 
     /// Passes an input to the server, and runs the event loop until it is idle.
-    private mutating func take(_ input: ServerInput) throws {
+    private mutating func deliver(_ input: ServerInput) throws {
         loop.add(input)
         try runUntilIdle()
     }

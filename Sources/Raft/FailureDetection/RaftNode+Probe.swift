@@ -22,7 +22,7 @@ extension RaftNode {
         guard let follower = role.follower, reply.term == durable.term,
             let sendTime = step.requestSendTime
         else { return }
-        noteAfterRestart(peer, isLeaderless: reply.isLeaderless, asked: sendTime, &step)
+        handleRestartReply(from: peer, isLeaderless: reply.isLeaderless, sentAt: sendTime, &step)
         let isRecent = step.now < sendTime + timing.electionTimeout.lowerBound
         // A peer that has just started can follow the leader without waiting for the next
         // heartbeat.
@@ -30,7 +30,7 @@ extension RaftNode {
             follow(peer, nil, &step)
             // This one reply may have been unusually fast, so double its round-trip time. The
             // leader will soon report its own measurement.
-            return noteRoundTrip((step.now - sendTime) * 2)
+            return updateFollowerRoundTrip((step.now - sendTime) * 2)
         }
         // The former leader confirms that it has stepped down. This peer learned of the later term
         // from another peer, which may be a witness that will never start an election.
@@ -100,11 +100,11 @@ extension RaftNode {
     /// During that time, this peer may request and grant pre-votes, because they change nothing. It
     /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
-        noteReception(&step)
+        resetDeafnessDetector(&step)
         handleRefusedOrder(by: peer, &step)
         excludeVoter(peer, &step)
         recovery?.refusing.insert(peer)
-        noteAfterRestart(peer, isLeaderless: true, asked: step.now, &step)
+        handleRestartReply(from: peer, isLeaderless: true, sentAt: step.now, &step)
         guard timing.isProbing, let follower = role.follower, follower.leader == peer,
             follower.failureDetector.suspicion == nil,
             follower.following?.ignoresConnectionRefusals == false
@@ -159,7 +159,7 @@ extension RaftNode {
 
     /// Restarts a leader's failure detector, because a message or a refused connection shows that
     /// the leader can still receive.
-    mutating func noteReception(_ step: inout Step) {
+    mutating func resetDeafnessDetector(_ step: inout Step) {
         let detector = trust(from: step.now)
         role.leader?.failureDetector = detector
     }

@@ -9,7 +9,7 @@ package enum Reconfiguration: Hashable, Sendable {
 
     /// Asks the node to adopt a record that came from another peer, or that starts a recovery from
     /// a lost majority.
-    case take(MembershipRecord)
+    case adopt(MembershipRecord)
 
     /// Reports that this record has been saved to disk.
     case saved(MembershipRecord)
@@ -52,7 +52,7 @@ package enum Reconfiguration: Hashable, Sendable {
     /// them immediately at startup.
     fileprivate var concernsDisk: Bool {
         switch self {
-        case .write, .take, .saved, .storage: true
+        case .write, .adopt, .saved, .storage: true
         case .met, .file, .probing, .bootstrap, .barred, .leadsWhileLeaving, .commitWholeLog,
             .skipAhead:
             false
@@ -101,7 +101,7 @@ extension RaftNode {
         let before = durable
         switch request {
         case .write(let record): write(record, &step)
-        case .take(let record): take(record, &step)
+        case .adopt(let record): adoptRecord(record, &step)
         case .saved(let record):
             roster?.savedClusterID = record.clusterID
             roster?.savedVersion = record.version
@@ -214,7 +214,7 @@ extension RaftNode {
         timing.isProbing = isProbing
         heartbeats.adapt(followers: others.count + learners.count, timing)
         if !isProbing { role.follower?.failureDetector = .off }
-        noteReception(&step)
+        resetDeafnessDetector(&step)
     }
 
     /// Steps down if this peer is the leader, and abandons any election that it has started.

@@ -107,7 +107,7 @@ extension RaftNode {
     ///
     /// The new quorums apply without waiting for any write, so this works even while the disk is
     /// failing.
-    mutating func take(_ next: MembershipRecord, _ step: inout Step) {
+    mutating func adoptRecord(_ next: MembershipRecord, _ step: inout Step) {
         guard roster != nil, precedence(of: next, at: id) == .theirs else { return }
         // Rule 5: a peer repeats a vote only if it cast that vote under its current record.
         isVoteRepeatable = false

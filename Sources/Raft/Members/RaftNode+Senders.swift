@@ -22,7 +22,7 @@ extension RaftNode {
     ) {
         meet(peer, disk: header?.disk, &step)
         guard admits(message, from: peer, header), storageAllowsHandling(message) else { return }
-        if let header { noteSaved(header, of: peer, in: message.term) }
+        if let header { confirmSavedVersion(header, of: peer, in: message.term) }
         receive(message, from: peer, &step)
     }
 
@@ -107,7 +107,9 @@ extension RaftNode {
     ///
     /// The report is ignored if the peer is already in a later term than the record, because the
     /// peer may have voted in that term under the previous record before it saved this one.
-    private mutating func noteSaved(_ header: MembershipHeader, of peer: NodeID, in term: Term) {
+    private mutating func confirmSavedVersion(
+        _ header: MembershipHeader, of peer: NodeID, in term: Term
+    ) {
         guard isLeader, let version = header.version, !header.isUnsaved, term <= version.term,
             header.clusterID == roster?.record?.clusterID,
             let index = roster?.senders.firstIndex(where: { $0.id == peer }),

@@ -7,14 +7,14 @@ extension RaftNode {
     mutating func receive(_ message: Message, from peer: NodeID, _ step: inout Step) {
         guard others.contains(peer) || learners.contains(peer) else { return }
         if let claimedSender = message.claimedSender, claimedSender != peer { return }
-        noteReception(&step)
-        if case .probe(let probe) = message { noteDamagedPeer(probe, &step) }
+        resetDeafnessDetector(&step)
+        if case .probe(let probe) = message { stopBootstrapIfPeerIsDamaged(probe, &step) }
         if case .probeReply(let reply) = message {
             // Handle the reply before adopting its term. Adopting a higher term would complete a
             // bootstrap and grant unlimited voting rights, although this reply may show that the
             // cluster is not new.
             handleRecoveryReply(reply, from: peer, &step)
-            noteSameTiming(of: peer, &step)
+            recordSameTiming(of: peer, &step)
         }
         if isBindingTerm(of: message, step.now) { observe(message, from: peer, &step) }
         switch message {

@@ -290,14 +290,14 @@ public struct RaftNode: Hashable, Sendable {
             cooldownUntil = max(cooldownUntil, now + duration)
             if now < cooldownUntil { abandonCampaign(&step) }
         case .willingness(let isWilling): setDrained(!isWilling, &step)
-        case .firstRunVouched: takeVotingRights(&step)
+        case .firstRunVouched: grantVouchedVotingRights(&step)
         case .promisesForgotten:
             forgetPromises(&step)
             followRecord(&step)
-        case .persisted(let change): notePersisted(change, &step)
+        case .persisted(let change): handlePersisted(change, &step)
         case .proposed(let command): propose([command], &step)
         case .proposedTogether(let commands): propose(commands, &step)
-        case .snapshotTaken(let snapshot): takeSnapshot(snapshot, &step)
+        case .snapshotTaken(let snapshot): compactLog(snapshot, &step)
         }
         return finish(&step, since: before)
     }

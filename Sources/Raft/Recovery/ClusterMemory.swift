@@ -58,7 +58,7 @@ extension ClusterMemory {
 
     /// Remembers the members among which this peer now leads or follows, and forgets the replies of
     /// peers that have left.
-    package mutating func note(_ membership: Membership) {
+    package mutating func updateMembers(_ membership: Membership) {
         guard members != membership.members else { return }
         members = membership.members
         lastReplies.removeAll { !membership.contains($0.peer) }
@@ -86,7 +86,7 @@ extension ClusterMemory {
     ///
     /// Raft elects at most one leader in a term, so such a conflict proves that the disk of a voter
     /// was rolled back.
-    package mutating func note(_ new: ObservedLeadership) -> ObservedLeadership? {
+    package mutating func recordLeadership(_ new: ObservedLeadership) -> ObservedLeadership? {
         guard let old = leadership, old.term >= new.term else {
             leadership = new
             return nil

@@ -76,7 +76,7 @@ package struct LogRepair: Hashable, Sendable {
 
     /// Records a reply, provided that it answers a recent probe from this process and is not older
     /// than the peer's previous reply.
-    package mutating func note(
+    package mutating func recordReply(
         _ reply: Probe.Reply, from peer: NodeID, _ header: MembershipHeader?, _ sequence: UInt64
     ) {
         guard let round = rounds.first(where: { $0.sequence == sequence }) else { return }

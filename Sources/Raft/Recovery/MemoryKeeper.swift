@@ -123,7 +123,7 @@ package struct MemoryKeeper: Hashable, Sendable {
 
     /// Records the sender's term, and returns any new evidence that a disk was restored from an old
     /// copy.
-    package mutating func note(
+    package mutating func checkForRollback(
         _ message: Message, from peer: NodeID, disk: UInt64?, _ sequence: UInt64, to node: RaftNode,
         at now: Instant
     ) -> Rollback? {
@@ -143,7 +143,7 @@ package struct MemoryKeeper: Hashable, Sendable {
             probeDeadlines[peer] = nil
             return disprove(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
         case .appendEntries(let request):
-            return note(.init(of: peer, in: request.term, sequence: sequence))
+            return checkForSecondLeader(.init(of: peer, in: request.term, sequence: sequence))
         default: return nil
         }
     }
@@ -168,8 +168,11 @@ package struct MemoryKeeper: Hashable, Sendable {
         return .own(restoredTerm, peer, remembers: remembered)
     }
 
-    private mutating func note(_ leadership: ClusterMemory.ObservedLeadership) -> Rollback? {
-        guard let other = memory.note(leadership), leadership.term != disputedTerm else {
+    private mutating func checkForSecondLeader(_ leadership: ClusterMemory.ObservedLeadership)
+        -> Rollback?
+    {
+        guard let other = memory.recordLeadership(leadership), leadership.term != disputedTerm
+        else {
             return nil
         }
         disputedTerm = leadership.term
@@ -187,10 +190,10 @@ package struct MemoryKeeper: Hashable, Sendable {
         if node.isLeader { ledTerm = node.durable.term }
         let rememberedTerm = memory.leadership?.term ?? .zero
         if node.isLeader, rememberedTerm < node.durable.term {
-            _ = memory.note(
+            _ = memory.recordLeadership(
                 .init(of: node.id, in: node.durable.term, sequence: node.sequence(at: now)))
         }
-        if node.leader != nil { memory.note(node.membership) }
+        if node.leader != nil { memory.updateMembers(node.membership) }
         guard memory != saved else { return nil }
         let since = changed ?? now
         changed = since

@@ -17,7 +17,7 @@ extension RaftNode {
     ///
     /// Such a peer proves that the cluster is not new. It does not reply to probes, so its own
     /// probe is the only way to find out.
-    mutating func noteDamagedPeer(_ probe: Probe, _ step: inout Step) {
+    mutating func stopBootstrapIfPeerIsDamaged(_ probe: Probe, _ step: inout Step) {
         guard probe.isLogDamaged, probe.term > .zero, isBootstrapping, recovery != nil else {
             return
         }

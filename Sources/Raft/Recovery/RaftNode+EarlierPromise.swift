@@ -81,7 +81,7 @@ extension RaftNode {
     /// If this peer is waiting only because no election timeout was saved, the wait ends once all
     /// other peers have replied. No leader with a longer lease can be left at that point. Replies
     /// to probes from before the restart do not count.
-    mutating func noteSameTiming(of peer: NodeID, _ step: inout Step) {
+    mutating func recordSameTiming(of peer: NodeID, _ step: inout Step) {
         guard let query = earlierPromise?.query, let sendTime = step.requestSendTime,
             sendTime >= query.requests.started
         else { return }
@@ -95,7 +95,7 @@ extension RaftNode {
     /// A majority has elected that leader, and each of those voters waited for its own earlier
     /// promises to expire. A peer whose disk shows that it really had a longer timeout keeps
     /// waiting.
-    mutating func noteLeaderOfSameTiming() { if !knowsEarlierPromise { earlierPromise = nil } }
+    mutating func endAssumedPromise() { if !knowsEarlierPromise { earlierPromise = nil } }
 
     /// Lets this peer vote again, and schedules an election if there is no leader.
     private mutating func endEarlierPromise(_ step: inout Step) {

@@ -65,14 +65,14 @@ struct Recovery: Hashable, Sendable {
         return lacks(peer) && mayBeLost && probedInReturn.insert(peer).inserted
     }
 
-    mutating func noteSent(at now: Instant) {
+    mutating func scheduleNextRound(at now: Instant) {
         probedInReturn = []
         requests.scheduleRetry(after: now, maxBackoff: Timing.maxRecoveryBackoff)
     }
 
     /// Returns whether the cluster appears to be new, because this peer and all peers that have
     /// replied have empty disks.
-    func looksNew(to node: RaftNode) -> Bool {
+    func clusterAppearsNew(to node: RaftNode) -> Bool {
         node.durable.isEmpty && replies.values.allSatisfy(\.isEmpty)
     }
 
@@ -93,8 +93,10 @@ struct Recovery: Hashable, Sendable {
     func votingRights(of node: RaftNode) -> VotingRights? {
         let state = node.durable
         let log = node.log
-        if looksNew(to: node), !node.mayBootstrap { return nil }
-        if looksNew(to: node), node.membership.isQuorum(where: { $0 == node.id || !lacks($0) }) {
+        if clusterAppearsNew(to: node), !node.mayBootstrap { return nil }
+        if clusterAppearsNew(to: node),
+            node.membership.isQuorum(where: { $0 == node.id || !lacks($0) })
+        {
             return .unlimited
         }
         guard !node.others.contains(where: lacks) else { return nil }
@@ -110,10 +112,10 @@ extension RaftNode {
     mutating func probeForVotingRights(_ step: inout Step) {
         guard let recovery, step.now >= recovery.requests.next else { return }
         reportAwaitedPeers(&step)
-        self.recovery?.noteSent(at: step.now)
+        self.recovery?.scheduleNextRound(at: step.now)
         // A peer that may not bootstrap keeps probing all peers, in order to learn when they have
         // created a cluster.
-        let probesAll = !mayBootstrap && recovery.looksNew(to: self)
+        let probesAll = !mayBootstrap && recovery.clusterAppearsNew(to: self)
         for peer in others where probesAll || recovery.lacks(peer) { probe(peer, &step) }
         settleRecovery(&step)
     }
@@ -146,7 +148,7 @@ extension RaftNode {
     ///
     /// As long as the peer's disk is empty, the peer keeps reporting that to the other peers, just
     /// as a bootstrapping peer does.
-    mutating func takeVotingRights(_ step: inout Step) {
+    mutating func grantVouchedVotingRights(_ step: inout Step) {
         guard recovery != nil else { return }
         recovery = nil
         isBootstrapping = durable.isEmpty

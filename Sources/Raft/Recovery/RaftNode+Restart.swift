@@ -31,13 +31,13 @@ extension RaftNode {
 
     /// Handles a reply to a probe sent after a restart, recording whether the sender has a leader
     /// and how long the round trip took.
-    mutating func noteAfterRestart(
-        _ peer: NodeID, isLeaderless: Bool, asked: Instant, _ step: inout Step
+    mutating func handleRestartReply(
+        from peer: NodeID, isLeaderless: Bool, sentAt: Instant, _ step: inout Step
     ) {
         guard let follower = role.follower, let query = follower.restartQuery,
-            asked >= query.requests.started
+            sentAt >= query.requests.started
         else { return }
-        noteRoundTrip(max(follower.roundTrip ?? .zero, step.now - asked))
+        updateFollowerRoundTrip(max(follower.roundTrip ?? .zero, step.now - sentAt))
         if isLeaderless { role.follower?.restartQuery?.missing.removeAll { $0 == peer } }
         endRestartWaitIfLeaderless(&step)
     }

@@ -34,7 +34,7 @@ struct Backlog: Hashable, Sendable {
 
     /// Records the follower's match index, and makes the leader's `last` entry the new target if
     /// the follower has reached the current one.
-    mutating func note(_ match: LogIndex, of last: LogIndex, at now: Instant) {
+    mutating func update(match: LogIndex, leaderLast last: LogIndex, at now: Instant) {
         if match > self.match { grown = now }
         self.match = match
         guard match >= mark else { return }
@@ -53,14 +53,14 @@ extension Progress {
     ///
     /// If the follower has fallen behind, this also resets `steadySince`, the time since which it
     /// has been a suitable successor.
-    mutating func noteBacklog(upTo last: LogIndex, at now: Instant, _ timing: Timing) {
+    mutating func updateLag(upTo last: LogIndex, at now: Instant, _ timing: Timing) {
         if !keepsUp(at: now, timing) { steadySince = nil }
         guard match < last else {
             backlog = nil
             return
         }
         backlog = backlog ?? Backlog(from: match, to: last, at: now)
-        backlog?.note(match, of: last, at: now)
+        backlog?.update(match: match, leaderLast: last, at: now)
     }
 
     /// Returns whether the follower saves entries quickly enough to catch up during a leadership

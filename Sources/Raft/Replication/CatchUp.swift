@@ -28,7 +28,9 @@ extension Following {
     /// committed entry.
     ///
     /// `last` is the index of the last entry in the follower's own log.
-    mutating func note(commit: LogIndex, last: LogIndex, at now: Instant, _ timing: Timing) {
+    mutating func updateLeaderCommit(
+        commit: LogIndex, last: LogIndex, at now: Instant, _ timing: Timing
+    ) {
         self.commit = commit
         if let missing = arrears, missing.index > last {
             arrears?.isOverdue = now > missing.since + timing.transferLimit

@@ -68,7 +68,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// Records that a datagram was sent.
     ///
     /// The count `inFlight` includes that datagram.
-    package mutating func noteSent(inFlight: Int, at now: Instant) {
+    package mutating func recordSend(inFlight: Int, at now: Instant) {
         lastSent = now
         if isUsed(by: inFlight) { lastUsed = now }
     }
@@ -97,10 +97,12 @@ package struct CongestionWindow: Hashable, Sendable {
     /// that were taken while this stream was quiet. For such a sample, the caller passes the
     /// queueing delay that the other streams cause, in microseconds. Otherwise the caller passes
     /// `nil`.
-    package mutating func note(roundTrip: Duration, queueOfOthers: Int64? = nil) {
+    package mutating func recordRoundTrip(
+        _ roundTrip: Duration, delayFromOtherStreams: Int64? = nil
+    ) {
         let sample = max(0, roundTrip.microseconds)
         var base = min(sample, baseRoundTrip ?? sample)
-        quietRoundTrips = queueOfOthers.map { quietRoundTrips + [sample - $0] } ?? []
+        quietRoundTrips = delayFromOtherStreams.map { quietRoundTrips + [sample - $0] } ?? []
         if quietRoundTrips.count == 3 {
             base = max(base, quietRoundTrips.min() ?? base)
             quietRoundTrips = []
@@ -114,7 +116,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// Record the round trip of the acknowledgement first. A full window doubles with every round
     /// trip while nothing is queued, and halves with every round trip while the queueing delay is
     /// too long.
-    package mutating func noteDelivered(_ count: Int, of inFlight: Int, _ timing: Timing) {
+    package mutating func recordDelivery(_ count: Int, of inFlight: Int, _ timing: Timing) {
         guard count > 0, let base = baseRoundTrip else { return }
         deliveredSinceLoss = min(deliveredSinceLoss + count, Self.largest)
         let tolerated = Self.toleratedQueue(beyond: base, timing)
@@ -143,7 +145,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// Records that a datagram was lost.
     ///
     /// The window shrinks only if few datagrams have been delivered since the previous loss.
-    package mutating func noteLoss() {
+    package mutating func recordLoss() {
         size = min(size, max(1, size / 2, Double(deliveredSinceLoss * 2)))
         deliveredSinceLoss = 0
     }

@@ -51,7 +51,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
     func round(of index: Int) -> Int { index % next.count }
 
     /// Schedules the next heartbeats of a round that was sent just now.
-    mutating func noteSent(_ round: Int, at now: Instant, _ period: Duration) {
+    mutating func scheduleNext(_ round: Int, at now: Instant, _ period: Duration) {
         let other = next[next.count - 1 - round]
         let excess = max(other - now - period.half, .zero)
         let drift = next.count == 1 ? .zero : min(excess, HeartbeatSchedule.longestDrift)

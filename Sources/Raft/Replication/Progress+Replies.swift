@@ -3,7 +3,7 @@ extension Progress {
     ///
     /// The previous maximum decays with elapsed time instead of with each reply. Otherwise
     /// thousands of fast replies a second would immediately hide a slow one.
-    private mutating func noteRoundTrip(_ sample: Duration, sentAt sent: Instant) {
+    private mutating func updateRoundTrip(_ sample: Duration, sentAt sent: Instant) {
         let heartbeat = Duration.milliseconds(100)
         let elapsed = answered.map { min(max(sent - $0, .zero), heartbeat) } ?? .zero
         let slowest = (roundTrip ?? .zero).microseconds
@@ -15,14 +15,15 @@ extension Progress {
     ///
     /// `last` is the index of the leader's last entry. `linkQueueDelay` is the longest queueing
     /// delay that the data for any follower is causing, in microseconds.
-    mutating func note(
+    mutating func handleReply(
         _ reply: AppendEntries.Reply, sentAt sent: Instant, at now: Instant, _ last: LogIndex,
-        linkQueue: Int64, _ timing: Timing
+        linkQueueDelay: Int64, _ timing: Timing
     ) {
         let isQuiet = window.isQuiet(inFlight: inFlight, at: now)
-        window.note(roundTrip: now - sent - reply.held, queueOfOthers: isQuiet ? linkQueue : nil)
-        noteRoundTrip(now - sent, sentAt: sent)
-        noteContact(sent, reply.isWilling, within: timing.electionTimeout.lowerBound)
+        window.recordRoundTrip(
+            now - sent - reply.held, delayFromOtherStreams: isQuiet ? linkQueueDelay : nil)
+        updateRoundTrip(now - sent, sentAt: sent)
+        recordContact(sent, reply.isWilling, within: timing.electionTimeout.lowerBound)
         if answered == sent { fitness = reply.fitness }
         if reply.hasFailedLately { steadySince = nil }
         if fitness.readiness == .warming { steadySince = nil }
@@ -36,17 +37,17 @@ extension Progress {
         }
         if let received = reply.received {
             guard case .snapshot(var transfer) = flow else { return }
-            let isLost = transfer.note(received: received, sentAt: sent, at: now)
+            let isLost = transfer.handleReply(received: received, sentAt: sent, at: now)
             flow = .snapshot(transfer)
-            guard !isLost else { return window.noteLoss() }
-            window.noteDelivered(previousInFlight - inFlight, of: previousInFlight, timing)
+            guard !isLost else { return window.recordLoss() }
+            window.recordDelivery(previousInFlight - inFlight, of: previousInFlight, timing)
         } else if let match = reply.match {
-            noteMatch(min(match, last), sentAt: sent)
-            window.noteDelivered(previousInFlight - inFlight, of: previousInFlight, timing)
+            handleMatch(min(match, last), sentAt: sent)
+            window.recordDelivery(previousInFlight - inFlight, of: previousInFlight, timing)
         } else if reply.isSuccess {
-            noteSuccess(sentAt: sent)
+            handleLegacySuccess(sentAt: sent)
         } else {
-            noteRefusal(reply.conflict, sentAt: sent)
+            handleRejection(reply.conflict, sentAt: sent)
         }
     }
 
@@ -55,7 +56,7 @@ extension Progress {
     ///
     /// A silence of `gap` or longer interrupts the period of good health that `steadySince`
     /// measures.
-    private mutating func noteContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
+    private mutating func recordContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
         if let latest = answered, sent < latest { return }
         let previousContact = answered ?? .zero
         let wasSilent = sent >= previousContact + gap
@@ -69,7 +70,7 @@ extension Progress {
     /// `index`.
     ///
     /// "If successful: update nextIndex and matchIndex for follower" (Figure 2, Leaders).
-    private mutating func noteMatch(_ index: LogIndex, sentAt sent: Instant) {
+    private mutating func handleMatch(_ index: LogIndex, sentAt sent: Instant) {
         switch flow {
         case .probe(let request?) where sent >= request.since:
             match = max(match, index)
@@ -98,7 +99,7 @@ extension Progress {
     /// report its match index.
     ///
     /// The leader can infer the match index only from a reply to its most recent request.
-    private mutating func noteSuccess(sentAt sent: Instant) {
+    private mutating func handleLegacySuccess(sentAt sent: Instant) {
         switch flow {
         case .probe(let request?) where sent >= request.since:
             guard sent > request.since || !request.isAmbiguous else { return }
@@ -124,13 +125,13 @@ extension Progress {
     /// A follower also rejects a request when an earlier datagram was lost. The follower's
     /// `conflict` hint skips many entries at once, so the leader may resend some entries that
     /// already match.
-    private mutating func noteRefusal(_ conflict: LogIndex?, sentAt sent: Instant) {
+    private mutating func handleRejection(_ conflict: LogIndex?, sentAt sent: Instant) {
         let previous: LogIndex
         switch flow {
         case .probe(let request?) where sent >= request.since: previous = request.previous
         case .replicate(_, let since) where sent >= since:
             previous = next.previous
-            window.noteLoss()
+            window.recordLoss()
         case .probe, .replicate, .snapshot: return
         }
         next = max(LogIndex(1), min(previous, conflict ?? previous))

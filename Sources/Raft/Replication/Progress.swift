@@ -200,7 +200,7 @@ extension Progress {
             flow = .probe(nil)
             if request.last > previous {
                 ends.append(request.last)
-                window.noteSent(inFlight: ends.count, at: now)
+                window.recordSend(inFlight: ends.count, at: now)
                 scheduleResending(at: now)
             }
             next = request.last.next

@@ -30,9 +30,9 @@ extension RaftNode {
             return step.observe(.contradicted(by: peer, request.term))
         }
         follow(peer, request.cause, &step)
-        noteRoundTrip(request.roundTrip)
-        role.follower?.following?.note(
-            commit: request.commit, last: log.last.index, at: step.now, timing)
+        updateFollowerRoundTrip(request.roundTrip)
+        role.follower?.following?.updateLeaderCommit(
+            request.commit, last: log.last.index, at: step.now, timing)
         // A peer that has forgotten its votes must not acknowledge anything, because it could
         // extend the lease of a leader that it has helped to replace.
         guard votingRights != nil else { return }
@@ -41,9 +41,11 @@ extension RaftNode {
         // prevLogTerm (§5.3)."
         guard log.contains(request.previous) else {
             if let piece = request.snapshot {
-                return take(piece, of: request.previous, from: peer, &step)
+                return handleSnapshotPiece(piece, of: request.previous, from: peer, &step)
             }
-            guard !keepsEarly(request) else { return noteGap(isInSnapshot: false, &step) }
+            guard !keepsEarly(request) else {
+                return waitForMissingRequest(isInSnapshot: false, &step)
+            }
             let conflict = log.firstConflict(before: request.previous.index, committed: commitIndex)
             return replyToAppendEntries(false, conflict: conflict, to: peer, &step)
         }
@@ -111,7 +113,7 @@ extension RaftNode {
     /// "If AppendEntries RPC received from new leader: convert to follower" (Figure 2, Candidates).
     mutating func follow(_ peer: NodeID, _ cause: ElectionCause?, _ step: inout Step) {
         if mayHaveOutdatedMembers { recovery = nil }
-        noteLeaderOfSameTiming()
+        endAssumedPromise()
         if role.follower == nil { role = .follower(Follower(electionDeadline: step.now)) }
         if leader == nil {
             role.follower?.follow(peer)
@@ -123,7 +125,7 @@ extension RaftNode {
 
     /// Stores a measured round-trip time in the follower's state, capped at the age beyond which
     /// replies are ignored.
-    mutating func noteRoundTrip(_ roundTrip: Duration?) {
+    mutating func updateFollowerRoundTrip(_ roundTrip: Duration?) {
         if let roundTrip { role.follower?.roundTrip = min(roundTrip, timing.maxRequestAge) }
     }
 

@@ -41,7 +41,7 @@ extension RaftNode {
 
     /// Postpones the reply to a request that arrived out of order, to give the missing request time
     /// to arrive.
-    mutating func noteGap(isInSnapshot: Bool, _ step: inout Step) {
+    mutating func waitForMissingRequest(isInSnapshot: Bool, _ step: inout Step) {
         let due = role.follower?.following?.gap?.due ?? step.now + reorderingAllowance
         role.follower?.following?.gap = Gap(
             request: HeldRequest(of: step), due: due, isInSnapshot: isInSnapshot)

@@ -30,7 +30,7 @@ extension RaftNode {
     /// follower lacks.
     mutating func sendHeartbeats(_ step: inout Step) {
         for round in heartbeats.rounds where heartbeats.isDue(round, at: step.now) {
-            heartbeats.noteSent(round, at: step.now, timing.heartbeatPeriod)
+            heartbeats.scheduleNext(round, at: step.now, timing.heartbeatPeriod)
             let followers = role.leader?.followers.map(\.peer) ?? []
             for index in followers.indices where heartbeats.round(of: index) == round {
                 replicate(to: followers[index], asHeartbeat: true, &step)
@@ -81,7 +81,7 @@ extension RaftNode {
             }
         }
         if step.output.requests.count > earlierRequests { follower.lastSent = step.now }
-        follower.noteBacklog(upTo: log.last.index, at: step.now, timing)
+        follower.updateLag(upTo: log.last.index, at: step.now, timing)
         role.leader?[peer] = follower
     }
 
@@ -97,8 +97,9 @@ extension RaftNode {
         let linkQueueDelay = leader.followers.reduce(Int64(0)) {
             max($0, $1.window.ownQueue(inFlight: $1.inFlight, at: step.now))
         }
-        role.leader?[peer]?.note(
-            reply, sentAt: sendTime, at: step.now, log.last.index, linkQueue: linkQueueDelay, timing
+        role.leader?[peer]?.handleReply(
+            reply, sentAt: sendTime, at: step.now, log.last.index, linkQueueDelay: linkQueueDelay,
+            timing
         )
         watchDistance(since: previousQuorumContact, &step)
         advanceCommit(&step)

@@ -37,7 +37,7 @@ extension RaftNode {
     /// A leader whose disk hangs keeps working, because its followers form a majority without it.
     /// To keep the list from growing without limit, log changes beyond `maximumUnsavedChanges` are
     /// merged. Merged changes count as saved when the last of them is saved.
-    mutating func noteUnsaved(_ change: DurableChange) {
+    mutating func trackUnsavedChange(_ change: DurableChange) {
         guard unsaved.count >= Self.mostUnsaved, change.state == nil, unsaved.last?.state == nil
         else { return unsaved.append(change) }
         unsaved.append(.outline(of: [unsaved.removeLast(), change], numbered: change.number))
@@ -47,7 +47,7 @@ extension RaftNode {
     mutating func beginSaving(_ change: consuming DurableChange) -> DurableChange {
         changeCount += 1
         change.number = changeCount
-        noteUnsaved(change)
+        trackUnsavedChange(change)
         return change
     }
 
@@ -55,7 +55,7 @@ extension RaftNode {
     ///
     /// Only now does a candidate count its own vote, a leader count its own entries, or a follower
     /// acknowledge new entries.
-    mutating func notePersisted(_ change: DurableChange, _ step: inout Step) {
+    mutating func handlePersisted(_ change: DurableChange, _ step: inout Step) {
         let last: Int? =
             if let number = change.number {
                 unsaved.lastIndex { pending in
@@ -74,7 +74,7 @@ extension RaftNode {
             unsaved.insert(.outline(of: saved, numbered: change.number), at: 0)
         }
         if durable.vote != nil, saved.contains(where: { $0.state != nil }), !isSavingVote {
-            noteSavedVote(&step)
+            handleVoteSaved(&step)
         }
         guard !change.isWithoutLog, saved.contains(where: { $0.log != nil }) else { return }
         advanceCommit(&step)
@@ -84,7 +84,7 @@ extension RaftNode {
     /// Continues the election now that this peer's vote is on disk.
     ///
     /// A candidate may win at this point, because its own vote now counts.
-    private mutating func noteSavedVote(_ step: inout Step) {
+    private mutating func handleVoteSaved(_ step: inout Step) {
         switch role {
         case .follower(let follower):
             // The vote is sent only now, so give the candidate a full election timeout to win.

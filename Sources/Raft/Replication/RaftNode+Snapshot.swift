@@ -58,7 +58,7 @@ extension RaftNode {
     ///
     /// The server "discards the entire log up through" the snapshot's last entry (§7). A leader may
     /// keep some of those entries for its slow followers.
-    mutating func takeSnapshot(_ snapshot: Snapshot, _ step: inout Step) {
+    mutating func compactLog(_ snapshot: Snapshot, _ step: inout Step) {
         let coveredIndex = self.snapshot?.last.index ?? log.base.index
         guard snapshot.last.index > coveredIndex,
             snapshot.last.index <= commitIndex, log.contains(snapshot.last)
@@ -84,7 +84,7 @@ extension RaftNode {
     /// InstallSnapshot (Figure 13).
     ///
     /// The reply tells the leader how many bytes have arrived without a gap.
-    mutating func take(
+    mutating func handleSnapshotPiece(
         _ piece: SnapshotPiece, of last: LogPosition, from peer: NodeID, _ step: inout Step
     ) {
         if incoming?.last != last {
@@ -93,7 +93,9 @@ extension RaftNode {
             }
             incoming = IncomingSnapshot(last: last, total: piece.total)
         }
-        guard incoming?.add(piece) == true else { return noteGap(isInSnapshot: true, &step) }
+        guard incoming?.add(piece) == true else {
+            return waitForMissingRequest(isInSnapshot: true, &step)
+        }
         closeGap(isAnotherOpen: incoming?.early.isEmpty == false, &step)
         let count = incoming?.data.count ?? 0
         replyToAppendEntries(false, received: count, to: peer, &step)

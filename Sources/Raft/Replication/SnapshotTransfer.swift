@@ -56,7 +56,7 @@ struct SnapshotTransfer: Hashable, Sendable {
         {
             pieces.append(nextPiece(bytes: bytes))
             flights.append(Flight(end: min(next + bytes, snapshot.data.count), sent: now))
-            window.noteSent(inFlight: inFlight, at: now)
+            window.recordSend(inFlight: inFlight, at: now)
         }
         return pieces.isEmpty && asHeartbeat ? [nextPiece(bytes: 0)] : pieces
     }
@@ -74,7 +74,7 @@ struct SnapshotTransfer: Hashable, Sendable {
     /// indicates a loss only if the missing piece was sent no later than that request. A reply with
     /// fewer bytes than before means that the follower has restarted, unless the reply is merely
     /// older than the previous one.
-    mutating func note(received bytes: Int, sentAt sent: Instant, at now: Instant) -> Bool {
+    mutating func handleReply(received bytes: Int, sentAt sent: Instant, at now: Instant) -> Bool {
         guard sent >= since, bytes <= snapshot.data.count else { return false }
         if bytes > received {
             received = bytes

@@ -125,7 +125,7 @@ package struct Daemon: ~Copyable {
         var network = try HostFailure.calling { () throws(SystemError) in
             try NetworkWatch(options.guarding.addresses)
         }
-        loop.add(network.look())
+        loop.add(network.checkInterfaces())
         let guardEnvironment = storeDriver.announced(in: environment)
         let guardDriver = try HostFailure.calling { () throws(SystemError) in
             try GuardDriver(

@@ -77,7 +77,7 @@ struct CheckSchedule: Hashable, Sendable {
     ///
     /// A wake-up that is late by more than this interval counts as a suspension. So a suspension
     /// that goes unnoticed uses up at most half of the check's timeout.
-    private var lookInterval: Duration { min(.milliseconds(100), plan.timeout / 4) }
+    private var wakeUpInterval: Duration { min(.milliseconds(100), plan.timeout / 4) }
 
     /// What the guard has to do next about the health check.
     enum Step: Hashable {
@@ -156,7 +156,7 @@ struct CheckSchedule: Hashable, Sendable {
         detectMachineSuspension(at: now)
         switch phase {
         case .waiting(let until) where now >= until && !isSuspended:
-            phase = .running(limit: now + plan.timeout, nextLook: now + lookInterval)
+            phase = .running(limit: now + plan.timeout, nextLook: now + wakeUpInterval)
             wasMachineSuspended = false
             isOutdated = false
             if nextStart != nil { nextStart = now + plan.interval }
@@ -171,8 +171,8 @@ struct CheckSchedule: Hashable, Sendable {
     /// Records that the machine was suspended if the guard has woken up much later than planned.
     private mutating func detectMachineSuspension(at now: Instant) {
         guard case .running(let limit, let nextWakeUp) = phase else { return }
-        if now > nextWakeUp + lookInterval { wasMachineSuspended = true }
-        phase = .running(limit: limit, nextLook: now + lookInterval)
+        if now > nextWakeUp + wakeUpInterval { wasMachineSuspended = true }
+        phase = .running(limit: limit, nextLook: now + wakeUpInterval)
     }
 
     /// Records that the check's process has ended, and schedules the next check.

@@ -36,7 +36,7 @@ extension Guard {
     }
 
     /// Adds the floating addresses to this machine, and schedules their first renewal.
-    mutating func takeAddress(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func acquireAddress(at now: Instant, _ actions: inout [GuardAction]) {
         address = HeldAddress(lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
         actions.append(.holdAddress)
     }
@@ -49,7 +49,7 @@ extension Guard {
     /// Handles the kernel's confirmation that the floating addresses were added or renewed.
     ///
     /// Newly added addresses are announced, and a service that was waiting for them is started.
-    mutating func noteAddress(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func handleAddressHeld(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         guard let held = address, let run else { return }
         if isNew || !held.isConfirmed || held.refusedSince != nil { restartAnnouncements(at: now) }
         address?.isConfirmed = true

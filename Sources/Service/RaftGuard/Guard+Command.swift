@@ -71,7 +71,7 @@ extension Guard {
         }
         phase = .starting(run)
         if plan.holdsAddress {
-            takeAddress(at: now, &actions)
+            acquireAddress(at: now, &actions)
         } else {
             launch(term, at: now, &actions)
         }
@@ -87,7 +87,7 @@ extension Guard {
             actions += units.start(in: term, at: now).map(GuardAction.unit)
         case .nothing: change { $0.exit = .status(0) }
         }
-        note(.command, startedAs: 0, at: now, &actions)
+        handleTaskStart(.command, startedAs: 0, at: now, &actions)
     }
 
     /// Extends the lease of the current run, but never shortens it.
@@ -173,7 +173,7 @@ extension Guard {
     ) {
         var run = run
         run.isCleanedUp = true
-        noteCleanup(of: run, failure: .tookTooLong, &actions)
+        recordCleanupOutcome(of: run, failure: .tookTooLong, &actions)
         kill(run, because: end.reason, at: now, &actions)
     }
 
@@ -228,9 +228,9 @@ extension Guard {
         }
         var run = run
         if now >= run.nextLook {
-            run.nextLook = now + GuardPlan.lookInterval
+            run.nextLook = now + GuardPlan.suspensionCheckInterval
             phase = .running(run, checks)
-            actions.append(.look)
+            actions.append(.findSuspendedProcess)
         }
         guard var checks else { return }
         let checkAction = checks.advance(at: now)
@@ -239,7 +239,7 @@ extension Guard {
         case .start: actions.append(.spawn(.check, run.term))
         case .kill(let result):
             actions.append(.kill(.check))
-            note(result, checks, of: run, at: now, &actions)
+            applyCheckResult(result, checks, of: run, at: now, &actions)
         case .nothing: break
         }
     }

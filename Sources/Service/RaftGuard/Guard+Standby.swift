@@ -52,7 +52,7 @@ extension Guard {
         phase = .running(run, plan.check.map { CheckSchedule($0, from: now) })
         restartChecks(at: now)
         guard now < leaseUntil - plan.noticeBeforeEnd else { return }
-        guard !plan.holdsAddress else { return takeAddress(at: now, &actions) }
+        guard !plan.holdsAddress else { return acquireAddress(at: now, &actions) }
         actions.append(.report(.started(term, process: run.process)))
     }
 

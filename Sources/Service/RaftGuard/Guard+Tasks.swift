@@ -6,7 +6,7 @@ extension Guard {
     /// checks.
     ///
     /// The start of a check or a cleanup needs no reaction.
-    mutating func note(
+    mutating func handleTaskStart(
         _ task: GuardTask, startedAs process: UInt32, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
@@ -19,14 +19,14 @@ extension Guard {
         phase = .running(run, check.map { CheckSchedule($0, from: now) })
         if check != nil { restartChecks(at: now) }
         change { run in
-            run.nextLook = now + GuardPlan.lookInterval
+            run.nextLook = now + GuardPlan.suspensionCheckInterval
             run.process = process
         }
         if let stopBy = run.stopBy { stop(by: stopBy, at: now, &actions) }
     }
 
     /// Handles a process that could not be started, which counts as a failure of its task.
-    mutating func note(
+    mutating func handleSpawnFailure(
         _ task: GuardTask, failedWith errno: UInt32, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
@@ -37,25 +37,26 @@ extension Guard {
             actions.append(.report(.cannotStart(run.term, errno: errno)))
         case (.check, .running(let run, var checks?)):
             let failure = TaskFailure.couldNotStart(errno: errno)
-            note(checks.finish(failure, at: now), checks, of: run, at: now, &actions)
+            applyCheckResult(checks.finish(failure, at: now), checks, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let end, _)):
-            noteCleanup(of: run, failure: .couldNotStart(errno: errno), &actions)
+            recordCleanupOutcome(of: run, failure: .couldNotStart(errno: errno), &actions)
             finish(run, end, &actions)
         case (.command, _), (.check, _), (.cleanup, _): break
         }
     }
 
     /// Handles the exit of the command, a health check or a cleanup.
-    mutating func note(
+    mutating func handleTaskEnd(
         _ task: GuardTask, endedWith end: ProcessEnd, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         switch (task, phase) {
-        case (.command, _): noteCommand(end, at: now, &actions)
+        case (.command, _): handleCommandExit(end, at: now, &actions)
         case (.check, .running(let run, var checks?)):
-            note(checks.finish(TaskFailure(end), at: now), checks, of: run, at: now, &actions)
+            applyCheckResult(
+                checks.finish(TaskFailure(end), at: now), checks, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let commandEnd, _)):
-            noteCleanup(of: run, failure: TaskFailure(end), &actions)
+            recordCleanupOutcome(of: run, failure: TaskFailure(end), &actions)
             finish(run, commandEnd, &actions)
         case (.check, _), (.cleanup, _): break
         }
@@ -67,7 +68,7 @@ extension Guard {
     /// If the command was asked to stop, the other processes may use the rest of the time to stop,
     /// because the main process may be only a shell that started the service. Otherwise they are
     /// killed immediately.
-    private mutating func noteCommand(
+    private mutating func handleCommandExit(
         _ end: ProcessEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
         change { $0.exit = end }
@@ -102,7 +103,7 @@ extension Guard {
     /// Reports to `raftd` that a signal such as SIGSTOP has suspended a process of the command.
     ///
     /// If `process` is `nil`, the report says that the command is running again.
-    mutating func note(stopped process: UInt32?, _ actions: inout [GuardAction]) {
+    mutating func reportSuspension(of process: UInt32?, _ actions: inout [GuardAction]) {
         guard case .running(let run, _) = phase, run.stopped != process else { return }
         change { $0.stopped = process }
         actions.append(.report(.stopped(process: process)))
@@ -112,7 +113,7 @@ extension Guard {
     /// too many times in a row.
     ///
     /// `checks` is the schedule that has already recorded the result.
-    mutating func note(
+    mutating func applyCheckResult(
         _ result: CheckResult?, _ checks: CheckSchedule, of run: Run, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
@@ -126,7 +127,7 @@ extension Guard {
     /// service have exited.
     ///
     /// If no cleanup has to run, the run is finished immediately.
-    mutating func noteAllGone(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func handleDescendantsGone(at now: Instant, _ actions: inout [GuardAction]) {
         guard units.isIdle else { return }
         let run: Run
         let reason: CommandEnd.Reason
@@ -150,7 +151,9 @@ extension Guard {
     /// Records the outcome of a cleanup, and reports a failure to `raftd`.
     ///
     /// `failure` is `nil` if the cleanup succeeded.
-    mutating func noteCleanup(of run: Run, failure: TaskFailure?, _ actions: inout [GuardAction]) {
+    mutating func recordCleanupOutcome(
+        of run: Run, failure: TaskFailure?, _ actions: inout [GuardAction]
+    ) {
         uncleanedTerm = failure == nil ? nil : run.term
         if let failure { actions.append(.report(.cleanupFailed(failure))) }
     }

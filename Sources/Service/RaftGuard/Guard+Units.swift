@@ -7,7 +7,7 @@ extension Guard {
     /// systemd has not accepted in time.
     mutating func keepUnits(at now: Instant, _ actions: inout [GuardAction]) {
         if units.isStartOverdue(at: now) {
-            note(.refused("systemd does not answer"), at: now, &actions)
+            handleUnitEvent(.refused("systemd does not answer"), at: now, &actions)
         }
         actions += units.advance(at: now).map(GuardAction.unit)
     }
@@ -26,8 +26,10 @@ extension Guard {
 
     /// Passes an event from systemd to the `UnitController`, and reacts to the resulting change in
     /// the state of the units.
-    mutating func note(_ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]) {
-        let stateChange = units.note(event, at: now)
+    mutating func handleUnitEvent(
+        _ event: UnitEvent, at now: Instant, _ actions: inout [GuardAction]
+    ) {
+        let stateChange = units.handle(event, at: now)
         for crash in units.takeCrashes() {
             if let run { actions.append(.report(.crashed(run.term, crash))) }
         }

@@ -172,7 +172,8 @@ package struct Guard: Hashable, Sendable {
         case .clockAdvanced: break
         case .order(let order): obey(order, at: now, &actions)
         case .daemonDied: loseDaemon(at: now, &actions)
-        case .spawned(let task, let process): note(task, startedAs: process, at: now, &actions)
+        case .spawned(let task, let process):
+            handleTaskStart(task, startedAs: process, at: now, &actions)
         case .spawnFailed(.cleanup, let errno) where besideStandby != nil:
             endRepeat(.couldNotStart(errno: errno), &actions)
         case .taskEnded(.cleanup, let end, _) where besideStandby != nil:
@@ -181,18 +182,19 @@ package struct Guard: Hashable, Sendable {
             handleMachineCheckEnd(.couldNotStart(errno: errno), at: now, &actions)
         case .taskEnded(.check, let end, _) where machineChecks != nil:
             handleMachineCheckEnd(TaskFailure(end), at: now, &actions)
-        case .spawnFailed(let task, let errno): note(task, failedWith: errno, at: now, &actions)
+        case .spawnFailed(let task, let errno):
+            handleSpawnFailure(task, failedWith: errno, at: now, &actions)
         case .taskEnded(let task, let end, let leavingOthers):
             if leavingOthers { change { $0.hasLeftOthers = true } }
-            note(task, endedWith: end, at: now, &actions)
-        case .descendantsGone: noteAllGone(at: now, &actions)
+            handleTaskEnd(task, endedWith: end, at: now, &actions)
+        case .descendantsGone: handleDescendantsGone(at: now, &actions)
         case .killRefused(let process, let errno):
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
-        case .looked(let stopped): note(stopped: stopped, &actions)
-        case .addressHeld(let isNew): noteAddress(isNew: isNew, at: now, &actions)
+        case .suspensionChecked(let stopped): reportSuspension(of: stopped, &actions)
+        case .addressHeld(let isNew): handleAddressHeld(isNew: isNew, at: now, &actions)
         case .addressRefused(let reason): loseAddress(because: reason, at: now, &actions)
         case .addressDisturbed: hastenRenewal()
-        case .unit(let event): note(event, at: now, &actions)
+        case .unit(let event): handleUnitEvent(event, at: now, &actions)
         }
         advance(at: now, &actions)
         keepUnits(at: now, &actions)

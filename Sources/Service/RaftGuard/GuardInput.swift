@@ -44,7 +44,7 @@ package enum GuardInput: Hashable, Sendable {
     /// that a signal such as SIGSTOP has suspended.
     ///
     /// The id is `nil` if no process is suspended.
-    case looked(stopped: UInt32?)
+    case suspensionChecked(suspendedProcess: UInt32?)
 
     /// ``GuardAction/holdAddress`` has succeeded, so this machine holds the floating addresses.
     ///
@@ -99,7 +99,7 @@ package enum GuardAction: Hashable, Sendable {
 
     /// Search for a process of the command that a signal such as SIGSTOP has suspended, and reply
     /// with ``GuardInput/suspensionChecked(suspendedProcess:)``.
-    case look
+    case findSuspendedProcess
 
     /// Kill the process of one task, together with the processes that it has started.
     case kill(GuardTask)

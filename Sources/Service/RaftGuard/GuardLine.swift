@@ -27,7 +27,7 @@ package struct GuardLines<Line: GuardLine>: Sendable {
     package init() {}
 
     /// Appends the next bytes of the stream, and returns the messages whose lines are now complete.
-    package mutating func take(_ bytes: some Collection<UInt8>) -> [Line] {
+    package mutating func decode(_ bytes: some Collection<UInt8>) -> [Line] {
         unread += bytes
         guard let end = unread.lastIndex(of: Self.lineFeed) else { return [] }
         let lines = unread[..<end].split(separator: Self.lineFeed)

@@ -113,7 +113,7 @@ extension GuardPlan {
     ///
     /// The guard sets a timer for this only while the command is a standby. Otherwise it checks
     /// when something else wakes it up.
-    static let lookInterval = Duration.seconds(1)
+    static let suspensionCheckInterval = Duration.seconds(1)
 
     /// The first and the longest interval between repeated attempts to kill a service that has not
     /// exited.

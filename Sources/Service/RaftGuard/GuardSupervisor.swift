@@ -162,12 +162,12 @@ package struct GuardSupervisor: Hashable, Sendable {
         switch input {
         case .unit(let event):
             let wasSparing = units.isSparing
-            if units.note(event, at: now) == .gone { return [.clear] }
+            if units.handle(event, at: now) == .gone { return [.clear] }
             return units.isSparing && !wasSparing ? [.reportDeactivating] : []
         case .clockAdvanced: return advance(at: now)
         case .order(let order): return give(order, at: now)
         case .report(let report):
-            note(report, at: now)
+            recordReport(report, at: now)
             return []
         case .guardLost:
             guard case .present = phase else { return [] }
@@ -187,8 +187,8 @@ package struct GuardSupervisor: Hashable, Sendable {
         }
     }
 
-    private mutating func note(_ report: GuardReport, at now: Instant) {
-        watch { $0.note(report, at: now) }
+    private mutating func recordReport(_ report: GuardReport, at now: Instant) {
+        watch { $0.recordReport(report, at: now) }
         switch report {
         case .ready:
             problem = nil
@@ -222,7 +222,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         }
         if case .standBy = order, !watchdog.isIdle { return [] }
         if case .cleanUp = order, !watchdog.isIdle, !watchdog.isStandingBy { return [] }
-        watch { $0.note(order, at: now) }
+        watch { $0.recordOrder(order, at: now) }
         return [.sendOrder(order)]
     }
 

@@ -94,7 +94,7 @@ struct LeaseWatchdog: Hashable, Sendable {
     var isStandingBy: Bool { if case .standingBy = phase { true } else { false } }
 
     /// Updates the deadlines for an order that `raftd` sends to the guard.
-    mutating func note(_ order: GuardOrder, at now: Instant) {
+    mutating func recordOrder(_ order: GuardOrder, at now: Instant) {
         switch (order, phase) {
         case (.standBy, .idle): phase = .standingBy(stopBy: nil, startBy: now + Self.longestStart)
         case (.stop(let limit), .standingBy(let stopBy, let startBy)):
@@ -123,7 +123,7 @@ struct LeaseWatchdog: Hashable, Sendable {
     }
 
     /// Updates the deadlines for a report that the guard has sent.
-    mutating func note(_ report: GuardReport, at now: Instant) {
+    mutating func recordReport(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
         case (.address(let isHeld), _):
             addressUntil = isHeld ? now + renewalLimit : nil

@@ -27,7 +27,7 @@ struct StopProgress: Hashable, Sendable {
         // the state has to persist.
         let since = deadlockedSince ?? now
         deadlockedSince = since
-        guard now >= since + UnitKeeper.lookInterval else { return [] }
+        guard now >= since + UnitKeeper.pollInterval else { return [] }
         deadlockedSince = nil
         // The units of the service must still stop in the right order among themselves.
         let names = deadlocked.map(\.name)
@@ -39,9 +39,9 @@ struct StopProgress: Hashable, Sendable {
     ///
     /// The retries are spaced out because each request makes systemd send D-Bus signals, and each
     /// signal would trigger another request.
-    mutating func takeRepeat(at now: Instant) -> Bool {
+    mutating func beginRetryIfDue(at now: Instant) -> Bool {
         guard isCancelled, now >= nextRepeat else { return false }
-        nextRepeat = now + UnitKeeper.lookInterval
+        nextRepeat = now + UnitKeeper.pollInterval
         return true
     }
 }

@@ -105,7 +105,7 @@ package struct UnitKeeper: Hashable, Sendable {
     /// It is also the interval between kills while only spared units are left.
     static let reconnectDelay = Duration.milliseconds(20)
     /// The interval between status queries while a unit is starting or stopping.
-    static let lookInterval = Duration.milliseconds(250)
+    static let pollInterval = Duration.milliseconds(250)
 
     /// The first and the longest interval between two readings of the control groups.
     ///
@@ -209,7 +209,7 @@ package struct UnitKeeper: Hashable, Sendable {
             nextInspection = now + inspectionInterval
             actions.append(.inspect)
         }
-        if let due = nextLook, now >= due { look(at: now) }
+        if let due = nextLook, now >= due { queueStatusRequest(at: now) }
         if let due = nextConnection, now >= due { nextConnection = nil }
         if isPaused, wanted == .start { wanted = .watch }
         if pendingRequest == nil, nextConnection == nil, let request = wanted.take() {
@@ -221,13 +221,13 @@ package struct UnitKeeper: Hashable, Sendable {
 
     /// Queues a request for the units' status, or for the retry of a cancelled stop, unless another
     /// request is already queued.
-    private mutating func look(at now: Instant) {
+    private mutating func queueStatusRequest(at now: Instant) {
         nextLook = nil
         switch phase {
         case .starting, .running: wanted = wanted ?? .watch
         case .stopping, .killing(_, false):
             guard wanted == nil else { break }
-            let mustRepeat = stopProgress.takeRepeat(at: now)
+            let mustRepeat = stopProgress.beginRetryIfDue(at: now)
             wanted = mustRepeat ? .stop(resets: resets) : .awaitEnd(resets: resets)
         case .idle, .failed, .killing(_, true): break
         }
@@ -237,9 +237,9 @@ package struct UnitKeeper: Hashable, Sendable {
 // The handling of replies from systemd and of the results of kills.
 extension UnitKeeper {
     /// Handles an event, and returns the resulting change in the state of the units, if any.
-    package mutating func note(_ event: UnitEvent, at now: Instant) -> StateChange? {
+    package mutating func handle(_ event: UnitEvent, at now: Instant) -> StateChange? {
         switch event {
-        case .changed: look(at: now)
+        case .changed: queueStatusRequest(at: now)
         case .disconnected where isIdle: break
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
@@ -247,7 +247,7 @@ extension UnitKeeper {
             nextConnection = now + Self.reconnectDelay
             if case .starting = phase { wanted = .start }
             if isEnding { wanted = .stop(resets: resets) }
-            look(at: now)
+            queueStatusRequest(at: now)
         case .refused(let reason):
             guard case .starting = phase else { break }
             return fail(CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
@@ -278,7 +278,7 @@ extension UnitKeeper {
         let deadlocked = stopProgress.update(with: remaining, at: now)
         if !deadlocked.isEmpty { wanted = .stopIgnoringOrder(deadlocked, resets: resets) }
         guard remaining.isEmpty else {
-            return nextLook = now + Self.lookInterval
+            return nextLook = now + Self.pollInterval
         }
         // With `KillMode=process`, an inactive unit may still have processes.
         phase = .killing(next: now, areInactive: true)
@@ -316,7 +316,7 @@ extension UnitKeeper {
             return unit.state == .active || isStopped
         }
         let isSettled = areAtRest && !daemons.contains(where: \.needsConfirmation)
-        nextLook = isSettled ? nil : now + Self.lookInterval
+        nextLook = isSettled ? nil : now + Self.pollInterval
         inspectionInterval = Self.inspectionIntervals.lowerBound
         nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
         guard process != previousProcess else { return nil }

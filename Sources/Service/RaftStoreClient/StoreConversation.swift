@@ -114,7 +114,7 @@ struct StoreConversation: Sendable {
         while unsent < parts.count, hasRoom(at: now) {
             underWay.append(unsent)
             parts[unsent].firstSent = now
-            window.noteSent(inFlight: underWay.count, at: now)
+            window.recordSend(inFlight: underWay.count, at: now)
             unsent += 1
         }
         return underWay.filter { parts[$0].next <= now }.map { index in
@@ -144,8 +144,8 @@ struct StoreConversation: Sendable {
     private mutating func measure(_ slot: Int, _ now: Instant) {
         let elapsed = now - parts[underWay[slot]].firstSent
         roundTrip = min(elapsed, Self.longestRoundTrip)
-        window.note(roundTrip: elapsed)
-        window.noteDelivered(1, of: underWay.count, Self.timing)
+        window.recordRoundTrip(elapsed)
+        window.recordDelivery(1, of: underWay.count, Self.timing)
     }
 
     /// Handles a reply from a peer, or the report that a peer is unreachable.
@@ -158,7 +158,7 @@ struct StoreConversation: Sendable {
                 parts[Int(sequence - firstSequence)].peer == peer,
                 let slot = underWay.firstIndex(of: Int(sequence - firstSequence))
             else { return }
-            take(report, at: slot, now)
+            handleReply(report, toSlot: slot, at: now)
         case .unreachable(_, let peer):
             guard let slot = underWay.firstIndex(where: { parts[$0].peer == peer }) else { return }
             decline(slot, nil, now)
@@ -167,14 +167,14 @@ struct StoreConversation: Sendable {
     }
 
     /// Handles the reply to the datagram at position `slot` of `inFlight`.
-    private mutating func take(_ report: StoreReply, at slot: Int, _ now: Instant) {
+    private mutating func handleReply(_ report: StoreReply, toSlot slot: Int, at now: Instant) {
         let peer = parts[underWay[slot]].peer
         switch report {
         case .response(let piece):
             if response != nil { measure(slot, now) }
             progressAt = now
             underWay.remove(at: slot)
-            take(piece, from: peer)
+            addResponsePiece(piece, from: peer)
         case .incomplete:
             measure(slot, now)
             progressAt = now
@@ -191,7 +191,7 @@ struct StoreConversation: Sendable {
     /// Stores a piece of the response.
     ///
     /// After the first piece, the remaining pieces are requested from the same peer.
-    private mutating func take(_ piece: Piece, from peer: Int) {
+    private mutating func addResponsePiece(_ piece: Piece, from peer: Int) {
         if response == nil {
             leader = peer
             // An oversized response is replaced by an empty one, which the caller treats as not

@@ -159,7 +159,7 @@ package struct StoreExchange: Sendable {
     private mutating func conclude(at now: Instant) {
         leader = conversation.leader
         switch conversation.end {
-        case .response(let bytes): take(StoreResponse(bytes) ?? .notUnderstood)
+        case .response(let bytes): handleResponse(StoreResponse(bytes) ?? .notUnderstood)
         case .refused(let report):
             end = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
         case .declined, nil:
@@ -181,7 +181,7 @@ package struct StoreExchange: Sendable {
 
     /// Ends the exchange if this is the response to its operation, or creates the transaction if
     /// the response is the log position that a change was waiting for.
-    private mutating func take(_ answer: StoreResponse) {
+    private mutating func handleResponse(_ answer: StoreResponse) {
         switch goal {
         case .read(currentRequest): end = .success(answer)
         case .read: break

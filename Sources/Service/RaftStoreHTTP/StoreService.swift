@@ -126,7 +126,7 @@ package struct StoreService: Sendable {
         var inputs = withdrawn.map(ServiceInput.withdrawn)
         withdrawn = []
         let readTicket = lastTicket + 1
-        var hasReads = takeQueuedReads(readTicket)
+        var hasReads = assignTicketToQueuedReads(readTicket)
         var bytes = 0
         lastTicket = readTicket
         for number in server.waitingNumbers where requests[number]?.isRetry ?? true {
@@ -188,7 +188,7 @@ package struct StoreService: Sendable {
 
     /// Gives this ticket to the reads that the leader must confirm again, and returns whether there
     /// were any.
-    private mutating func takeQueuedReads(_ ticket: UInt64) -> Bool {
+    private mutating func assignTicketToQueuedReads(_ ticket: UInt64) -> Bool {
         guard requests.values.contains(where: \.isUnasked) else { return false }
         let queued = reads(of: nil)
         for (number, read) in queued {
@@ -208,7 +208,7 @@ package struct StoreService: Sendable {
     ///   - now: The current time.
     /// - Returns: The requests for key listings, whose results must be passed to
     ///   ``sendListings(_:at:)``.
-    package mutating func take(
+    package mutating func handleResults(
         _ answers: [ClientResponse], from store: Store, at now: Instant
     ) -> [ServiceInput] {
         var inputs: [ServiceInput] = []

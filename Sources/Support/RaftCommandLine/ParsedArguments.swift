@@ -35,7 +35,7 @@ package struct ParsedArguments: Hashable, Sendable {
         var remaining = arguments[...]
         while let argument = remaining.popFirst() {
             if argument == "--" {
-                if syntax.takesRest(in: command) {
+                if syntax.acceptsTrailingArguments(in: command) {
                     rest = Array(remaining)
                 } else {
                     operands += remaining
@@ -47,7 +47,7 @@ package struct ParsedArguments: Hashable, Sendable {
             let belongsToService =
                 syntax.rest != nil && !operands.isEmpty && !syntax.isOwn(argument)
             if argument.looksLikeFlag, !belongsToService {
-                try take(argument, from: &remaining, syntax)
+                try parseFlag(argument, from: &remaining, syntax)
             } else if command == nil, !syntax.commands.isEmpty {
                 command = argument
             } else {
@@ -62,7 +62,7 @@ package struct ParsedArguments: Hashable, Sendable {
     var flagNames: [String] { values.keys.sorted() }
 
     /// Parses a flag of the form `--flag`, `--flag value` or `--flag=value`, and records its value.
-    private mutating func take(
+    private mutating func parseFlag(
         _ argument: String, from remaining: inout ArraySlice<String>, _ syntax: ProgramSyntax
     ) throws(UsageError) {
         let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)

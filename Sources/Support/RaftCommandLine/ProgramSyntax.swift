@@ -123,11 +123,14 @@ package struct ProgramSyntax: Sendable {
 
     /// Returns whether the arguments after `--` form a command to run, as opposed to being
     /// operands.
-    func takesRest(in command: String?) -> Bool { (rest ?? self.command(command)?.rest) != nil }
+    func acceptsTrailingArguments(in command: String?) -> Bool {
+        (rest ?? self.command(command)?.rest) != nil
+    }
 
     /// Returns whether an argument is one of the program's flags, or the `--` that ends the flags.
     func isOwn(_ word: String, in command: String? = nil) -> Bool {
         let name = word.prefix { $0 != "=" }
-        return word == "--" ? takesRest(in: command) : everyFlag.contains { $0.name == name }
+        return word == "--"
+            ? acceptsTrailingArguments(in: command) : everyFlag.contains { $0.name == name }
     }
 }

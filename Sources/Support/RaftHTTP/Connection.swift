@@ -172,7 +172,9 @@ struct Connection: Sendable {
         }
         switch parser.next() {
         case .incomplete:
-            if parser.takeConsent() { output += "HTTP/1.1 100 Continue\r\n\r\n".utf8 }
+            if parser.consumeContinueExpectation() {
+                output += "HTTP/1.1 100 Continue\r\n\r\n".utf8
+            }
             if hasEnded { phase = .closed }
         case .request(let request):
             hasBegun = false
@@ -271,7 +273,7 @@ struct Connection: Sendable {
 
     /// Removes bytes that have been written to the socket from the output, and moves on to the next
     /// phase once the response is complete.
-    mutating func noteSent(_ count: Int, at now: Instant) {
+    mutating func didSend(_ count: Int, at now: Instant) {
         output.removeFirst(count)
         if output.isEmpty {
             output = body

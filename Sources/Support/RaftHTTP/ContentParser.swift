@@ -50,7 +50,7 @@ struct ContentParser: Sendable {
     /// Consumes as many of the given bytes as belong to the body.
     ///
     /// - Returns: The number of bytes consumed, and whether the body is now complete.
-    mutating func take(
+    mutating func consume(
         _ bytes: ArraySlice<UInt8>
     ) throws(Status) -> (count: Int, isComplete: Bool) {
         var rest = bytes
@@ -67,7 +67,7 @@ struct ContentParser: Sendable {
                 }
                 part = isChunk ? .endOfChunk : .nothing
             case .sizeOfChunk, .endOfChunk, .trailer:
-                guard let line = try takeLine(&rest) else { return (bytes.count, false) }
+                guard let line = try readLine(from: &rest) else { return (bytes.count, false) }
                 try end(line)
             }
         }
@@ -76,8 +76,8 @@ struct ContentParser: Sendable {
     /// Consumes bytes up to the end of a line, and returns the line without its CR LF.
     ///
     /// The result is `nil` if the line is not complete yet. A bare LF is an error.
-    private mutating func takeLine(
-        _ rest: inout ArraySlice<UInt8>
+    private mutating func readLine(
+        from rest: inout ArraySlice<UInt8>
     ) throws(Status) -> ArraySlice<UInt8>? {
         while let byte = rest.popFirst() {
             line.append(byte)

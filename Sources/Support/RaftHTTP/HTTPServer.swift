@@ -63,15 +63,15 @@ package struct HTTPServer: Sendable {
         guard let index = connections.index(forKey: number) else { return }
         connections.values[index].date = date
         body(&connections.values[index])
-        note(connections.values[index].traits, of: number)
+        updateIndexes(connections.values[index].traits, of: number)
     }
 
     private mutating func store(_ connection: Connection?, as number: Int) {
         connections[number] = connection
-        note(connection?.traits ?? Connection.Traits(), of: number)
+        updateIndexes(connection?.traits ?? Connection.Traits(), of: number)
     }
 
-    private mutating func note(_ traits: Connection.Traits, of number: Int) {
+    private mutating func updateIndexes(_ traits: Connection.Traits, of number: Int) {
         deadlines[number] = traits.deadline
         waitingNumbers.include(number, if: traits.isWaiting)
         streamingNumbers.include(number, if: traits.isStreaming)
@@ -229,8 +229,8 @@ package struct HTTPServer: Sendable {
 
     /// Records that the caller has written the given number of output bytes to a connection's
     /// socket.
-    package mutating func noteSent(_ count: Int, to number: Int, at now: Instant) {
-        change(number) { $0.noteSent(count, at: now) }
+    package mutating func didSend(_ count: Int, to number: Int, at now: Instant) {
+        change(number) { $0.didSend(count, at: now) }
     }
 
     /// Returns whether a connection is finished, so that the caller should close its socket.

@@ -9,7 +9,7 @@ struct Head {
     init(_ lines: [ArraySlice<UInt8>], _ limits: Limits) throws(Status) {
         let line = try RequestLine(lines[0])
         var fields = Fields()
-        for field in lines.dropFirst() { try fields.take(field) }
+        for field in lines.dropFirst() { try fields.parseLine(field) }
         try fields.check(isHTTP11: line.isHTTP11)
         let method = try line.method(among: limits.methods)
         var request = Request(
@@ -138,7 +138,7 @@ private struct Fields {
     /// Parses a header line of the form "field-name ":" OWS field-value OWS" (RFC 9112, §5).
     ///
     /// A line that continues the previous value is rejected, and so is a space before the colon.
-    mutating func take(_ line: ArraySlice<UInt8>) throws(Status) {
+    mutating func parseLine(_ line: ArraySlice<UInt8>) throws(Status) {
         guard let colon = line.firstIndex(of: .colon), line[..<colon].isToken else {
             throw .badRequest
         }
@@ -149,7 +149,7 @@ private struct Fields {
         }
         guard !hasControlCharacter else { throw .badRequest }
         guard let name = Self.names.first(where: line[..<colon].spells) else { return }
-        try take(name, value.text)
+        try addField(named: name, value: value.text)
     }
 
     private static let names = [
@@ -157,7 +157,7 @@ private struct Fields {
         "content-range", "content-encoding", "expect",
     ]
 
-    private mutating func take(_ name: String, _ value: String) throws(Status) {
+    private mutating func addField(named name: String, value: String) throws(Status) {
         switch name {
         case "host":
             host = try ArraySlice(value.utf8).host()

@@ -75,7 +75,7 @@ package struct RequestParser: Sendable {
     /// Returns whether the server should send `100 Continue` now.
     ///
     /// The result is true at most once for each request.
-    mutating func takeConsent() -> Bool {
+    mutating func consumeContinueExpectation() -> Bool {
         defer { awaitsConsent = false }
         return awaitsConsent && refusal == nil
     }
@@ -89,8 +89,8 @@ package struct RequestParser: Sendable {
     package mutating func next() -> Outcome {
         if let refusal { return .refused(refusal.status) }
         do throws(Status) {
-            if pending != nil { return try takeContent() }
-            while try takeLine() {
+            if pending != nil { return try parseContent() }
+            while try scanLine() {
                 guard let last = lines.last, last.isEmpty else { continue }
                 if lines.count == 1 {
                     // "A server … SHOULD ignore at least one empty line … prior to the
@@ -99,8 +99,8 @@ package struct RequestParser: Sendable {
                     lines = []
                     continue
                 }
-                try takeHead()
-                return try takeContent()
+                try parseHead()
+                return try parseContent()
             }
             return .incomplete
         } catch {
@@ -112,7 +112,7 @@ package struct RequestParser: Sendable {
     /// Scans for the end of the next line, and returns whether a complete line was found.
     ///
     /// A line must end with CR LF.
-    private mutating func takeLine() throws(Status) -> Bool {
+    private mutating func scanLine() throws(Status) -> Bool {
         while searched < buffer.count {
             let byte = buffer[searched]
             searched += 1
@@ -134,7 +134,7 @@ package struct RequestParser: Sendable {
         return false
     }
 
-    private mutating func takeHead() throws(Status) {
+    private mutating func parseHead() throws(Status) {
         let head = try Head(lines.dropLast().map { buffer[$0] }, limits)
         buffer.removeFirst(searched)
         searched = 0
@@ -144,8 +144,8 @@ package struct RequestParser: Sendable {
         pending = (head.request, ContentParser(head.framing, atMost: limits.contentBytes))
     }
 
-    private mutating func takeContent() throws(Status) -> Outcome {
-        guard let taken = try pending?.content.take(buffer[...]) else { return .incomplete }
+    private mutating func parseContent() throws(Status) -> Outcome {
+        guard let taken = try pending?.content.consume(buffer[...]) else { return .incomplete }
         buffer.removeFirst(taken.count)
         guard taken.isComplete, var whole = pending.take() else { return .incomplete }
         whole.request.content = whole.content.content

@@ -155,7 +155,7 @@ package struct HTTPSockets: ~Copyable {
         while !isFull, case let output = server.output(of: number), !output.isEmpty {
             switch try? connection.stream.write(output) {
             case .written(let count):
-                server.noteSent(count, to: number, at: now)
+                server.didSend(count, to: number, at: now)
                 isFull = count < output.count
             case .wouldBlock: isFull = true
             case .ended, nil: return close(number, of: &server)

@@ -71,17 +71,17 @@ extension JSONParser {
         switch next {
         case UInt8(ascii: "{"): try members(depth: depth)
         case UInt8(ascii: "["): try elements(depth: depth)
-        case UInt8(ascii: "\""): note(try skipString(), from: start)
+        case UInt8(ascii: "\""): appendToken(try skipString(), from: start)
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
             try skipNumber()
-            note(.number, from: start)
-        case _: note(try word(), from: start)
+            appendToken(.number, from: start)
+        case _: appendToken(try word(), from: start)
         }
     }
 
     /// Appends a token that ends at the current position.
     @inline(__always)
-    private mutating func note(_ kind: JSONDocument.Token.Kind, from start: Int) {
+    private mutating func appendToken(_ kind: JSONDocument.Token.Kind, from start: Int) {
         tokens.append(.init(kind, from: start, to: position, next: tokens.count + 1))
     }
 
@@ -91,7 +91,7 @@ extension JSONParser {
                 throw parser.problem("a key in quotation marks")
             }
             let start = parser.position
-            parser.note(try parser.skipString(), from: start)
+            parser.appendToken(try parser.skipString(), from: start)
             guard parser.skip(":") else { throw parser.problem("a colon") }
             try parser.value(depth: depth + 1)
         }
@@ -111,7 +111,7 @@ extension JSONParser {
     ) throws(JSONProblem) {
         let index = tokens.count
         let start = position
-        note(kind, from: start)
+        appendToken(kind, from: start)
         defer { tokens[index] = .init(kind, from: start, to: position, next: tokens.count) }
         position += 1
         if skip(bracket) { return }

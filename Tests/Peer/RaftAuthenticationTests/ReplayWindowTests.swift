@@ -21,7 +21,7 @@ struct ReplayWindowTests {
                     && (counter > highest || highest - counter < 256)
                 #expect(window.isFresh(counter) == isFresh)
                 if isFresh {
-                    window.take(counter)
+                    window.markUsed(counter)
                     taken.insert(counter)
                 }
             }
@@ -31,21 +31,21 @@ struct ReplayWindowTests {
     @Test("the oldest acceptable counter is 255 below the highest")
     func edge() {
         var window = ReplayWindow()
-        window.take(1_000)
+        window.markUsed(1_000)
         #expect(window.isFresh(745))
         #expect(!window.isFresh(744))
-        window.take(745)
+        window.markUsed(745)
         #expect(!window.isFresh(745))
         #expect(!window.isFresh(1_000))
-        window.take(1_001)
+        window.markUsed(1_001)
         #expect(!window.isFresh(745))
     }
 
     @Test("a large jump clears the window, and zero is not a fresh counter")
     func leap() {
         var window = ReplayWindow()
-        window.take(1)
-        window.take(1 << 40)
+        window.markUsed(1)
+        window.markUsed(1 << 40)
         #expect(!window.isFresh(1))
         #expect(!window.isFresh(0))
         #expect(!window.isFresh(1 << 40))

@@ -73,7 +73,7 @@ struct ClientTransportTests {
             _ = stage.peer.send(try stage.codec.encode(reply), to: client)
             #expect(try stage.events() == [.reply(answer(of: 1), from: 0, sequence: 7)])
             #expect(try stage.query().content == .query(.drain, sequence: 7))
-            stage.transport.peerAddresses.take([other.localAddress], of: 0)
+            stage.transport.peerAddresses.setResolvedAddresses([other.localAddress], of: 0)
         }
     }
 
@@ -82,7 +82,8 @@ struct ClientTransportTests {
         var stage = try Stage()
         // Sending to the broadcast address fails without `SO_BROADCAST`.
         let everybody = try #require(SocketAddress(host: "255.255.255.255", port: 1))
-        stage.transport.peerAddresses.take([stage.peer.localAddress, everybody], of: 0)
+        stage.transport.peerAddresses.setResolvedAddresses(
+            [stage.peer.localAddress, everybody], of: 0)
         try stage.transport.send(request)
         let client = try stage.query().from
         let reply = RaftWire.Datagram.reply(answer(of: 1), from: NodeID(1), sequence: 7)

@@ -28,7 +28,7 @@ struct PeerAddressesTests {
         #expect(addresses.descriptors == [], "the wait begins with the look-up")
 
         let found = SocketAddress.loopback(.ipv4, port: 7_001)
-        addresses.take([found], of: 0)
+        addresses.setResolvedAddresses([found], of: 0)
         #expect(addresses.addresses(of: 0) == [found])
         #expect(addresses.failure(of: 0) == nil)
         #expect(addresses.indices(of: found) == [0])
@@ -59,10 +59,10 @@ struct PeerAddressesTests {
         #expect(addresses.addresses(of: 0) == here)
         #expect(addresses.addresses(of: 1) == [])
         #expect(addresses.isUnknown(0), "it is also asked where its name leads")
-        let reasons = here.map { addresses.noteMiss(of: 0, at: $0, .refused) }
+        let reasons = here.map { addresses.recordFailure(of: 0, at: $0, .refused) }
         #expect(reasons == [nil, nil], "it may be elsewhere")
         let found = SocketAddress(.ipv4(0x0A00_0009), port: 7_001)
-        addresses.take([found], of: 0)
+        addresses.setResolvedAddresses([found], of: 0)
         #expect(addresses.addresses(of: 0) == [found])
         let namesakes = try peers("db1.east.invalid", "db1.west.invalid")
         #expect(namesakes.addresses(of: 0) == [], "two peers could be meant")
@@ -71,16 +71,16 @@ struct PeerAddressesTests {
     @Test("a peer marked as local is also asked at local addresses, unless it already has one")
     func behindRouter() throws {
         var addresses = try peers("203.0.113.1", "10.0.0.1")
-        for index in 0...1 { addresses.noteHere(index) }
+        for index in 0...1 { addresses.markAsLocal(index) }
         let here = own.map { $0.withPort(7_001) }
         let outside = SocketAddress(.ipv4(0xCB00_7101), port: 7_001)
         #expect(addresses.addresses(of: 0) == [outside] + here)
         #expect(addresses.addresses(of: 1) == [here[1]])
         #expect(addresses.indices(of: here[1]) == [0, 1])
         let reasons = [
-            addresses.noteMiss(of: 0, at: here[1], .otherPeer(NodeID(1))),
-            addresses.noteMiss(of: 0, at: outside, .noRoute),
-            addresses.noteMiss(of: 0, at: here[0], .refused),
+            addresses.recordFailure(of: 0, at: here[1], .otherPeer(NodeID(1))),
+            addresses.recordFailure(of: 0, at: outside, .noRoute),
+            addresses.recordFailure(of: 0, at: here[0], .refused),
         ]
         #expect(reasons == [nil, nil, .noRoute], "a wrong guess ends and explains nothing")
     }
@@ -90,14 +90,14 @@ struct PeerAddressesTests {
         var addresses = try peers("203.0.113.1")
         let home = addresses.addresses(of: 0)[0]
         let old = home.withPort(7_000)
-        var isNew = addresses.note(0, elsewhere: old, at: .zero)
+        var isNew = addresses.setAlternateAddress(0, to: old, at: .zero)
         #expect(isNew)
         #expect(addresses.addresses(of: 0) == [home, old])
-        #expect(addresses.noteMiss(of: 0, at: home, .refused) == nil)
-        addresses.noteContact(0, from: old, at: .zero)
+        #expect(addresses.recordFailure(of: 0, at: home, .refused) == nil)
+        addresses.recordReply(0, from: old, at: .zero)
         #expect(addresses.otherAddress(of: 0) == old)
-        addresses.noteContact(0, from: home, at: .zero)
-        isNew = addresses.note(0, elsewhere: old, at: instant(999))
+        addresses.recordReply(0, from: home, at: .zero)
+        isNew = addresses.setAlternateAddress(0, to: old, at: instant(999))
         #expect(!isNew)
         #expect(addresses.addresses(of: 0) == [home])
         #expect(addresses.otherAddress(of: 0) == nil)
@@ -109,10 +109,10 @@ struct PeerAddressesTests {
         var later = try peers("203.0.113.1")
         let old = earlier.addresses(of: 0)[0]
         let new = later.addresses(of: 0)[0]
-        earlier.noteContact(0, from: old, at: .zero)
+        earlier.recordReply(0, from: old, at: .zero)
         later.inherit(from: earlier)
         #expect(later.addresses(of: 0) == [old])
-        #expect(later.noteMiss(of: 0, at: old, .refused) == nil)
+        #expect(later.recordFailure(of: 0, at: old, .refused) == nil)
         #expect(later.addresses(of: 0) == [new])
     }
 
@@ -143,13 +143,13 @@ struct PeerAddressesTests {
             SocketAddress.loopback(.ipv4, port: 7_001), .loopback(.ipv6, port: 7_001),
         ]
         #expect(addresses.addresses(of: 0) == [both[0]])
-        addresses.take(both, of: 0)
+        addresses.setResolvedAddresses(both, of: 0)
         #expect(both.map { addresses.indices(of: $0) } == [[0], [0]])
         let reasons = [both[0], both[0], both[1]].map {
-            addresses.noteMiss(of: 0, at: $0, .refused)
+            addresses.recordFailure(of: 0, at: $0, .refused)
         }
         #expect(reasons == [nil, nil, .refused])
-        addresses.noteContact(0, from: both[0], at: .zero)
-        #expect(addresses.noteMiss(of: 0, at: both[1], .refused) == nil)
+        addresses.recordReply(0, from: both[0], at: .zero)
+        #expect(addresses.recordFailure(of: 0, at: both[1], .refused) == nil)
     }
 }

@@ -35,7 +35,7 @@ struct SignedRequestsTests {
         var requests = SignedRequests(try cluster(of: 3), nil)
         let bytes = try request(.state)
         #expect(requests.sign(bytes, to: 0) == bytes)
-        #expect(requests.receive(bytes, from: 0) == .taken)
+        #expect(requests.receive(bytes, from: 0) == .accepted)
     }
 
     @Test("with keys, a request is padded for a signed reply, and only that reply is accepted")
@@ -48,7 +48,7 @@ struct SignedRequestsTests {
         let asker = try asker(peer.receive(query: signed, at: .zero))
         let reply = try request(.state)
         let answer = peer.sign(reply: reply, to: asker)
-        #expect(requests.receive(answer, from: 0) == .taken)
+        #expect(requests.receive(answer, from: 0) == .accepted)
         #expect(requests.receive(answer, from: 1) == .dropped)
         #expect(requests.receive(reply, from: 0) == .unsigned)
         #expect(requests.sign(try request(.leaderChanges(after: 0)), to: 0).count == 1_200)
@@ -63,7 +63,7 @@ struct SignedRequestsTests {
         let answer = peer.sign(
             reply: bytes, to: try asker(peer.receive(query: first, at: .zero)))
         #expect(requests.sign(bytes, to: 0) != first)
-        #expect(requests.receive(answer, from: 0) == .taken)
+        #expect(requests.receive(answer, from: 0) == .accepted)
     }
 
     @Test("a request that is challenged is signed again, and then its repetitions are fresh")

@@ -74,7 +74,7 @@ struct Bench {
         digest.membershipHeader = node.membershipHeader
         digest.membershipHeader?.disk = disk ?? id
         _ = policy.meet(NodeID(id), with: digest, at: Self.address(id), node, now)
-        policy.note(message, from: NodeID(id), digest.membershipHeader, node, now)
+        policy.observeMessage(message, from: NodeID(id), digest.membershipHeader, node, now)
         save(
             node.receive(
                 message, from: NodeID(id), digest.membershipHeader,

@@ -229,7 +229,7 @@ struct PolicyTests {
         bench.policy.complete(&reply, of: bench.node, at: bench.now)
         #expect(reply.hasWholeLog == true)
         for case .recover(let record) in bench.search(among: [2: 12, 3: 13]) {
-            bench.order(.take(record))
+            bench.order(.adopt(record))
         }
         bench.policy.complete(&reply, of: bench.node, at: bench.now)
         #expect(reply.hasWholeLog == false)

@@ -120,7 +120,7 @@ struct EarlierPromiseTests {
         #expect(spans(rig) == [300])
         var commit = GroupCommit<RigActions>()
         let output = ServerOutput<RigActions>(durableChange: rig.saved.first)
-        #expect(commit.take(output) == nil)
+        #expect(commit.submit(output) == nil)
         _ = commit.beginWrite()
         #expect(commit.endWriteWithoutLog().persisted.promiseDuration == .milliseconds(300))
     }

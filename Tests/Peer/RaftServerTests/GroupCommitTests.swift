@@ -38,10 +38,10 @@ struct GroupCommitTests {
     @Test("entries do not delay their step, and pending entries are merged into one write")
     func entriesOnly() {
         var commit = GroupCommit<RigActions>()
-        #expect(commit.take(step(1, saving: entries(1...1)))?.lookups == [NodeID(1)])
+        #expect(commit.submit(step(1, saving: entries(1...1)))?.lookups == [NodeID(1)])
         #expect(commit.beginWrite() == entries(1...1))
         for index in UInt64(2)...4 {
-            #expect(commit.take(step(index, saving: entries(index...index))) != nil)
+            #expect(commit.submit(step(index, saving: entries(index...index))) != nil)
         }
         #expect(commit.beginWrite() == nil, "one write at a time")
         let end = commit.endWrite()
@@ -53,16 +53,16 @@ struct GroupCommitTests {
     @Test("a vote holds back its step and those after it, until it is on the disk")
     func vote() {
         var commit = GroupCommit<RigActions>()
-        #expect(commit.take(step(1, saving: vote(in: 1))) == nil)
-        #expect(commit.take(step(2)) == nil)
+        #expect(commit.submit(step(1, saving: vote(in: 1))) == nil)
+        #expect(commit.submit(step(2)) == nil)
         #expect(commit.beginWrite() == vote(in: 1))
-        #expect(commit.take(step(3)) == nil)
-        #expect(commit.take(step(4, saving: vote(in: 2))) == nil)
-        #expect(commit.take(step(5)) == nil)
+        #expect(commit.submit(step(3)) == nil)
+        #expect(commit.submit(step(4, saving: vote(in: 2))) == nil)
+        #expect(commit.submit(step(5)) == nil)
         #expect(numbers(commit.endWrite().actions) == [1, 2, 3])
         #expect(commit.beginWrite() == vote(in: 2))
         #expect(numbers(commit.endWrite().actions) == [4, 5])
-        #expect(commit.take(step(6)) != nil)
+        #expect(commit.submit(step(6)) != nil)
         #expect(commit.beginWrite() == nil)
     }
 
@@ -70,7 +70,7 @@ struct GroupCommitTests {
     func drain(_ isDrained: Bool) {
         var commit = GroupCommit<RigActions>()
         let change = DurableChange(state: nil, log: nil, isDrained: isDrained)
-        #expect(commit.take(step(1, saving: change)) == nil)
+        #expect(commit.submit(step(1, saving: change)) == nil)
         #expect(commit.beginWrite() == change)
         #expect(numbers(commit.endWrite().actions) == [1])
     }
@@ -78,17 +78,17 @@ struct GroupCommitTests {
     @Test("while a vote hangs on the disk, only the first 1,024 steps keep their replies")
     func hungDisk() {
         var commit = GroupCommit<RigActions>()
-        _ = commit.take(step(0, saving: vote(in: 1)))
+        _ = commit.submit(step(0, saving: vote(in: 1)))
         _ = commit.beginWrite()
         var reply = ServerOutput<RigActions>()
         reply.actions.datagrams = [
             OutgoingDatagram(bytes: [], destination: Rig.endpoint(2), envelope: nil)
         ]
-        for _ in 0..<2_000 { #expect(commit.take(reply) == nil) }
-        _ = commit.take(step(1))
-        _ = commit.take(
+        for _ in 0..<2_000 { #expect(commit.submit(reply) == nil) }
+        _ = commit.submit(step(1))
+        _ = commit.submit(
             ServerOutput<RigActions>(durableChange: vote(in: 2), actions: reply.actions))
-        _ = commit.take(step(2))
+        _ = commit.submit(step(2))
         let released = commit.endWrite().actions
         #expect(released.count == 1_025)
         #expect(numbers(released) == [0, 1], "other actions are kept")
@@ -99,12 +99,12 @@ struct GroupCommitTests {
     @Test("a full disk delays entries until there is space, but does not delay a vote")
     func fullDisk() {
         var commit = GroupCommit<RigActions>()
-        _ = commit.take(step(1, saving: entries(1...1)))
+        _ = commit.submit(step(1, saving: entries(1...1)))
         _ = commit.beginWrite()
         #expect(commit.endWriteWithoutLog().actions.isEmpty)
-        _ = commit.take(step(2, saving: entries(2...2)))
+        _ = commit.submit(step(2, saving: entries(2...2)))
         #expect(commit.beginWrite(isRetrying: false) == nil, "more entries are no reason to try")
-        #expect(commit.take(step(3, saving: vote(in: 1))) == nil)
+        #expect(commit.submit(step(3, saving: vote(in: 1))) == nil)
         let both = DurableChange(state: vote(in: 1).state, log: entries(1...2).log)
         #expect(commit.beginWrite(isRetrying: false) == both)
         let end = commit.endWriteWithoutLog()
@@ -119,7 +119,7 @@ struct GroupCommitTests {
     func replacedTail() {
         var commit = GroupCommit<RigActions>()
         for change in [entries(1...5), entries(3...4, term: 2)] {
-            _ = commit.take(step(0, saving: change))
+            _ = commit.submit(step(0, saving: change))
         }
         let log = commit.beginWrite()?.log
         #expect(log?.entries.map(\.term.number) == [1, 1, 2, 2])
@@ -133,7 +133,7 @@ struct GroupCommitTests {
         let snapshot = Snapshot(last: last, data: [7])
         let compaction = DurableChange(state: nil, snapshot: snapshot, log: nil)
         for change in [entries(1...5), compaction, entries(6...6)] {
-            _ = commit.take(step(0, saving: change))
+            _ = commit.submit(step(0, saving: change))
         }
         #expect(
             commit.beginWrite()

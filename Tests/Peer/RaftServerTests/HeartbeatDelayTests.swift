@@ -17,7 +17,7 @@ struct HeartbeatDelayTests {
         var messages: [Int: String] = [:]
         for number in 0..<heartbeats {
             let due = start + Int64(number) * 100
-            let record = delay.note(due: instant(due), at: instant(due + duration))
+            let record = delay.recordHeartbeat(due: instant(due), at: instant(due + duration))
             if let record { messages[number] = record.message }
         }
         return messages
@@ -42,7 +42,7 @@ struct HeartbeatDelayTests {
         #expect(delay.total == .zero)
         for second in 0..<100 {
             let due = instant(Int64(second) * 5_000 + 200_000)
-            #expect(delay.note(due: due, at: due + .milliseconds(450)) == nil)
+            #expect(delay.recordHeartbeat(due: due, at: due + .milliseconds(450)) == nil)
         }
     }
 

@@ -67,17 +67,18 @@ struct StoreTroubleTests {
     func watch() throws {
         var watch = KeyWatch(try #require(StoreKey("a")), silenceTimeout: .seconds(5))
         let entry = Store.Entry(value: [1], revision: LogIndex(3))
-        #expect(watch.take(.value(nil), at: instant(0)) == [.value(nil)])
-        #expect(watch.take(.value(entry), at: instant(0)) == [.value(entry)])
-        #expect(watch.take(.unchanged, at: instant(1_000)) == [])
+        #expect(watch.handleResponse(.value(nil), at: instant(0)) == [.value(nil)])
+        #expect(watch.handleResponse(.value(entry), at: instant(0)) == [.value(entry)])
+        #expect(watch.handleResponse(.unchanged, at: instant(1_000)) == [])
         let message =
             "no answer for 5.0 s, so the last value may be old; still asking; see raftctl check"
         #expect(
             [5_999, 6_000, 9_000].map { watch.miss(at: instant($0)) }
                 == [[], [.blind(StoreProblem(.busy, message, key: watch.key))], []])
         #expect(
-            watch.take(.value(nil), at: instant(9_500)) == [
-                .note("the store answers again"), .note(#"the key "a" was deleted"#), .value(nil),
+            watch.handleResponse(.value(nil), at: instant(9_500)) == [
+                .notice("the store answers again"), .notice(#"the key "a" was deleted"#),
+                .value(nil),
             ])
     }
 

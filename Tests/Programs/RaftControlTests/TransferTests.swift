@@ -57,7 +57,7 @@ struct TransferTests {
                     }
                     reports[index % 3].command = .init(state: state, since: .seconds(second))
                 }
-                patience.note(view, at: now)
+                patience.extendIfNeeded(for: view, at: now)
             }
         }
         return patience.extendedTimeout.components.seconds

@@ -17,7 +17,7 @@ struct WatchTests {
     private func lines(_ views: [(UInt64, [Saying])]) throws -> [String] {
         var watcher = Watcher(from: instant(0), initialTimeout: .milliseconds(500))
         return try views.compactMap { time, sayings in
-            watcher.look(at: try view(sayings), instant(time))?.line(at: "\(time)")
+            watcher.detectChange(in: try view(sayings), at: instant(time))?.line(at: "\(time)")
         }
     }
 

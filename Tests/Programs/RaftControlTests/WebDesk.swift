@@ -35,7 +35,7 @@ struct WebDesk {
         var bytes: [UInt8] = []
         while case let next = server.output(of: number), !next.isEmpty {
             bytes += next
-            server.noteSent(next.count, to: number, at: .zero)
+            server.didSend(next.count, to: number, at: .zero)
         }
         return String(decoding: bytes, as: UTF8.self)
     }

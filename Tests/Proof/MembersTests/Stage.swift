@@ -97,7 +97,7 @@ final class Stage {
         let receiver = machines[flight.receiver]
         guard island.contains(sender.host) == island.contains(receiver.host),
             now >= receiver.deafUntil, !drops(sender.host, receiver.host, flight.bytes)
-        else { return cluster.noteMiss(between: flight.sender, and: flight.receiver) }
+        else { return cluster.markUnreachable(between: flight.sender, and: flight.receiver) }
         cluster.dispatch(flight, delay: max(.zero, sender.lateUntil - now).microseconds)
     }
 
@@ -184,7 +184,7 @@ final class Stage {
 
     func deliver(_ bytes: [UInt8], from host: Int, to machine: Host) {
         let source = SimulatedAddresses.endpoint(UInt32(host))
-        cluster.take(.datagram(ArrivedDatagram(bytes, from: source)), at: machine.index)
+        cluster.handle(.datagram(ArrivedDatagram(bytes, from: source)), at: machine.index)
     }
 
     private func keepProposing() {

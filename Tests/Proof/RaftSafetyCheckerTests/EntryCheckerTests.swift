@@ -28,9 +28,9 @@ struct EntryCheckerTests {
         _ log: [LogEntry], committed: UInt64 = 0, term: UInt64 = 9
     ) -> EntryChecker {
         var checker = EntryChecker()
-        #expect(checker.note(LogChange(start: LogIndex(1), entries: log), to: Log()) == [])
+        #expect(checker.checkWrite(LogChange(start: LogIndex(1), entries: log), to: Log()) == [])
         let node = node(log, committed: committed, term: term)
-        #expect(checker.noteApplied(Array(log.prefix(Int(committed))), by: 0, node) == [])
+        #expect(checker.checkApplied(Array(log.prefix(Int(committed))), by: 0, node) == [])
         return checker
     }
 
@@ -39,7 +39,7 @@ struct EntryCheckerTests {
         var checker = checker(entries(1, 2))
         let other = LogChange(start: LogIndex(1), entries: entries(1, 2, command: 1))
         #expect(
-            checker.note(other, to: Log()) == [
+            checker.checkWrite(other, to: Log()) == [
                 "two different logs contain entry 1 of term 1 (log matching, Figure 3)",
                 "two different logs contain entry 2 of term 2 (log matching, Figure 3)",
             ])
@@ -50,10 +50,10 @@ struct EntryCheckerTests {
         var checker = checker(entries(1, 3))
         let broken = ["two different logs contain entry 2 of term 3 (log matching, Figure 3)"]
         let whole = LogChange(start: LogIndex(1), entries: entries(2, 3))
-        #expect(checker.note(whole, to: Log()) == broken)
+        #expect(checker.checkWrite(whole, to: Log()) == broken)
         let second = LogChange(start: LogIndex(2), entries: [entries(1, 3)[1]])
-        #expect(checker.note(second, to: Log(entries(2))) == broken)
-        #expect(checker.note(second, to: Log(entries(1))) == [])
+        #expect(checker.checkWrite(second, to: Log(entries(2))) == broken)
+        #expect(checker.checkWrite(second, to: Log(entries(1))) == [])
     }
 
     @Test("committed entries are neither deleted nor replaced (§5.3)")
@@ -61,24 +61,24 @@ struct EntryCheckerTests {
         let log = entries(1, 1, 1)
         var checker = checker(log, committed: 2)
         let tail = LogChange(start: LogIndex(3), entries: [])
-        #expect(checker.note(tail, to: Log(log)) == [], "it is not committed")
+        #expect(checker.checkWrite(tail, to: Log(log)) == [], "it is not committed")
         let end = LogChange(start: LogIndex(2), entries: [])
         let broken = ["it deletes entry 2 of term 1, which is committed (§5.3)"]
-        #expect(checker.note(end, to: Log(log)) == broken)
+        #expect(checker.checkWrite(end, to: Log(log)) == broken)
         let later = LogEntry(term: Term(4), index: LogIndex(2), command: [])
         let other = LogChange(start: LogIndex(2), entries: [later])
-        #expect(checker.note(other, to: Log(log)) == broken)
+        #expect(checker.checkWrite(other, to: Log(log)) == broken)
         let same = LogChange(start: LogIndex(2), entries: [log[1]])
-        #expect(checker.note(same, to: Log(log)) == [])
+        #expect(checker.checkWrite(same, to: Log(log)) == [])
     }
 
     @Test("a change that leaves a gap in the log is reported")
     func gap() {
         let log = entries(1, 1)
         var checker = checker(log, committed: 2)
-        #expect(checker.note(LogChange(start: LogIndex(3), entries: []), to: Log(log)) == [])
+        #expect(checker.checkWrite(LogChange(start: LogIndex(3), entries: []), to: Log(log)) == [])
         #expect(
-            checker.note(LogChange(start: LogIndex(4), entries: []), to: Log(log))
+            checker.checkWrite(LogChange(start: LogIndex(4), entries: []), to: Log(log))
                 == ["it writes entry 4, but its disk ends at entry 2 of term 1 (§5.3)"])
     }
 
@@ -88,7 +88,7 @@ struct EntryCheckerTests {
         #expect(checker.committed == entries(1, 2))
         let other = node(entries(1, 3), committed: 2)
         #expect(
-            checker.noteApplied(entries(1, 3), by: 1, other)
+            checker.checkApplied(entries(1, 3), by: 1, other)
                 == ["entry 2 is committed with two different contents (Figure 3)"])
     }
 
@@ -98,23 +98,23 @@ struct EntryCheckerTests {
         var checker = checker(log, committed: 1)
         let peer = node(log, committed: 3)
         #expect(
-            checker.noteApplied([log[2]], by: 0, peer)
+            checker.checkApplied([log[2]], by: 0, peer)
                 == ["it applies entry 3 after entry 1 (Figure 2)"])
         let behind = "it has applied entries up to 2, but its commit index is 3"
         #expect(
-            checker.noteApplied(Array(log.prefix(2)), by: 1, peer) == ["\(behind) (Figure 2)"])
-        #expect(checker.noteApplied([log[2]], by: 1, peer) == [])
+            checker.checkApplied(Array(log.prefix(2)), by: 1, peer) == ["\(behind) (Figure 2)"])
+        #expect(checker.checkApplied([log[2]], by: 1, peer) == [])
     }
 
     @Test("a restarted peer applies its log again from the first entry")
     func restart() {
         let log = entries(1, 2)
         var checker = checker(log, committed: 2)
-        checker.noteStart(of: 0)
-        #expect(checker.noteApplied(log, by: 0, node(log, committed: 2)) == [])
-        checker.noteStart(of: 0)
+        checker.recordStart(of: 0)
+        #expect(checker.checkApplied(log, by: 0, node(log, committed: 2)) == [])
+        checker.recordStart(of: 0)
         let other = entries(3)
-        #expect(checker.noteApplied(other, by: 0, node(other, committed: 1)).count == 1)
+        #expect(checker.checkApplied(other, by: 0, node(other, committed: 1)).count == 1)
     }
 
     @Test("a leader of a later term has all that was committed (Leader Completeness, Figure 3)")
@@ -148,9 +148,9 @@ struct EntryCheckerTests {
         #expect(check(entries(8, 8), state) == [broken], "it is another one")
         let later = DurableState(term: Term(10), vote: nil, votingRights: .unlimited)
         #expect(check([], later) == [], "it has heard of a later leader")
-        checker.noteWipe(of: NodeID(1), upTo: Term(9))
+        checker.recordLostDisk(of: NodeID(1), upTo: Term(9))
         #expect(check([], state) == [], "the leader cannot know that the disk is gone")
-        checker.noteWipe(of: NodeID(1), upTo: Term(8))
+        checker.recordLostDisk(of: NodeID(1), upTo: Term(8))
         #expect(check([], state) == [broken], "the disk was gone before its term")
     }
 }

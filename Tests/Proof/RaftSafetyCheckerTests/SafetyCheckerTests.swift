@@ -11,11 +11,11 @@ struct SafetyCheckerTests {
     @Test("a peer votes for only one candidate in a term, but may repeat that vote (§5.2)")
     func oneVote() {
         var checker = ElectionChecker()
-        #expect(checker.note(vote: two, of: one, in: Term(4)) == [])
-        #expect(checker.note(vote: two, of: one, in: Term(4)) == [])
-        #expect(checker.note(vote: three, of: one, in: Term(5)) == [])
+        #expect(checker.recordVote(for: two, by: one, in: Term(4)) == [])
+        #expect(checker.recordVote(for: two, by: one, in: Term(4)) == [])
+        #expect(checker.recordVote(for: three, by: one, in: Term(5)) == [])
         #expect(
-            checker.note(vote: three, of: one, in: Term(4))
+            checker.recordVote(for: three, by: one, in: Term(4))
                 == ["peer 1 votes twice in term 4: for peer 2 and for peer 3"])
         #expect(checker.vote(of: one, in: Term(4)) == two)
     }
@@ -23,12 +23,12 @@ struct SafetyCheckerTests {
     @Test("a wiped peer may vote again in a term only if it had voted for itself")
     func wipe() {
         var checker = ElectionChecker()
-        _ = checker.note(vote: one, of: one, in: Term(4))
-        _ = checker.note(vote: two, of: one, in: Term(3))
-        checker.noteWipe(of: one)
-        #expect(checker.note(vote: three, of: one, in: Term(4)) == [])
+        _ = checker.recordVote(for: one, by: one, in: Term(4))
+        _ = checker.recordVote(for: two, by: one, in: Term(3))
+        checker.recordLostDisk(of: one)
+        #expect(checker.recordVote(for: three, by: one, in: Term(4)) == [])
         #expect(
-            checker.note(vote: three, of: one, in: Term(3))
+            checker.recordVote(for: three, by: one, in: Term(3))
                 == ["peer 1 votes twice in term 3: for peer 2 and for peer 3"])
     }
 
@@ -36,11 +36,11 @@ struct SafetyCheckerTests {
     func unsavedCandidacy() {
         for isSavedLater in [false, true] {
             var checker = ElectionChecker()
-            _ = checker.note(vote: two, of: one, in: Term(3))
-            checker.noteUnsavedCandidacy(of: two, in: Term(3))
-            if isSavedLater { _ = checker.note(vote: two, of: two, in: Term(3)) }
-            checker.noteWipe(of: one)
-            let second = checker.note(vote: three, of: one, in: Term(3))
+            _ = checker.recordVote(for: two, by: one, in: Term(3))
+            checker.recordUnsavedCandidacy(of: two, in: Term(3))
+            if isSavedLater { _ = checker.recordVote(for: two, by: two, in: Term(3)) }
+            checker.recordLostDisk(of: one)
+            let second = checker.recordVote(for: three, by: one, in: Term(3))
             #expect((second != []) == isSavedLater)
         }
     }
@@ -48,42 +48,42 @@ struct SafetyCheckerTests {
     @Test("a vote for an unsaved candidacy does not count, even if the voter was wiped first")
     func unsavedAfterWipe() {
         var checker = ElectionChecker()
-        _ = checker.note(vote: two, of: one, in: Term(3))
-        checker.noteWipe(of: one)
-        checker.noteUnsavedCandidacy(of: two, in: Term(3))
-        #expect(checker.note(vote: three, of: one, in: Term(3)) == [])
+        _ = checker.recordVote(for: two, by: one, in: Term(3))
+        checker.recordLostDisk(of: one)
+        checker.recordUnsavedCandidacy(of: two, in: Term(3))
+        #expect(checker.recordVote(for: three, by: one, in: Term(3)) == [])
     }
 
     @Test("at most one leader can be elected in a given term (Figure 3)")
     func oneLeader() {
         var checker = ElectionChecker()
-        #expect(checker.note(leader: one, in: Term(1)) == [])
-        #expect(checker.note(leader: one, in: Term(1)) == [])
-        #expect(checker.note(leader: two, in: Term(2)) == [])
+        #expect(checker.recordLeader(one, in: Term(1)) == [])
+        #expect(checker.recordLeader(one, in: Term(1)) == [])
+        #expect(checker.recordLeader(two, in: Term(2)) == [])
         #expect(
-            checker.note(leader: three, in: Term(1)) == ["two leaders in term 1: peers 1 and 3"])
+            checker.recordLeader(three, in: Term(1)) == ["two leaders in term 1: peers 1 and 3"])
         #expect(checker.leaderCount == 2)
     }
 
     @Test("two leaders in one term are detected, in whichever order they are seen")
     func leadersSideBySide() {
         var checker = ElectionChecker()
-        #expect(checker.note(leader: one, in: Term(1)) == [])
-        #expect(checker.note(leader: two, in: Term(1)) == ["two leaders in term 1: peers 1 and 2"])
-        #expect(checker.note(leader: one, in: Term(1)) == ["two leaders in term 1: peers 2 and 1"])
+        #expect(checker.recordLeader(one, in: Term(1)) == [])
+        #expect(checker.recordLeader(two, in: Term(1)) == ["two leaders in term 1: peers 1 and 2"])
+        #expect(checker.recordLeader(one, in: Term(1)) == ["two leaders in term 1: peers 2 and 1"])
     }
 
     @Test("a term never goes down, unless the disk is gone (§5.1)")
     func terms() {
         var checker = ElectionChecker()
-        #expect(checker.note(term: Term(5), of: one) == [])
+        #expect(checker.recordTerm(Term(5), of: one) == [])
         #expect(
-            checker.note(term: Term(4), of: one) == ["peer 1's term decreases from 5 to 4"])
-        checker.noteWipe(of: one)
-        #expect(checker.note(term: Term(1), of: one) == [])
-        _ = checker.note(vote: two, of: one, in: Term(3))
+            checker.recordTerm(Term(4), of: one) == ["peer 1's term decreases from 5 to 4"])
+        checker.recordLostDisk(of: one)
+        #expect(checker.recordTerm(Term(1), of: one) == [])
+        _ = checker.recordVote(for: two, by: one, in: Term(3))
         #expect(
-            checker.note(term: Term(2), of: one) == ["peer 1's term decreases from 3 to 2"],
+            checker.recordTerm(Term(2), of: one) == ["peer 1's term decreases from 3 to 2"],
             "who votes in a term is in it")
     }
 }

@@ -9,12 +9,14 @@ struct CheckerTests {
     func heartbeats() {
         var checker = HeartbeatChecker()
         for time in 0..<10 {
-            #expect(checker.note(from: 0, to: 1, at: TrueTime(microseconds: Int64(time))) == [])
+            #expect(
+                checker.checkHeartbeat(from: 0, to: 1, at: TrueTime(microseconds: Int64(time)))
+                    == [])
         }
-        #expect(checker.note(from: 1, to: 0, at: TrueTime(microseconds: 10)) == [])
-        #expect(checker.note(from: 0, to: 1, at: TrueTime(microseconds: 1_000_000)) == [])
+        #expect(checker.checkHeartbeat(from: 1, to: 0, at: TrueTime(microseconds: 10)) == [])
+        #expect(checker.checkHeartbeat(from: 0, to: 1, at: TrueTime(microseconds: 1_000_000)) == [])
         #expect(
-            checker.note(from: 0, to: 1, at: TrueTime(microseconds: 1_000_000)) == [
+            checker.checkHeartbeat(from: 0, to: 1, at: TrueTime(microseconds: 1_000_000)) == [
                 "it sends peer 2 more than ten heartbeats within a second"
             ])
     }
@@ -26,10 +28,10 @@ struct CheckerTests {
         let now = peer.clock.instant(at: cluster.now)
         var checker = PriorityChecker([0, 1])
         let lease = "it has a lease although it was elected as a witness or a drained peer"
-        #expect(checker.note(leader, 0, at: now) == [lease])
-        #expect(checker.note(leader, 1, at: now) == [])
+        #expect(checker.checkRole(of: leader, 0, at: now) == [lease])
+        #expect(checker.checkRole(of: leader, 1, at: now) == [])
         checker.isDrained[1] = true
-        #expect(checker.note(leader, 1, at: now) == [], "it was elected before that")
+        #expect(checker.checkRole(of: leader, 1, at: now) == [], "it was elected before that")
         var candidate = leader
         candidate.role = .candidate(
             Candidate(
@@ -37,25 +39,25 @@ struct CheckerTests {
                     at: .zero, cause: .firstStart, suspectedLeader: nil, of: leader.id),
                 electionDeadline: .zero, transfer: nil, leaseFreeFrom: .zero, roundTrip: .zero))
         let stands = "it stands for election although it is drained or a witness"
-        #expect(checker.note(candidate, 1, at: now) == [stands])
+        #expect(checker.checkRole(of: candidate, 1, at: now) == [stands])
         checker.isDrained[1] = false
-        #expect(checker.note(candidate, 1, at: now) == [])
+        #expect(checker.checkRole(of: candidate, 1, at: now) == [])
     }
 
     @Test("a leader may be preempted only by a higher priority, and only after leading for 30 s")
     func givingWay() throws {
         let leader = try settled().leader.node
         var checker = PriorityChecker([1, 2, 1])
-        _ = checker.note(leader, 0, at: .zero)
+        _ = checker.checkRole(of: leader, 0, at: .zero)
         func record(_ other: UInt64) -> LogLine {
             LogLine(.info, "givesWay", [.reason("priority"), .other(NodeID(other))], "")
         }
         #expect(
-            checker.note(record(2), of: NodeID(1), 0, at: instant(29_999))
+            checker.checkLogLine(record(2), of: NodeID(1), 0, at: instant(29_999))
                 == ["it yields to a peer before it has led for long enough"])
-        #expect(checker.note(record(2), of: NodeID(1), 0, at: instant(30_000)) == [])
+        #expect(checker.checkLogLine(record(2), of: NodeID(1), 0, at: instant(30_000)) == [])
         #expect(
-            checker.note(record(3), of: NodeID(1), 0, at: instant(30_000))
+            checker.checkLogLine(record(3), of: NodeID(1), 0, at: instant(30_000))
                 == ["it yields to a peer whose priority is not higher"])
     }
 }
@@ -68,12 +70,12 @@ struct PreVoteCheckerTests {
         let two = NodeID(2)
         var checker = PreVoteChecker(peers: 3)
         let members = Membership([one, two, NodeID(3)])
-        checker.note(two, grants: one, in: Term(3))
-        checker.note(two, grants: one, in: Term(2))
+        checker.recordGrant(of: two, to: one, in: Term(3))
+        checker.recordGrant(of: two, to: one, in: Term(2))
         #expect(
-            checker.noteElection(of: one, in: Term(3), members) == [], "an older request is late")
+            checker.checkElection(of: one, in: Term(3), members) == [], "an older request is late")
         #expect(
-            checker.noteElection(of: one, in: Term(4), members)
+            checker.checkElection(of: one, in: Term(4), members)
                 == ["its election in term 4 begins with 1 pre-votes, its own included"])
     }
 }
@@ -85,22 +87,24 @@ struct LeaseCheckerTests {
     @Test("leases must not overlap, and a released lease ends at once")
     func leases() {
         var checker = LeaseChecker(peers: 2)
-        #expect(checker.note(0, from: time(10), until: time(100)) == [])
+        #expect(checker.checkLease(of: 0, from: time(10), until: time(100)) == [])
         #expect(
-            checker.note(1, from: time(99), until: time(200))
+            checker.checkLease(of: 1, from: time(99), until: time(200))
                 == ["its lease begins at 0.099, but peer 1's ends at 0.100"])
-        checker.noteEnd(of: 0, at: time(50))
-        #expect(checker.note(1, from: time(50), until: time(200)) == [])
+        checker.endLease(of: 0, at: time(50))
+        #expect(checker.checkLease(of: 1, from: time(50), until: time(200)) == [])
     }
 
     @Test("a reported lease counts in full, even if a shorter one is reported later")
     func longerLease() {
         var checker = LeaseChecker(peers: 2)
-        _ = checker.note(0, from: time(10), until: time(100))
-        _ = checker.note(0, from: time(20), until: time(60))
+        _ = checker.checkLease(of: 0, from: time(10), until: time(100))
+        _ = checker.checkLease(of: 0, from: time(20), until: time(60))
         #expect(checker.ends[0] == time(100))
-        #expect(checker.note(1, from: time(80), until: time(90)) != [], "also one that is shorter")
-        checker.noteEnd(of: 0, at: time(150))
+        #expect(
+            checker.checkLease(of: 1, from: time(80), until: time(90)) != [],
+            "also one that is shorter")
+        checker.endLease(of: 0, at: time(150))
         #expect(checker.ends[0] == time(100), "what has ended lasts no longer for being given up")
     }
 
@@ -110,9 +114,9 @@ struct LeaseCheckerTests {
         let other = try settled(seed: 2)
         var checker = LeaseChecker(peers: 2)
         let peers = [one.leader, other.leader]
-        #expect(checker.note(0, peers, at: one.cluster.now) == [])
+        #expect(checker.checkCurrentLease(of: 0, peers, at: one.cluster.now) == [])
         #expect(checker.isRunning(for: 0, at: one.cluster.now))
-        let text = checker.note(1, peers, at: other.cluster.now)
+        let text = checker.checkCurrentLease(of: 1, peers, at: other.cluster.now)
         #expect(text.first?.hasPrefix("its lease begins at ") == true)
         #expect(text.first?.contains(", but peer 1's ends at ") == true)
     }
@@ -137,9 +141,9 @@ struct LeaseCheckerTests {
             reading: Int64((lease + left).microseconds) - 10_000, at: began + 40_000)
         var checker = LeaseChecker(peers: 2)
         let peers = [new, other.leader]
-        #expect(checker.note(0, peers, at: began + -50_000) == [])
-        #expect(checker.note(1, peers, at: began + 40_000) == [])
-        let text = checker.note(0, peers, at: began + 100_000)
+        #expect(checker.checkCurrentLease(of: 0, peers, at: began + -50_000) == [])
+        #expect(checker.checkCurrentLease(of: 1, peers, at: began + 40_000) == [])
+        let text = checker.checkCurrentLease(of: 0, peers, at: began + 100_000)
         #expect(text.first?.hasPrefix("its lease begins at ") == true)
     }
 
@@ -149,7 +153,7 @@ struct LeaseCheckerTests {
         let now = cluster.now
         let term = leader.node.durable.term
         var checker = LeaseChecker(peers: 1)
-        #expect(checker.note(0, [leader], at: now) == [])
+        #expect(checker.checkCurrentLease(of: 0, [leader], at: now) == [])
         checker.recordAdvertisedLease(.microseconds(200), of: 0, at: now)
         checker.recordLastWill(of: 0, in: Term(term.number - 1), at: now)
         #expect(checker.isRunning(for: 0, at: now + 202), "it is of another term")
@@ -181,38 +185,44 @@ struct BeliefCheckerTests {
     @Test("a peer may accept only messages that another peer really sent to it")
     func said() {
         var checker = BeliefChecker(hasKeys: false)
-        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
-        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
+        #expect(
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
         let forged = "it accepts a message that peer 2 did not send to it"
         #expect(
-            checker.note(events(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [forged])
-        #expect(checker.note(events(), of: 0, in: 0, from: flight(from: 2, serial: 3)) == [forged])
+            checker.checkReceived(events(sequence: 8), of: 0, in: 0, from: flight(serial: 2)) == [
+                forged
+            ])
         #expect(
-            checker.note(events(), of: 0, in: 0, from: flight(from: -1, serial: 4))
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(from: 2, serial: 3)) == [
+                forged
+            ])
+        #expect(
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(from: -1, serial: 4))
                 == ["it acts on a stranger's datagram", forged])
-        #expect(checker.note([], of: 0, in: 0, from: flight(from: -1, serial: 5)) == [])
-        checker.noteStart(of: 1, in: 3, isStale: true)
+        #expect(checker.checkReceived([], of: 0, in: 0, from: flight(from: -1, serial: 5)) == [])
+        checker.recordStart(of: 1, in: 3, isStale: true)
         #expect(
-            checker.note(events(), of: 0, in: 0, from: flight(serial: 6, of: 3))
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 6, of: 3))
                 == ["it accepts a message from peer 2, whose configuration differs"])
     }
 
     @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
     func signed() {
         var checker = BeliefChecker(hasKeys: true)
-        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
-            checker.note(events(), of: 0, in: 0, from: flight(serial: 1))
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1))
                 == ["it accepts a datagram twice"])
         #expect(
-            checker.note(events(), of: 0, in: 1, from: flight(serial: 2))
+            checker.checkReceived(events(), of: 0, in: 1, from: flight(serial: 2))
                 == ["it accepts a datagram that was sent before it restarted"])
-        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 3, of: 2)) == [])
         #expect(
-            checker.note(events(), of: 0, in: 0, from: flight(serial: 4, of: 1))
+            checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 4, of: 1))
                 == ["it accepts a datagram from an earlier incarnation of peer 2 after a later one"]
         )
-        checker.noteStart(of: 0, in: 1, isStale: false)
-        #expect(checker.note(events(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
+        checker.recordStart(of: 0, in: 1, isStale: false)
+        #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 5, of: 1)) == [])
     }
 }

@@ -25,17 +25,17 @@ struct CommandCheckerTests {
         let end = now + (try #require(leader.node.lease(at: now)))
         var checker = CommandChecker()
         func start(_ until: Instant) -> GuardOrder { .start(Term(2), leaseUntil: until) }
-        #expect(checker.note(start(end), of: leader.node, 0, at: now) == [])
+        #expect(checker.checkOrder(start(end), of: leader.node, 0, at: now) == [])
         #expect(
-            checker.note(.extend(until: end + .microseconds(1)), of: leader.node, 0, at: now)
+            checker.checkOrder(.extend(until: end + .microseconds(1)), of: leader.node, 0, at: now)
                 == ["it promises its command a longer lease than it has"])
-        #expect(checker.noteStart(of: 0, in: Term(2), at: now) == [])
-        #expect(checker.noteTransfer(0) == ["it hands over while its command runs"])
-        #expect(checker.noteEnd(of: 0, at: now) == [])
-        #expect(checker.noteTransfer(0) == [])
-        #expect(checker.note(start(end), of: leader.node, 1, at: now) == [])
+        #expect(checker.checkStart(of: 0, in: Term(2), at: now) == [])
+        #expect(checker.checkHandOver(0) == ["it hands over while its command runs"])
+        #expect(checker.checkEnd(of: 0, at: now) == [])
+        #expect(checker.checkHandOver(0) == [])
+        #expect(checker.checkOrder(start(end), of: leader.node, 1, at: now) == [])
         #expect(
-            checker.noteStart(of: 1, in: Term(2), at: now)
+            checker.checkStart(of: 1, in: Term(2), at: now)
                 == ["its command gets term 2 after peer 1's got 2"])
     }
 
@@ -43,42 +43,42 @@ struct CommandCheckerTests {
     func commands() {
         var checker = CommandChecker()
         func promise(_ order: GuardOrder, of peer: Int) {
-            _ = checker.note(order, of: node(term: 1), peer, at: .zero)
+            _ = checker.checkOrder(order, of: node(term: 1), peer, at: .zero)
         }
         promise(.start(Term(1), leaseUntil: instant(20)), of: 0)
-        #expect(checker.noteStart(of: 0, in: Term(1), at: instant(10)) == [])
+        #expect(checker.checkStart(of: 0, in: Term(1), at: instant(10)) == [])
         promise(.extend(until: instant(30)), of: 0)
         promise(.extend(until: instant(29)), of: 0)
         promise(.start(Term(2), leaseUntil: instant(60)), of: 1)
         #expect(
-            checker.noteStart(of: 1, in: Term(2), at: instant(25))
+            checker.checkStart(of: 1, in: Term(2), at: instant(25))
                 == ["its command starts while peer 1's still runs"])
         #expect(
-            checker.noteEnd(of: 0, at: instant(31))
+            checker.checkEnd(of: 0, at: instant(31))
                 == ["its command outlives its lease by 1000 µs"])
-        #expect(checker.noteEnd(of: 1, at: instant(60)) == [])
+        #expect(checker.checkEnd(of: 1, at: instant(60)) == [])
         promise(.start(Term(3), leaseUntil: instant(70)), of: 0)
         #expect(
-            checker.noteStart(of: 0, in: Term(3), at: instant(70))
+            checker.checkStart(of: 0, in: Term(3), at: instant(70))
                 == ["its command starts when its lease has ended"])
         promise(.extend(until: instant(200)), of: 1)
-        #expect(checker.noteEnd(of: 1, at: instant(210)) == [], "it has ended before")
+        #expect(checker.checkEnd(of: 1, at: instant(210)) == [], "it has ended before")
     }
 
     @Test("a clean-up must run between two commands on the same peer")
     func cleanup() {
         var checker = CommandChecker(hasCleanup: true)
         func start() -> [String] {
-            _ = checker.note(
+            _ = checker.checkOrder(
                 .start(Term(1), leaseUntil: instant(20)), of: node(term: 1), 0, at: .zero)
-            defer { _ = checker.noteEnd(of: 0, at: instant(5)) }
-            return checker.noteStart(of: 0, in: Term(1), at: instant(1))
+            defer { _ = checker.checkEnd(of: 0, at: instant(5)) }
+            return checker.checkStart(of: 0, in: Term(1), at: instant(1))
         }
         #expect(start() == [])
         #expect(start() == ["its command starts before anybody has cleaned up after the last one"])
-        checker.noteCleanup(of: 0)
+        checker.recordCleanupAttempt(of: 0)
         #expect(start() == [])
-        checker.noteIncarnation(of: 0)
+        checker.recordDaemonStart(of: 0)
         #expect(start() == [])
     }
 
@@ -88,15 +88,15 @@ struct CommandCheckerTests {
         let end = GuardReport.ended(Term(1), CommandEnd(.status(1), because: .itself))
         let order = GuardOrder.start(Term(1), leaseUntil: .zero)
         var checker = CommandChecker()
-        _ = checker.note(order, of: leader, 0, at: instant(0))
-        let isOwn = checker.note(end, of: 0, at: instant(10))
+        _ = checker.checkOrder(order, of: leader, 0, at: instant(0))
+        let isOwn = checker.recordReport(end, of: 0, at: instant(10))
         #expect(isOwn)
         #expect(
-            checker.note(order, of: leader, 0, at: instant(109))
+            checker.checkOrder(order, of: leader, 0, at: instant(109))
                 == ["it starts its command again 99 ms after its end"])
-        #expect(checker.note(order, of: leader, 0, at: instant(110)) == [])
-        _ = checker.note(.stop(by: .zero), of: leader, 0, at: instant(120))
-        let isOwnNow = checker.note(end, of: 0, at: instant(121))
+        #expect(checker.checkOrder(order, of: leader, 0, at: instant(110)) == [])
+        _ = checker.checkOrder(.stop(by: .zero), of: leader, 0, at: instant(120))
+        let isOwnNow = checker.recordReport(end, of: 0, at: instant(121))
         #expect(!isOwnNow, "it was asked to end")
     }
 }
@@ -110,7 +110,7 @@ struct HealthCheckerTests {
     private func running() -> HealthChecker {
         var checker = HealthChecker(plan)
         let started = [GuardInput.spawned(.command, process: 1), .spawned(.check, process: 2)]
-        for input in started { #expect(checker.note(input, [], at: .zero) == []) }
+        for input in started { #expect(checker.checkStep(input, [], at: .zero) == []) }
         return checker
     }
 
@@ -122,15 +122,15 @@ struct HealthCheckerTests {
     func failures() {
         var checker = running()
         let early = "its command is stopped before enough checks in a row have failed"
-        #expect(checker.note(failure, [ended], at: instant(1)) == [early])
-        #expect(checker.note(.taskEnded(.check, .status(0)), [], at: instant(2)) == [])
-        #expect(checker.note(failure, [], at: instant(3)) == [], "one since it was well")
+        #expect(checker.checkStep(failure, [ended], at: instant(1)) == [early])
+        #expect(checker.checkStep(.taskEnded(.check, .status(0)), [], at: instant(2)) == [])
+        #expect(checker.checkStep(failure, [], at: instant(3)) == [], "one since it was well")
         let last = checker
         #expect(
-            checker.note(failure, [], at: instant(4))
+            checker.checkStep(failure, [], at: instant(4))
                 == ["its check failed 2 times in a row, but its command still runs"])
         checker = last
-        #expect(checker.note(failure, [.terminateAll, ended], at: instant(4)) == [])
+        #expect(checker.checkStep(failure, [.terminateAll, ended], at: instant(4)) == [])
     }
 
     @Test("a check that times out must be killed, unless its guard is suspended")
@@ -138,11 +138,11 @@ struct HealthCheckerTests {
         var checker = running()
         let sound = checker
         #expect(
-            checker.note(failure, [], at: instant(1_101))
+            checker.checkStep(failure, [], at: instant(1_101))
                 == ["a check of its command takes 1101 ms without timing out"])
         checker = sound
         checker.excuse()
-        #expect(checker.note(failure, [], at: instant(1_101)) == [])
+        #expect(checker.checkStep(failure, [], at: instant(1_101)) == [])
     }
 }
 
@@ -158,11 +158,11 @@ struct HookCheckerTests {
         changeIn term: UInt64? = nil,
         telling told: UInt64? = nil, exitStatus: Int32? = nil
     ) -> [String] {
-        if let term { checker.noteChange(to: nil, in: Term(term)) }
+        if let term { checker.recordLeaderChange(to: nil, in: Term(term)) }
         var actions = ServiceActions()
         actions.hook = told.map { [.run(notice($0))] } ?? []
         actions.exitStatus = exitStatus
-        return checker.note([input], actions)
+        return checker.checkStep([input], actions)
     }
 
     @Test("the first and last changes during a hook must be reported, even after a slow write")
@@ -171,8 +171,8 @@ struct HookCheckerTests {
         #expect(note(&checker, changeIn: 1, telling: 1) == [])
         // The disk still holds the first hook back.
         for term: UInt64 in 2...4 { #expect(note(&checker, changeIn: term) == []) }
-        #expect(checker.noteRun(at: .zero) == [])
-        #expect(checker.noteEnd(at: instant(1)) == [])
+        #expect(checker.checkStart(at: .zero) == [])
+        #expect(checker.checkEnd(at: instant(1)) == [])
         var wrong = checker
         #expect(
             note(&wrong, .hookEnded, telling: 4)
@@ -184,10 +184,10 @@ struct HookCheckerTests {
     @Test("only one hook may run at a time, and only for a limited time")
     func oneAtATime() {
         var checker = HookChecker(isOn: true)
-        #expect(checker.noteRun(at: .zero) == [])
+        #expect(checker.checkStart(at: .zero) == [])
         #expect(
-            checker.noteRun(at: .zero) == ["its hook starts while another hook is running"])
-        #expect(checker.noteEnd(at: instant(10_201)) == ["its hook runs for 10201 ms"])
+            checker.checkStart(at: .zero) == ["its hook starts while another hook is running"])
+        #expect(checker.checkEnd(at: instant(10_201)) == ["its hook runs for 10201 ms"])
     }
 
     @Test("a change must be reported at once, and before the peer exits")

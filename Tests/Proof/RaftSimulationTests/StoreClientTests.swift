@@ -36,11 +36,13 @@ struct StoreClientTests {
         var checker = StoreChecker()
         let put = SimulatedClient.Operation(
             key: key, effect: .value("7"), start: TrueTime(microseconds: 1))
-        #expect(checker.note(.done(LogIndex(5)), of: put, at: TrueTime(microseconds: 2)) == [])
-        let found = checker.note(.found(known(5, "7")), of: read(at: 3), at: .init(microseconds: 4))
+        #expect(
+            checker.checkOutcome(.done(LogIndex(5)), of: put, at: TrueTime(microseconds: 2)) == [])
+        let found = checker.checkOutcome(
+            .found(known(5, "7")), of: read(at: 3), at: .init(microseconds: 4))
         #expect(found == [])
         #expect(checker.contradictions() == [])
-        _ = checker.note(.found(.missing), of: read(at: 5), at: TrueTime(microseconds: 6))
+        _ = checker.checkOutcome(.found(.missing), of: read(at: 5), at: TrueTime(microseconds: 6))
         #expect(
             checker.contradictions() == [
                 """
@@ -54,9 +56,11 @@ struct StoreClientTests {
     @Test("two values for one revision are detected")
     func revision() {
         var checker = StoreChecker()
-        _ = checker.note(.found(known(5, "7")), of: read(at: 1), at: TrueTime(microseconds: 2))
+        _ = checker.checkOutcome(
+            .found(known(5, "7")), of: read(at: 1), at: TrueTime(microseconds: 2))
         #expect(
-            checker.note(.found(known(5, "8")), of: read(at: 3), at: TrueTime(microseconds: 4))
+            checker.checkOutcome(
+                .found(known(5, "8")), of: read(at: 3), at: TrueTime(microseconds: 4))
                 == ["revision 5 has two different values"])
     }
 
@@ -70,10 +74,10 @@ struct StoreClientTests {
             AppliedCommand(position: position, command: request.encoded, response: response)
         }
         let fenced = store.apply(request.encoded, at: position)
-        #expect(checker.note([applied(fenced)], by: store) == [])
+        #expect(checker.checkApplied([applied(fenced)], by: store) == [])
         let done = StoreOutcome.done(LogIndex(9)).encoded
         #expect(
-            checker.note([applied(done)], by: store) == [
+            checker.checkApplied([applied(done)], by: store) == [
                 "a change of term 3 takes effect at \(position), in a later term"
             ])
     }

@@ -35,9 +35,9 @@ struct TrafficCheckerTests {
     @Test("two leaders in a term are a violation, whether seen in heartbeats or in reports")
     func leaders() {
         var traffic = TrafficChecker()
-        traffic.note(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
-        traffic.note(report(of: two, 3, vote: two, leads: true), askedAt: instant(2))
-        traffic.note(report(of: two, 3, vote: two, leads: true), askedAt: instant(3))
+        traffic.record(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
+        traffic.record(report(of: two, 3, vote: two, leads: true), requestedAt: instant(2))
+        traffic.record(report(of: two, 3, vote: two, leads: true), requestedAt: instant(3))
         #expect(traffic.violations == ["two leaders in term 3: peers 1 and 2"], "said once")
         #expect(traffic.voteCount == 2)
         #expect(traffic.leaderCount == 1)
@@ -50,11 +50,11 @@ struct TrafficCheckerTests {
         for (isGranted, isPreVote) in [(false, false), (true, true), (true, false)] {
             let reply = RequestVote.Reply(
                 term: Term(2), isGranted: isGranted, isPreVote: isPreVote)
-            traffic.note(datagram(.requestVoteReply(reply), from: one, to: two, at: 1))
+            traffic.record(datagram(.requestVoteReply(reply), from: one, to: two, at: 1))
         }
         #expect(traffic.violations == [])
         #expect(traffic.vote(of: one, in: Term(2)) == two)
-        traffic.note(report(of: one, 2, vote: one), askedAt: instant(2))
+        traffic.record(report(of: one, 2, vote: one), requestedAt: instant(2))
         #expect(
             traffic.violations == ["peer 1 votes twice in term 2: for peer 2 and for peer 1"])
     }
@@ -63,11 +63,11 @@ struct TrafficCheckerTests {
     func forgottenVote() {
         var traffic = TrafficChecker()
         let granted = RequestVote.Reply(term: Term(2), isGranted: true)
-        traffic.note(datagram(.requestVoteReply(granted), from: one, to: two, at: 10))
-        traffic.note(report(of: one, 2), askedAt: instant(9))
-        traffic.note(report(of: two, 2), askedAt: instant(11))
+        traffic.record(datagram(.requestVoteReply(granted), from: one, to: two, at: 10))
+        traffic.record(report(of: one, 2), requestedAt: instant(9))
+        traffic.record(report(of: two, 2), requestedAt: instant(11))
         #expect(traffic.violations == [])
-        traffic.note(report(of: one, 2), askedAt: instant(11))
+        traffic.record(report(of: one, 2), requestedAt: instant(11))
         #expect(traffic.violations == ["peer 1 forgot its vote for 2 in term 2"])
     }
 
@@ -75,16 +75,16 @@ struct TrafficCheckerTests {
     func terms() {
         var traffic = TrafficChecker()
         let question = Message.probe(Probe(term: Term(1)))
-        traffic.note(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
-        traffic.note(datagram(question, from: one, to: two, at: 2))
-        traffic.note(report(of: one, 5), askedAt: instant(2))
+        traffic.record(datagram(heartbeat(3, of: one), from: one, to: two, at: 1))
+        traffic.record(datagram(question, from: one, to: two, at: 2))
+        traffic.record(report(of: one, 5), requestedAt: instant(2))
         #expect(traffic.violations == [])
         traffic.mayForgetTerms = [two]
-        traffic.note(report(of: two, 5), askedAt: instant(3))
-        traffic.note(report(of: two, 4), askedAt: instant(4))
+        traffic.record(report(of: two, 5), requestedAt: instant(3))
+        traffic.record(report(of: two, 4), requestedAt: instant(4))
         #expect(traffic.violations == [])
-        traffic.note(report(of: one, 4), askedAt: instant(5))
-        traffic.note(datagram(heartbeat(2, of: one), from: one, to: two, at: 6))
+        traffic.record(report(of: one, 4), requestedAt: instant(5))
+        traffic.record(datagram(heartbeat(2, of: one), from: one, to: two, at: 6))
         #expect(
             traffic.violations == ["peer 1 told term 4 after 5", "peer 1 sent term 2 after 3"])
     }

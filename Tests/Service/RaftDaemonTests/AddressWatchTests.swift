@@ -27,7 +27,7 @@ struct AddressWatchTests {
         var watch = AddressWatch(
             id: NodeID(1), configuration: configuration, listening: nil, place: place)
         let heard = Instant.now
-        return times.map { watch.look(heard: heard, at: heard + .milliseconds($0)).first }
+        return times.map { watch.poll(lastHeard: heard, at: heard + .milliseconds($0)).first }
     }
 
     // No machine has 240.0.0.1, which is reserved (RFC 1112, §4).
@@ -94,7 +94,7 @@ struct AddressWatchTests {
             var watch = try Self.watch(at: Self.gone)
             let now = Instant.now
             try change(&watch)
-            let findings = [0, 0, 3].map { watch.look(heard: now, at: now + .seconds($0)) }
+            let findings = [0, 0, 3].map { watch.poll(lastHeard: now, at: now + .seconds($0)) }
             let place = try Self.place(Self.here)
             #expect(findings == [[.needed(place)], [], [.moved(place)]])
         }
@@ -105,7 +105,7 @@ struct AddressWatchTests {
         var watch = try Self.watch(at: Self.here)
         let findings = try [Self.other, "[::1]:7001", "[::1]:7001"].map { other in
             watch.follow(try Self.configuration(Self.here, other))
-            return watch.look(heard: .now, at: .now)
+            return watch.poll(lastHeard: .now, at: .now)
         }
         let sentence =
             "peer 2 has an IPv6 address and peer 1 has an IPv4 address: they cannot talk to each other"

@@ -39,7 +39,7 @@ struct GuardProcessTests {
         guard case .bytes(let bytes) = try ours.read(maximumBytes: 65_536) else {
             throw Unexpected()
         }
-        return lines.take(bytes)
+        return lines.decode(bytes)
     }
 
     private static let waitUntilReady = "until test -e ready; do sleep 0.01; done; "

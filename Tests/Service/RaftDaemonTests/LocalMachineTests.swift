@@ -58,7 +58,7 @@ struct LocalMachineTests {
         var inputs: [ServiceInput] = []
         while !inputs.contains(where: isAwaited), Instant.now < end {
             try machine.wait(until: end)
-            inputs += try machine.takeFromElsewhere()
+            inputs += try machine.collectLocalInputs()
         }
         let hasArrived = inputs.contains(where: isAwaited)
         #expect(hasArrived)
@@ -91,7 +91,7 @@ struct LocalMachineTests {
         let end = Instant.now + .seconds(20)
         while Instant.now < end {
             try machine.wait(until: end)
-            if try machine.takeSaved() != nil { return }
+            if try machine.pollSaveOutcome() != nil { return }
         }
         Issue.record("the disk is silent")
     }

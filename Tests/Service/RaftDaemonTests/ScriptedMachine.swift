@@ -44,7 +44,8 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         script.inbox.isEmpty ? nil : script.inbox.removeFirst()
     }
 
-    mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [ServiceInput] {
+    mutating func collectLocalInputs(for server: Composition) throws(HostFailure) -> [ServiceInput]
+    {
         defer { script.elsewhere = [] }
         return script.elsewhere
     }
@@ -60,7 +61,7 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         if let state = change.state { script.diary.append("saves term \(state.term)") }
     }
 
-    mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
+    mutating func pollSaveOutcome() throws(HostFailure) -> WriteOutcome? {
         guard script.isSaving, !script.isDiskStalled else { return nil }
         script.isSaving = false
         return script.isLogFull ? .full("no room") : .saved(script.saveTime)

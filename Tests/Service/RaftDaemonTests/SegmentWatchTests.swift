@@ -32,7 +32,7 @@ struct SegmentWatchTests {
         for indexes in batches {
             now = now + .milliseconds(10)
             let batch = Self.batch(indexes, bytes: bytes, to: .loopback(.ipv4, port: 0))
-            watch.note(batch[...], heard: isHeard ? now : .zero, at: now)
+            watch.recordBatch(batch[...], lastHeard: isHeard ? now : .zero, at: now)
         }
         return watch.areSegmentsLost
     }
@@ -71,7 +71,7 @@ extension PeerSocketsTests {
         _ = sockets.send(datagram(to: other.localAddress))
         for _ in 0..<8 {
             _ = sockets.send(SegmentWatchTests.batch(0..<2, to: other.localAddress))
-            records.append(sockets.takeLines().map(\.event))
+            records.append(sockets.drainLogLines().map(\.event))
             // The clock counts microseconds, and the answer must come after the packet.
             Poll.sleep(for: .milliseconds(1))
             _ = other.send([3], to: address)

@@ -27,7 +27,8 @@ struct StoreSocketTests {
         _ ticket: UInt64, on socket: StoreSocket, from store: Store
     ) throws -> FinishedListing {
         let answer = ClientResponse(ticket: ticket, outcome: .readable)
-        guard case .list(let request)? = socket.take([answer], from: store, at: .now).first else {
+        guard case .list(let request)? = socket.respond(with: [answer], from: store, at: .now).first
+        else {
             throw Unexpected()
         }
         return FinishedListing(request: request, json: request.json(from: store))
@@ -77,8 +78,8 @@ struct StoreSocketTests {
             return #expect(Bool(false), "a read is what was asked for")
         }
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        _ = socket.take(
-            [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        _ = socket.respond(
+            with: [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         #expect(try Self.status(client) == "HTTP/1.1 404 Not Found")
     }
 
@@ -154,7 +155,7 @@ struct StoreSocketTests {
         }
         let listing = try Self.allow(ticket, on: socket, from: Store())
         #expect(try client.read(maximumBytes: 1) == .wouldBlock)
-        #expect(socket.take([], [listing], from: Store(), at: .now) == [])
+        #expect(socket.respond(with: [], listings: [listing], from: Store(), at: .now) == [])
         #expect(try Self.status(client) == "HTTP/1.1 200 OK")
     }
 
@@ -177,7 +178,7 @@ struct StoreSocketTests {
                 at: LogPosition(term: Term(3), index: LogIndex(index)))
         }
         let listing = try Self.allow(ticket, on: socket, from: store)
-        _ = socket.take([], [listing], from: store, at: .now)
+        _ = socket.respond(with: [], listings: [listing], from: store, at: .now)
         let answer = String(decoding: try Self.everything(for: client, from: socket), as: UTF8.self)
         #expect(answer.hasPrefix("HTTP/1.1 200 OK"))
         #expect(answer.hasSuffix("}\n"))
@@ -214,8 +215,8 @@ struct StoreSocketTests {
         }
         _ = try socket.receive(from: { _ in true }, at: .now)
         #expect(try Poll.wait(for: [socket.descriptor], until: .zero) == [[]])
-        _ = socket.take(
-            [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
+        _ = socket.respond(
+            with: [ClientResponse(ticket: ticket, outcome: .readable)], from: Store(), at: .now)
         let answer = try Self.everything(for: client, from: socket)
         #expect(answer.starts(with: "HTTP/1.1 404 Not Found".utf8))
     }

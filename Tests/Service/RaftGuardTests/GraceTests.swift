@@ -130,11 +130,17 @@ struct GraceTests {
         story.passes(to: 999)
         #expect(story.happens(.clockAdvanced) == [])
         story.passes(to: 1_000)
-        #expect(story.happens(.clockAdvanced) == [.look])
-        #expect(story.happens(.looked(stopped: nil)) == [])
-        #expect(story.happens(.looked(stopped: 813)) == [.report(.stopped(process: 813))])
-        #expect(story.happens(.looked(stopped: 813)) == [])
-        #expect(story.happens(.looked(stopped: nil)) == [.report(.stopped(process: nil))])
+        #expect(story.happens(.clockAdvanced) == [.findSuspendedProcess])
+        #expect(story.happens(.suspensionChecked(suspendedProcess: nil)) == [])
+        #expect(
+            story.happens(.suspensionChecked(suspendedProcess: 813)) == [
+                .report(.stopped(process: 813))
+            ])
+        #expect(story.happens(.suspensionChecked(suspendedProcess: 813)) == [])
+        #expect(
+            story.happens(.suspensionChecked(suspendedProcess: nil)) == [
+                .report(.stopped(process: nil))
+            ])
         story.passes(to: 1_999)
         #expect(story.happens(.clockAdvanced) == [])
         #expect(story.subject.deadline == instant(9_940), "it wakes nobody for that")

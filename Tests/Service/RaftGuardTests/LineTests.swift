@@ -50,13 +50,13 @@ struct LineTests {
     @Test("every order is read back as it was written", arguments: orders)
     func order(_ order: GuardOrder) {
         var lines = GuardLines<GuardOrder>()
-        #expect(lines.take(order.bytes) == [order])
+        #expect(lines.decode(order.bytes) == [order])
     }
 
     @Test("every report is read back as it was written", arguments: reports)
     func report(_ report: GuardReport) {
         var lines = GuardLines<GuardReport>()
-        #expect(lines.take(report.bytes) == [report])
+        #expect(lines.decode(report.bytes) == [report])
     }
 
     @Test("a stream decodes the same however it is split", arguments: 1...7)
@@ -65,7 +65,7 @@ struct LineTests {
         var lines = GuardLines<GuardOrder>()
         var read: [GuardOrder] = []
         for start in stride(from: 0, to: bytes.count, by: size) {
-            read += lines.take(bytes[start..<min(start + size, bytes.count)])
+            read += lines.decode(bytes[start..<min(start + size, bytes.count)])
         }
         #expect(read == Self.orders)
     }
@@ -74,7 +74,7 @@ struct LineTests {
     func unfinished() {
         for order in Self.orders {
             var lines = GuardLines<GuardOrder>()
-            #expect(lines.take(order.bytes.dropLast()) == [])
+            #expect(lines.decode(order.bytes.dropLast()) == [])
         }
     }
 
@@ -89,7 +89,7 @@ struct LineTests {
         ])
     func nonsense(line: String) {
         var lines = GuardLines<GuardOrder>()
-        #expect(lines.take(Array("\(line)\nquit\n".utf8)) == [.quit])
+        #expect(lines.decode(Array("\(line)\nquit\n".utf8)) == [.quit])
     }
 
     @Test(
@@ -102,7 +102,7 @@ struct LineTests {
         ])
     func nonsensicalReport(line: String) {
         var lines = GuardLines<GuardReport>()
-        #expect(lines.take(Array("\(line)\nready\n".utf8)) == [.ready])
+        #expect(lines.decode(Array("\(line)\nready\n".utf8)) == [.ready])
     }
 
     @Test("as in a shell, death by a signal gives the status 128 plus the signal number")

@@ -29,7 +29,10 @@ struct StandbyTests {
         var story = standingBy(GuardPlan(hasCleanup: true, check: CheckPlan()))
         let count = story.deeds.count
         story.passes(to: 3_000)
-        #expect(story.deeds.dropFirst(count).map(\.action) == [.look, .look, .look])
+        #expect(
+            story.deeds.dropFirst(count).map(\.action) == [
+                .findSuspendedProcess, .findSuspendedProcess, .findSuspendedProcess,
+            ])
         story.happens(.taskEnded(.command, .status(3)))
         #expect(
             story.happens(.descendantsGone)

@@ -8,9 +8,9 @@ struct WatchdogTests {
     /// A watchdog whose guard was ordered at 0 ms to start a command, with a lease until 300 ms.
     private func watchdog(_ orders: GuardOrder...) -> LeaseWatchdog {
         var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
-        watchdog.note(.ready, at: instant(0))
-        watchdog.note(.start(Term(7), leaseUntil: instant(300)), at: instant(0))
-        for order in orders { watchdog.note(order, at: instant(0)) }
+        watchdog.recordReport(.ready, at: instant(0))
+        watchdog.recordOrder(.start(Term(7), leaseUntil: instant(300)), at: instant(0))
+        for order in orders { watchdog.recordOrder(order, at: instant(0)) }
         return watchdog
     }
 
@@ -49,7 +49,7 @@ struct WatchdogTests {
         "a clean-up that starts after the grace period gets its full ten seconds")
     func cleanup() {
         var watchdog = watchdog(.extend(until: instant(20_000)), .stop(by: instant(100)))
-        watchdog.note(.cleaning(Term(7)), at: instant(101))
+        watchdog.recordReport(.cleaning(Term(7)), at: instant(101))
         #expect(watchdog.deadline == instant(10_201))
         #expect(watchdog.advance(at: instant(10_200)) == .nothing)
         #expect(watchdog.advance(at: instant(10_201)) == .killCommand)
@@ -60,18 +60,18 @@ struct WatchdogTests {
     func lateCleanup() {
         var watchdog = watchdog(.extend(until: instant(9_000)), .stop(by: instant(100)))
         #expect(watchdog.advance(at: instant(200)) == .killCommand)
-        watchdog.note(.extend(until: instant(20_000)), at: instant(201))
-        watchdog.note(.cleaning(Term(7)), at: instant(202))
+        watchdog.recordOrder(.extend(until: instant(20_000)), at: instant(201))
+        watchdog.recordReport(.cleaning(Term(7)), at: instant(202))
         #expect(watchdog.deadline == instant(10_302))
     }
 
     @Test("a clean-up is killed at lease expiry, and a late extension does not save it")
     func cleanupEnds() {
         var watchdog = watchdog(.stop(by: instant(100)))
-        watchdog.note(.cleaning(Term(7)), at: instant(101))
-        watchdog.note(.extend(until: instant(400)), at: instant(290))
+        watchdog.recordReport(.cleaning(Term(7)), at: instant(101))
+        watchdog.recordOrder(.extend(until: instant(400)), at: instant(290))
         #expect(watchdog.advance(at: instant(395)) == .killCommand)
-        watchdog.note(.extend(until: instant(20_000)), at: instant(396))
+        watchdog.recordOrder(.extend(until: instant(20_000)), at: instant(396))
         #expect(watchdog.advance(at: instant(396)) == .killCommand)
         #expect(watchdog.advance(at: instant(895)) == .replaceGuard)
     }
@@ -79,7 +79,7 @@ struct WatchdogTests {
     @Test("a guard that reports the end in time is left alone")
     func punctual() {
         var watchdog = watchdog(.stop(by: instant(100)))
-        watchdog.note(ended, at: instant(100))
+        watchdog.recordReport(ended, at: instant(100))
         #expect(watchdog.deadline == nil)
         #expect(watchdog.advance(at: instant(9_000)) == .nothing)
     }
@@ -88,7 +88,7 @@ struct WatchdogTests {
     func late() {
         var watchdog = watchdog()
         #expect(watchdog.advance(at: instant(295)) == .killCommand)
-        watchdog.note(ended, at: instant(296))
+        watchdog.recordReport(ended, at: instant(296))
         #expect(watchdog.deadline == nil)
     }
 
@@ -105,7 +105,7 @@ struct WatchdogTests {
     @Test("a guard that has started the command is left alone while the lease lasts")
     func started() {
         var watchdog = watchdog(.extend(until: instant(9_000)))
-        watchdog.note(.started(Term(7), process: 812), at: instant(3))
+        watchdog.recordReport(.started(Term(7), process: 812), at: instant(3))
         #expect(watchdog.deadline == instant(8_995))
         #expect(watchdog.advance(at: instant(8_994)) == .nothing)
     }
@@ -121,10 +121,10 @@ struct WatchdogTests {
     @Test("there is no deadline without a start order")
     func idle() {
         var watchdog = LeaseWatchdog(GuardPlan(), at: instant(0))
-        watchdog.note(.ready, at: instant(1))
-        watchdog.note(.stop(by: .zero), at: instant(2))
-        watchdog.note(.extend(until: .zero), at: instant(2))
-        watchdog.note(.lastWill(LastWill()), at: instant(2))
+        watchdog.recordReport(.ready, at: instant(1))
+        watchdog.recordOrder(.stop(by: .zero), at: instant(2))
+        watchdog.recordOrder(.extend(until: .zero), at: instant(2))
+        watchdog.recordOrder(.lastWill(LastWill()), at: instant(2))
         #expect(watchdog.deadline == nil)
     }
 }

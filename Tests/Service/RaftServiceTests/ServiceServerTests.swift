@@ -68,12 +68,12 @@ struct ServiceServerTests {
         var output = ServiceOutput(durableChange: DurableChange(state: Rig.voter, log: nil))
         output.actions.lookups = [NodeID(2)]
         output.actions.guardOrders = [.stop(by: .zero)]
-        let first = commit.take(output)
+        let first = commit.submit(output)
         #expect(first?.guardOrders == [.stop(by: .zero)])
         #expect(first?.lookups == [])
         output.durableChange = nil
         output.actions.guardOrders = [.extend(until: .zero)]
-        #expect(commit.take(output)?.guardOrders == [.extend(until: .zero)])
+        #expect(commit.submit(output)?.guardOrders == [.extend(until: .zero)])
         _ = commit.beginWrite()
         let released = commit.endWrite().actions
         #expect(released.map(\.lookups) == [[NodeID(2)], [NodeID(2)]])

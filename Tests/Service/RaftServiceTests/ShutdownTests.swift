@@ -314,7 +314,7 @@ struct ShutdownTests {
             using: &rig.generator)
         var commit = GroupCommit<ServiceActions>()
         #expect(!output.actions.datagrams.isEmpty)
-        #expect(commit.take(output) == nil)
+        #expect(commit.submit(output) == nil)
         #expect(commit.beginWrite()?.state?.vote == NodeID(3))
     }
 

@@ -99,7 +99,7 @@ struct LeadTests {
     mutating func busy() {
         let number = desk.send("GET /store/a")
         #expect(desk.unanswered == [.readStale(ticket: 10)])
-        _ = desk.service.take(
+        _ = desk.service.handleResults(
             [ClientResponse(ticket: 10, outcome: .busy)], from: desk.store, at: desk.now)
         #expect(desk.response(number)?.status == 503)
     }
@@ -108,7 +108,7 @@ struct LeadTests {
     mutating func asksAgain() {
         let number = desk.send("GET /store/a")
         grant()
-        _ = desk.service.take(
+        _ = desk.service.handleResults(
             [ClientResponse(ticket: 10, outcome: .readable)], from: desk.store, at: desk.now)
         #expect(desk.response(number) == nil)
         #expect(desk.service.takeRequests(at: desk.now) == [.read(ticket: 12)])

@@ -48,7 +48,7 @@ struct StoreDesk {
     mutating func answer() {
         while !unanswered.isEmpty {
             let answers = unanswered.compactMap { answer(to: $0) }
-            for case .list(let request) in service.take(answers, from: store, at: now) {
+            for case .list(let request) in service.handleResults(answers, from: store, at: now) {
                 let listing = FinishedListing(request: request, json: request.json(from: store))
                 service.finish([listing], at: now)
             }
@@ -74,7 +74,7 @@ struct StoreDesk {
         var bytes: [UInt8] = []
         while case let output = service.server.output(of: number), !output.isEmpty {
             bytes += output
-            service.server.noteSent(output.count, to: number, at: now)
+            service.server.didSend(output.count, to: number, at: now)
         }
         return Answer(bytes)
     }

@@ -72,7 +72,7 @@ struct WaitingTests {
             return #expect(Bool(false), "the leader is asked again")
         }
         let refusal = ClientResponse(ticket: ticket, outcome: .refused(.notLeader(nil)))
-        _ = desk.service.take([refusal], from: desk.store, at: .seconds(1))
+        _ = desk.service.handleResults([refusal], from: desk.store, at: .seconds(1))
         #expect(desk.response(number)?.status == 409)
     }
 }
@@ -91,7 +91,7 @@ struct LeaderTests {
             case _: preconditionFailure("a client asks for nothing else")
             }
         }
-        _ = desk.service.take(answers, from: desk.store, at: .zero)
+        _ = desk.service.handleResults(answers, from: desk.store, at: .zero)
         return desk.response(number)
     }
 

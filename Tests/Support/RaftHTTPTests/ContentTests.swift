@@ -67,7 +67,7 @@ struct ContentTests {
         let head = "PUT /a HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n"
         server.receive(Array(head.utf8), from: 1, at: .zero)
         #expect(Array(server.output(of: 1)) == Array("HTTP/1.1 100 Continue\r\n\r\n".utf8))
-        server.noteSent(server.output(of: 1).count, to: 1, at: .zero)
+        server.didSend(server.output(of: 1).count, to: 1, at: .zero)
         server.receive(Array("o".utf8), from: 1, at: .zero)
         #expect(server.output(of: 1).isEmpty)
         server.receive(Array("k".utf8), from: 1, at: .zero)

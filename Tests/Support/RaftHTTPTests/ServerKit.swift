@@ -29,7 +29,7 @@ extension HTTPServer {
 
     /// Lets the client read its queued output.
     mutating func drain(_ number: Int, at now: Instant) {
-        noteSent(output(of: number).count, to: number, at: now)
+        didSend(output(of: number).count, to: number, at: now)
     }
 
     /// Opens connections of one client, a millisecond apart, and uses each as `wish` says.

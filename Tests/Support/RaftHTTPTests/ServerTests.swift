@@ -48,7 +48,7 @@ struct ServerTests {
         #expect(bodies == [page.body[...], page.body[...]])
         let places = unsafe bodies.map { body in unsafe body.withUnsafeBytes { $0.baseAddress } }
         #expect(unsafe places[0] == places[1])
-        server.noteSent(249_999, to: 1, at: .zero)
+        server.didSend(249_999, to: 1, at: .zero)
         #expect(server.text(1) == "\n")
         server.drain(1, at: .zero)
         server.receive(get, from: 1, at: .zero)

@@ -43,7 +43,7 @@ struct TimeLimitTests {
         server.open(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
         server.respond(Response(.ok, .text, "much"), to: 1, at: .zero)
-        server.noteSent(1, to: 1, at: .seconds(9))
+        server.didSend(1, to: 1, at: .seconds(9))
         server.advance(to: .seconds(18))
         #expect(!server.isClosed(1))
         server.advance(to: .seconds(19))
@@ -57,7 +57,7 @@ struct TimeLimitTests {
         server.receive(get, from: 1, at: .seconds(1))
         server.respond(Response(.ok, .text, "much"), to: 1, at: .seconds(1))
         for second in stride(from: 1, through: 57, by: 8) {
-            server.noteSent(1, to: 1, at: .seconds(second))
+            server.didSend(1, to: 1, at: .seconds(second))
         }
         #expect(server.deadline == .seconds(61))
         server.advance(to: .milliseconds(60_999))
@@ -78,7 +78,7 @@ struct TimeLimitTests {
             server.respond(Response(.ok), to: 1, at: .seconds(second))
             server.drain(1, at: .seconds(second))
             server.receive(get, from: 1, at: .seconds(second))
-            server.noteSent(1, to: 2, at: .seconds(second))
+            server.didSend(1, to: 2, at: .seconds(second))
             server.advance(to: .seconds(second))
         }
         #expect(server.waiting.map(\.number) == [1])

@@ -102,14 +102,14 @@ struct ClientAuthenticator: Hashable, Sendable {
             session: claims.sender, counter: claims.counter, bytes: query.count)
         open.removeAll { $0.time + Self.idleTimeout <= now }
         sessions.removeAll { $0.time + Self.idleTimeout <= now }
-        return takes(claims, at: now) ? .fresh(sender) : .signed(sender)
+        return acceptIfFresh(claims, at: now) ? .fresh(sender) : .signed(sender)
     }
 
     /// Returns whether a query has an unused counter in a known or offered session, and if so marks
     /// the counter as used.
     ///
     /// The first such query in an offered session establishes that session.
-    private mutating func takes(_ claims: Signature.Claims, at now: Duration) -> Bool {
+    private mutating func acceptIfFresh(_ claims: Signature.Claims, at now: Duration) -> Bool {
         var session: Open
         if let known = sessions.firstIndex(where: { $0.isMeant(by: claims) }) {
             guard sessions[known].window.isFresh(claims.counter) else { return false }
@@ -122,7 +122,7 @@ struct ClientAuthenticator: Hashable, Sendable {
         } else {
             return false
         }
-        session.window.take(claims.counter)
+        session.window.markUsed(claims.counter)
         session.time = now
         sessions.append(session)
         return true

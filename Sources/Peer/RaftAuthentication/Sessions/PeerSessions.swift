@@ -139,11 +139,11 @@ extension PeerSessions {
         guard keys.verify(signature) else { return Reception(.dropped(.unauthenticated)) }
         switch relation {
         case .fresh:
-            current.take(claims.counter)
+            current.markUsed(claims.counter)
             if claims.counter >= Session.firstCounterAhead { lastWillAcceptTime = now }
             return Reception(.accepted)
         case .begins(var session):
-            session.take(claims.counter)
+            session.markUsed(claims.counter)
             // A peer that did not know this process cannot have accepted any of its datagrams.
             let lost = current.theirs == nil ? sent : []
             return Reception(.accepted, replies: begin(session, resending: lost, at: now))

@@ -48,12 +48,12 @@ struct Session: Hashable, Sendable {
     /// Marks an unused counter as used.
     ///
     /// Call this only after the datagram's signature has been verified.
-    mutating func take(_ counter: UInt64) {
+    mutating func markUsed(_ counter: UInt64) {
         precondition(isFresh(counter), "a counter is taken once")
         if counter >= Self.firstCounterAhead {
             lastTakenAhead = counter
         } else {
-            window.take(counter)
+            window.markUsed(counter)
         }
     }
 }
@@ -93,10 +93,10 @@ struct ReplayWindow: Hashable, Sendable {
     private var highest: UInt64 = 0
     /// The newer half of the window, in which bit n is set if the counter `highest - n` has been
     /// used.
-    private var taken: UInt128 = 0
+    private var usedBits: UInt128 = 0
     /// The older half of the window, in which bit n is set if the counter `highest - 128 - n` has
     /// been used.
-    private var takenEarlier: UInt128 = 0
+    private var olderUsedBits: UInt128 = 0
 
     /// Returns whether the counter is known to be unused.
     ///
@@ -106,26 +106,26 @@ struct ReplayWindow: Hashable, Sendable {
         guard counter <= highest else { return true }
         let age = highest - counter
         guard age < Self.width else { return false }
-        let shiftedBits = taken >> age | takenEarlier >> (Int(age) - 128)
+        let shiftedBits = usedBits >> age | olderUsedBits >> (Int(age) - 128)
         return shiftedBits & 1 == 0
     }
 
     /// Marks an unused counter as used, and slides the window forward if it is the highest so far.
     ///
     /// Call this only after the datagram's signature has been verified.
-    mutating func take(_ counter: UInt64) {
+    mutating func markUsed(_ counter: UInt64) {
         precondition(isFresh(counter), "a counter is taken once")
         if counter > highest {
             // In Swift, a shift by 128 or more yields zero, and a negative shift goes the other
             // way.
             let step = Int(min(counter - highest, Self.width))
-            takenEarlier = takenEarlier << step | taken << (step - 128)
-            taken = taken << step | 1
+            olderUsedBits = olderUsedBits << step | usedBits << (step - 128)
+            usedBits = usedBits << step | 1
             highest = counter
         } else {
             let age = Int(highest - counter)
-            taken |= 1 << age
-            takenEarlier |= 1 << (age - 128)
+            usedBits |= 1 << age
+            olderUsedBits |= 1 << (age - 128)
         }
     }
 }

@@ -59,13 +59,13 @@ extension Signature {
         let count = Self.unpaddedCount(datagram)
         guard count > Self.byteCount else { return nil }
         var reader = FieldReader(rest: datagram[(count - Self.byteCount)..<count])
-        guard reader.take(Self.name), let letter = reader.rest.popFirst(),
+        guard reader.consume(Self.name), let letter = reader.rest.popFirst(),
             let kind = Kind(rawValue: Unicode.Scalar(letter)),
-            let keyID: UInt32 = reader.takeNumber(digits: 8),
-            let sender: UInt64 = reader.takeNumber(digits: 16), sender != 0,
-            let receiver: UInt64 = reader.takeNumber(digits: 16),
-            let counter: UInt64 = reader.takeNumber(digits: Self.counterDigits),
-            let tag: UInt128 = reader.takeNumber(digits: Self.tagDigits), reader.take(Self.end)
+            let keyID: UInt32 = reader.readNumber(digits: 8),
+            let sender: UInt64 = reader.readNumber(digits: 16), sender != 0,
+            let receiver: UInt64 = reader.readNumber(digits: 16),
+            let counter: UInt64 = reader.readNumber(digits: Self.counterDigits),
+            let tag: UInt128 = reader.readNumber(digits: Self.tagDigits), reader.consume(Self.end)
         else { return nil }
         claims = Claims(
             kind: kind, sender: SessionID(number: sender),
@@ -130,7 +130,7 @@ private struct FieldReader {
     var rest: ArraySlice<UInt8>
 
     /// Skips the given bytes if they come next, and returns whether they did.
-    mutating func take(_ bytes: [UInt8]) -> Bool {
+    mutating func consume(_ bytes: [UInt8]) -> Bool {
         guard rest.starts(with: bytes) else { return false }
         rest.removeFirst(bytes.count)
         return true
@@ -139,7 +139,7 @@ private struct FieldReader {
     /// Reads a dot followed by a hexadecimal number with the given number of digits.
     ///
     /// Returns `nil` if anything else comes next.
-    mutating func takeNumber<Number: UnsignedInteger & FixedWidthInteger>(digits: Int) -> Number? {
+    mutating func readNumber<Number: UnsignedInteger & FixedWidthInteger>(digits: Int) -> Number? {
         guard rest.first == UInt8(ascii: "."), rest.count > digits else { return nil }
         rest.removeFirst()
         defer { rest.removeFirst(digits) }

@@ -170,13 +170,13 @@ struct Connections {
             // Before it bootstraps a cluster, a peer queries the other peers like a client. They
             // reply to any source address, so such a reply does not confirm the address.
             if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) {
-                noteHeard(connection)
+                recordResponse(on: connection)
             }
         }
         return connection.arrived.popFirst().map { connection.socket.input($0) }
     }
 
-    private mutating func noteHeard(_ connection: Connection) {
+    private mutating func recordResponse(on connection: Connection) {
         lastHeard = .now
         connection.heard = lastHeard
         connection.hasHeardFromPeer = true

@@ -106,14 +106,14 @@ package struct PeerSockets: ~Copyable {
         guard let connection = connections[destination],
             connection.hasSegments
         else { return }
-        connection.segments.note(batch, heard: connection.heard, at: .now)
+        connection.segments.recordBatch(batch, lastHeard: connection.heard, at: .now)
         guard connection.segments.areSegmentsLost else { return }
         connection.hasSegments = false
         lines.append(.segmentsDropped(to: connection.peer))
     }
 
     /// Removes and returns the log lines that the sockets have produced since the last call.
-    mutating func takeLines() -> [LogLine] {
+    mutating func drainLogLines() -> [LogLine] {
         defer { lines = [] }
         return lines
     }

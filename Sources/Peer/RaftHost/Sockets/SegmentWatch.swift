@@ -59,8 +59,8 @@ struct SegmentWatch {
     /// retransmits the tracked packet.
     ///
     /// `lastHeard` is the time at which the receiver last responded.
-    mutating func note(
-        _ batch: ArraySlice<OutgoingDatagram>, heard lastHeard: Instant, at now: Instant
+    mutating func recordBatch(
+        _ batch: ArraySlice<OutgoingDatagram>, lastHeard: Instant, at now: Instant
     ) {
         // Nearly all datagrams are sent singly, so keep that case cheap.
         guard batch.count > 1 || joined != nil else { return }

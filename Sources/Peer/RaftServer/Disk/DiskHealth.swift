@@ -66,7 +66,7 @@ struct DiskHealth: Hashable, Sendable {
 
     /// Records that the disk is full for the given reason, or that it has space again if `reason`
     /// is `nil`.
-    mutating func noteFull(_ reason: String?) -> LogLine? {
+    mutating func setFull(_ reason: String?) -> LogLine? {
         guard isFull != (reason != nil) else { return nil }
         isFull.toggle()
         guard let reason else { return .diskHasRoom }
@@ -75,7 +75,7 @@ struct DiskHealth: Hashable, Sendable {
         return reason.contains(text: "open files") ? .outOfDescriptors(reason) : .diskFull(reason)
     }
 
-    mutating func note(_ event: DiskEvent, at now: Instant) -> LogLine? {
+    mutating func handle(_ event: DiskEvent, at now: Instant) -> LogLine? {
         switch event {
         case .room: return nil
         case .inspection(let isLate):
@@ -110,9 +110,9 @@ struct DiskHealth: Hashable, Sendable {
 extension RaftServer {
     var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
 
-    mutating func take(_ event: DiskEvent, _ turn: inout ServerStep) {
+    mutating func handleDiskEvent(_ event: DiskEvent, _ turn: inout ServerStep) {
         if case .room(let room) = event { snapshots.room = room }
-        turn.note(disk.note(event, at: turn.now))
+        turn.log(disk.handle(event, at: turn.now))
         reportStorage(&turn)
     }
 

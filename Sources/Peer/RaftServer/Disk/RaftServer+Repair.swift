@@ -18,7 +18,7 @@ extension RaftServer {
         self.repair = nil
         turn.save(change)
         reportStorage(&turn)
-        turn.note(.logReplaced(newest))
+        turn.log(.logReplaced(newest))
     }
 
     /// Asks the other peers how far their logs go, and logs which peers the repair of the damaged
@@ -26,6 +26,6 @@ extension RaftServer {
     mutating func queryPeerLogs(_ turn: inout ServerStep) {
         for query in repair?.beginRound(of: node, at: turn.now) ?? [] { send(query, &turn) }
         guard let waits = repair?.report(of: node, memory.memory, at: turn.now) else { return }
-        turn.note(.repairWaits(waits, isRecorded: node.hasRecord))
+        turn.log(.repairWaits(waits, isRecorded: node.hasRecord))
     }
 }

@@ -85,7 +85,7 @@ struct SnapshotSchedule: Hashable, Sendable {
         // Entries that wait to be applied would soon make the snapshot outdated, so they delay it.
         // The delay is limited, because entries may never stop coming.
         if cursor.bytes - commandAllowance - 2 * waiting > interval {
-            noteSnapshot(&cursor)
+            restartInterval(&cursor)
             return true
         }
         let nextTrial = dropped?.nextTrial ?? now
@@ -120,14 +120,14 @@ struct SnapshotSchedule: Hashable, Sendable {
                 nextTrial: needed <= space.free ? now : now + Self.trialBackoff)
             return false
         }
-        noteSnapshot(&cursor)
+        restartInterval(&cursor)
         return true
     }
 
     /// Forgets the last trial snapshot, because a snapshot from the leader has replaced the log.
-    mutating func noteInstalled() { dropped = nil }
+    mutating func forgetDiscardedTrial() { dropped = nil }
 
-    private mutating func noteSnapshot(_ cursor: inout ApplyCursor) {
+    private mutating func restartInterval(_ cursor: inout ApplyCursor) {
         cursor.bytes = 0
         dropped = nil
     }
@@ -154,9 +154,11 @@ extension RaftServer {
     /// The log is kept if the snapshot was a trial that failed, or if another peer could never use
     /// it: because it is too large to send, or because the state machine cannot restore it
     /// (`isRefused`).
-    mutating func take(_ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout ServerStep) {
+    mutating func handleTakenSnapshot(
+        _ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout ServerStep
+    ) {
         snapshots.isRefused = isRefused
-        if isRefused { turn.note(.snapshotEmpty) }
+        if isRefused { turn.log(.snapshotEmpty) }
         if replica?.queue?.endSnapshot(with: snapshot.data) == .wholeState { return }
         if var cursor = replica?.cursor {
             let isKept = snapshots.keeps(snapshot, of: &cursor, before: node.log, at: turn.now)
@@ -165,7 +167,7 @@ extension RaftServer {
         }
         let bytes = snapshot.data.count
         snapshots.oversize = bytes > Limits.snapshotBytes ? bytes : 0
-        guard !isSnapshotTooLarge else { return turn.note(.snapshotTooLarge(bytes)) }
+        guard !isSnapshotTooLarge else { return turn.log(.snapshotTooLarge(bytes)) }
         if !isRefused { step(.snapshotTaken(snapshot), &turn) }
     }
 }

@@ -72,9 +72,9 @@ extension RaftServer {
             }
         case .skipAhead(let record): if skipAhead(&turn) { carryOut(.write(record), &turn) }
         case .recover(let record):
-            use(.take(record), &turn)
+            use(.adopt(record), &turn)
             for peer in node.others { sendRecord(to: peer, &turn) }
-        case .report(let event): turn.note(LogLine(event))
+        case .report(let event): turn.log(LogLine(event))
         }
     }
 
@@ -116,14 +116,14 @@ extension RaftServer {
         let old = node.record
         step(order, &turn)
         guard let record = node.record, record != old else { return }
-        members.noteRecord(of: node, after: old)
+        members.handleRecordChange(of: node, after: old)
         if record.clusterID != old?.clusterID {
             exchange.foreignPeers = ForeignPeerTable()
             clusterIDQueries = [:]
-            if let old, !record.ancestors.isEmpty { turn.note(.recovered(record, after: old)) }
+            if let old, !record.ancestors.isEmpty { turn.log(.recovered(record, after: old)) }
         }
         if record.members != old?.members {
-            turn.note(.members(record, after: old, at: node.id, disk: node.disk))
+            turn.log(.members(record, after: old, at: node.id, disk: node.disk))
         }
         useNextFile(&turn)
         if record.members != old?.members { updateDirectory(&turn) }
@@ -150,10 +150,10 @@ extension RaftServer {
     ///
     /// After a success, a probe lets the leader know. After a failure, the save is retried in one
     /// second.
-    mutating func noteRecordSaved(failure: String?, _ turn: inout ServerStep) {
+    mutating func finishRecordSave(failure: String?, _ turn: inout ServerStep) {
         guard let record = saving.current.take() else { return }
         if let failure {
-            if saving.retry == nil { turn.note(.membersUnsaved(failure)) }
+            if saving.retry == nil { turn.log(.membersUnsaved(failure)) }
             return saving.retry = turn.now + .seconds(1)
         }
         saving.retry = nil

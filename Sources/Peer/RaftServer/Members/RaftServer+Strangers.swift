@@ -27,7 +27,7 @@ extension RaftServer {
         else { return }
         guard !node.isEmpty else { return sight(from, at: datagram.source, header, &turn) }
         guard to == node.id else { return }
-        var link = exchange.foreignPeers.note(on: from, at: datagram.source, turn.now) ?? .init()
+        var link = exchange.foreignPeers.value(for: from, at: datagram.source, turn.now) ?? .init()
         let isAtOwnAddress = peers.peer(at: datagram.source) == from
         var isFresh = true
         if isAtOwnAddress {
@@ -62,7 +62,7 @@ extension RaftServer {
         _ turn: inout ServerStep
     ) {
         let event = members.sight(id, at: source, header, isAnswer: isAnswer, node, turn.now)
-        turn.note(event.map(LogLine.init))
+        turn.log(event.map(LogLine.init))
     }
 
     /// Returns whether a signed datagram from a foreign peer is fresh.

@@ -80,7 +80,7 @@ extension RaftServer {
         guard members.needsSoleRecord(node, remembered: memory.memory.members) else { return }
         let record = members.soleRecord(
             of: node, policyContext(at: turn.now), using: &turn.generator)
-        use(node.isLeader ? .write(record) : .take(record), &turn)
+        use(node.isLeader ? .write(record) : .adopt(record), &turn)
     }
 
     /// Returns whether the Raft node may process a message, given the sender's membership header.
@@ -92,7 +92,7 @@ extension RaftServer {
         _ turn: inout ServerStep
     ) throws(DropReason) -> Bool {
         guard node.disk != nil else { return true }
-        members.note(message, from: peer, standing, node, turn.now)
+        members.observeMessage(message, from: peer, standing, node, turn.now)
         let isAdmitted = node.admits(message, from: peer, standing)
         guard let version = node.record?.version else {
             guard standing?.clusterID != nil else { return isAdmitted }
@@ -104,7 +104,7 @@ extension RaftServer {
         }
         guard !node.awaitsRecordSave else { return isAdmitted }
         guard let standing else {
-            if mismatches.versions.insert(peer).inserted { turn.note(.earlierVersion(peer)) }
+            if mismatches.versions.insert(peer).inserted { turn.log(.earlierVersion(peer)) }
             guard isAdmitted else { throw .otherConfiguration }
             return true
         }
@@ -165,7 +165,7 @@ extension RaftServer {
 
     /// Adds a piece of another peer's membership record, and processes the record once all pieces
     /// have arrived.
-    mutating func take(
+    mutating func receiveRecordPiece(
         _ piece: Piece, from peer: NodeID, _ standing: MembershipHeader?, _ turn: inout ServerStep
     ) {
         guard let standing, exchange.partners[peer] != nil else { return }
@@ -191,12 +191,13 @@ extension RaftServer {
         _ theirs: MembershipRecord, of peer: NodeID, _ turn: inout ServerStep
     ) {
         switch node.precedence(of: theirs, at: peer) {
-        case .theirs: use(.take(theirs), &turn)
+        case .theirs: use(.adopt(theirs), &turn)
         case .own: offerRecord(to: peer, &turn)
         case .ownAgain: if let own = node.record { carryOut(.write(own), &turn) }
         case .neither: break
         case .apart:
-            turn.note(members.noteForeign(theirs, of: peer, node, turn.now).map(LogLine.init))
+            turn.log(
+                members.recordClusterConflict(theirs, of: peer, node, turn.now).map(LogLine.init))
         }
     }
 }

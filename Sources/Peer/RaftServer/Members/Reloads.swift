@@ -129,12 +129,12 @@ extension RaftServer {
     private mutating func accept(_ change: ConfigurationChange, _ turn: inout ServerStep) {
         reloads.fileRefusal = nil
         reloads.restartKeys = change.restartKeys
-        turn.note(.configurationRead(change))
+        turn.log(.configurationRead(change))
     }
 
     mutating func refuseReload(because reason: String, _ turn: inout ServerStep) {
         reloads.fileRefusal = reason
-        turn.note(.configurationRefused(reason))
+        turn.log(.configurationRefused(reason))
     }
 
     /// Applies a cluster file that was postponed until this peer had a membership record.

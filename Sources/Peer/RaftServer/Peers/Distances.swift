@@ -19,7 +19,7 @@ struct Distances: Hashable, Sendable {
 
     /// Measures the round trip of a follower's AppendEntries reply, even if the reply is too old
     /// for the Raft node to use.
-    mutating func note(
+    mutating func measureRoundTrip(
         _ message: Message, from peer: NodeID, sequence: UInt64, _ node: RaftNode, at now: Instant
     ) {
         guard case .appendEntriesReply(let reply) = message, reply.term == node.durable.term,

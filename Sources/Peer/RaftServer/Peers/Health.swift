@@ -50,7 +50,7 @@ struct ClusterHealth: Hashable, Sendable {
         updateLeaderless(node, peers, silenceTimeout, &turn)
         if node.durable.term == .last, !isUsedUp {
             isUsedUp = true
-            turn.note(.termsUsedUp)
+            turn.log(.termsUsedUp)
         }
         return isDue && leaderless != nil
     }
@@ -73,7 +73,7 @@ struct ClusterHealth: Hashable, Sendable {
             guard isSilent != silent.contains(peer) else { continue }
             if isSilent { silent.append(peer) } else { silent.removeAll { $0 == peer } }
             let left = node.membership.members.count - silent.count
-            turn.note(
+            turn.log(
                 isSilent
                     ? .peerSilent(peer, left: left, of: node.membership)
                     : .peerBack(peer, left: left, of: node.membership))
@@ -93,6 +93,6 @@ struct ClusterHealth: Hashable, Sendable {
         guard turn.now >= state.next else { return }
         leaderless?.next = turn.now + Self.reminder
         let answering = peers.heard(since: turn.now - silenceTimeout).count + 1
-        turn.note(.leaderless(node, for: turn.now - state.since, answering: answering))
+        turn.log(.leaderless(node, for: turn.now - state.since, answering: answering))
     }
 }

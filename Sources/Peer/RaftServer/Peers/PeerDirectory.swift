@@ -265,7 +265,7 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// Records that a peer's host refused a datagram because no process is listening on the port.
-    mutating func noteRefusal(by id: NodeID, at now: Instant) {
+    mutating func recordRefusal(by id: NodeID, at now: Instant) {
         self[id]?.refused = now
         self[id]?.detour = nil
     }

@@ -148,7 +148,7 @@ struct PeerTrust: Hashable, Sendable {
     ///
     /// A valid signature resolves the problems that were logged for the peer, and an unsigned
     /// message is counted for the next reminder.
-    mutating func note(_ proof: Proof, of peer: NodeID) {
+    mutating func recordProof(_ proof: Proof, of peer: NodeID) {
         switch proof {
         case .signed, .notNeeded:
             for index in said.indices where said[index].problem.peer == peer {

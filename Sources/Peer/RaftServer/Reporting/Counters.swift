@@ -19,22 +19,22 @@ struct Counters: Hashable, Sendable {
         case start, timeout, silent, refused, deposed, handover, unknown
     }
 
-    mutating func note(_ observation: Observation) {
+    mutating func countObservation(_ observation: Observation) {
         if let outcome = observation.election { elections[outcome, default: 0] += 1 }
         switch observation {
-        case .leadershipWon(_, _, _, let cause): note(cause)
-        case .following(_, _, let cause): note(cause)
+        case .leadershipWon(_, _, _, let cause): countLeaderChange(cause)
+        case .following(_, _, let cause): countLeaderChange(cause)
         case .heartbeatLate: heartbeatsLate += 1
         default: break
         }
     }
 
-    private mutating func note(_ cause: ElectionCause?) {
+    private mutating func countLeaderChange(_ cause: ElectionCause?) {
         let cause = cause.flatMap { ChangeCause(rawValue: $0.rawValue) } ?? .unknown
         leaderChanges[cause, default: 0] += 1
     }
 
-    mutating func noteSent(_ message: Message) {
+    mutating func countSentMessage(_ message: Message) {
         // "Log entries to store (empty for heartbeat)" (Figure 2).
         if case .appendEntries(let request) = message, request.entries.isEmpty,
             request.snapshot == nil
@@ -70,7 +70,7 @@ struct HeartbeatDelay: Hashable, Sendable {
     /// Records that a heartbeat which was due at `due` is only sent now.
     ///
     /// Returns a warning if the recent delays add up to too much.
-    mutating func note(due: Instant, at now: Instant) -> LogLine? {
+    mutating func recordHeartbeat(due: Instant, at now: Instant) -> LogLine? {
         let delay = now - due
         guard delay >= Self.harmless else { return nil }
         total += delay

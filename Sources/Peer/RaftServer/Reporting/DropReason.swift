@@ -108,7 +108,7 @@ struct DropSummary: Hashable, Sendable {
         var count: UInt64
     }
 
-    mutating func note(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
+    mutating func countDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
         deadline = deadline ?? now + Self.interval
         let host = source.hostText
         if let index = groups.firstIndex(where: { $0.source == host && $0.reason == reason }) {

@@ -148,7 +148,7 @@ struct LeaderChanges: Hashable, Sendable {
 
     /// Records that the leader's work has started in the given term, which also ends any current
     /// outage.
-    mutating func noteCommand(of id: NodeID, in term: Term, at now: Instant) {
+    mutating func recordWorkStart(of id: NodeID, in term: Term, at now: Instant) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         let entry = changes[index]
@@ -160,8 +160,9 @@ struct LeaderChanges: Hashable, Sendable {
 
     /// Records the start of an outage, because the leader's work has ended or could not start in
     /// the given term.
-    mutating func noteGap(_ cause: ServiceGap.Cause, of id: NodeID, in term: Term, at end: Instant)
-    {
+    mutating func recordServiceGap(
+        _ cause: ServiceGap.Cause, of id: NodeID, in term: Term, at end: Instant
+    ) {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         var gaps = changes[index].change.gaps

@@ -52,7 +52,7 @@ struct ClientRequests: Hashable, Sendable {
     ///
     /// `deadline(of:)` ignores a lease that had already expired by then, or the event loop would
     /// spin.
-    private var lookedAt = Instant.zero
+    private var lastCheckTime = Instant.zero
 
     private struct Command: Hashable {
         let ticket: UInt64
@@ -88,7 +88,7 @@ struct ClientRequests: Hashable, Sendable {
     /// Marks the pending command at this log position as applied, if there is one.
     ///
     /// At most one client waits for each position.
-    mutating func note(_ applied: AppliedCommand) {
+    mutating func markApplied(_ applied: AppliedCommand) {
         guard applied.position.term == term,
             let command = commands.firstIndex(where: { $0.index == applied.position.index })
         else { return }
@@ -101,7 +101,7 @@ struct ClientRequests: Hashable, Sendable {
     /// Returns `nil` if no request is pending, or if that time has already been handled.
     func deadline(of node: RaftNode) -> Instant? {
         guard !commands.isEmpty || !reads.isEmpty else { return nil }
-        return node.leaseFreeFrom.flatMap { $0 > lookedAt ? $0 : nil }
+        return node.leaseFreeFrom.flatMap { $0 > lastCheckTime ? $0 : nil }
     }
 
     /// Removes the requests that can be answered now, and returns their responses.
@@ -122,7 +122,7 @@ struct ClientRequests: Hashable, Sendable {
     mutating func takeResponses(of node: RaftNode, _ replica: Replica?, at now: Instant)
         -> [ClientResponse]
     {
-        lookedAt = now
+        lastCheckTime = now
         guard !commands.isEmpty || !reads.isEmpty else { return [] }
         guard let leaseFreeFrom = node.leaseFreeFrom, node.durable.term == term else {
             defer {

@@ -101,7 +101,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     private mutating func begin(with inputs: [Input], _ turn: inout ServerStep) -> LeaseOrder? {
         let now = turn.now
         for input in inputs {
-            take(input, &turn)
+            handleInput(input, &turn)
             peer.work = work.state
             turn.input += 1
         }
@@ -110,7 +110,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         let backoffEnd = attempts?.failures.backoffEnd ?? now
         let mayStart = peer.hasAllConfirmed && now >= backoffEnd
         let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
-        if case .start(let term, _) = order { peer.noteWorkStarted(in: term, at: now) }
+        if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
         attempts?.follow(work, peer.node, at: now)
         reportWork(at: now)
         return order
@@ -155,14 +155,16 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         if error != nil { peer.resign() }
     }
 
-    private mutating func take(_ input: Input, _ turn: inout ServerStep) {
+    private mutating func handleInput(_ input: Input, _ turn: inout ServerStep) {
         switch input {
-        case .peer(let input): if let query = peer.take(input, &turn) { answer(query, &turn) }
+        case .peer(let input): if let query = peer.handle(input, &turn) { answer(query, &turn) }
         case .command(let command, let ticket): peer.propose(command, ticket: ticket, &turn)
         case .read(let ticket): peer.read(ticket: ticket, &turn)
-        case .reached(let progress): peer.replica?.queue?.note(progress)
-        case .sampled(let activity): health.note(activity, committed: peer.node.commitIndex, &turn)
-        case .snapshotRefused(let snapshot): peer.take(snapshot, isRefused: true, &turn)
+        case .reached(let progress): peer.replica?.queue?.recordProgress(progress)
+        case .sampled(let activity):
+            health.recordSample(activity, committed: peer.node.commitIndex, &turn)
+        case .snapshotRefused(let snapshot):
+            peer.handleTakenSnapshot(snapshot, isRefused: true, &turn)
         case .workExpected: attempts = WorkAttempts(at: turn.now)
         case .workFinished(let error): finishWork(error: error, &turn)
         case .workWaits: work.wait()

@@ -139,7 +139,7 @@ package struct EventLoop<Composition: Server>: Sendable {
         }
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
-        if let actions = commit.take(output) { released.append(actions) }
+        if let actions = commit.submit(output) { released.append(actions) }
         // If the disk is unwritable, the save may never finish, so the exit must not wait for it.
         if let exit = output.actions.exit, !server.peer.isDiskWritable { released.append(exit) }
         return .step(inputs, output)

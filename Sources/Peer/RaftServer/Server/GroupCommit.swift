@@ -45,7 +45,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
 
     /// Adds the output of a step, and returns the actions that may be performed at once, if any.
     @inlinable
-    mutating func take(_ output: ServerOutput<Actions>) -> Actions? {
+    mutating func submit(_ output: ServerOutput<Actions>) -> Actions? {
         if let change = output.durableChange { gather(change) }
         return waiting.isEmpty && !output.holdsActions ? output.actions : hold(output)
     }

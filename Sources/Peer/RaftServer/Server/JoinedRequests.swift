@@ -52,7 +52,7 @@ struct JoinedRequests {
         return true
     }
 
-    mutating func noteOrigin(_ datagram: ArrivedDatagram, _ proof: Proof) {
+    mutating func setTemplate(_ datagram: ArrivedDatagram, _ proof: Proof) {
         origin = (datagram, proof)
         frame = nil
     }
@@ -108,7 +108,7 @@ extension RaftServer {
         if turn.joined == nil {
             turn.joined = JoinedRequests(request, standing, sequence: sequence, input: input)
         }
-        turn.joined?.noteOrigin(datagram, proof)
+        turn.joined?.setTemplate(datagram, proof)
     }
 
     /// Passes the current batch of AppendEntries requests to the Raft node, if there is one.
@@ -122,7 +122,7 @@ extension RaftServer {
         step(
             joined.message, from: joined.leader, joined.membershipHeader, sequence: joined.sequence,
             &turn)
-        noteCatchUp(after: joined.message)
+        updateCatchUp(after: joined.message)
         turn.input = input
     }
 }

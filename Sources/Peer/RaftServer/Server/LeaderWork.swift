@@ -32,7 +32,7 @@ struct LeaderWork: Hashable, Sendable {
     /// When `update` last checked whether the work can start.
     ///
     /// `deadline(of:)` ignores earlier times, or the event loop would spin.
-    private var lookedAt = Instant.zero
+    private var lastStartCheck = Instant.zero
 
     /// How long a hand-over waits for cancelled work to end.
     static let cancellationTimeout = Duration.seconds(10)
@@ -64,7 +64,7 @@ struct LeaderWork: Hashable, Sendable {
     func deadline(of node: RaftNode) -> Instant? {
         switch phase {
         case .idle, .stuck: nil
-        case .waiting: node.leaseFreeFrom.flatMap { $0 > lookedAt ? $0 : nil }
+        case .waiting: node.leaseFreeFrom.flatMap { $0 > lastStartCheck ? $0 : nil }
         case .running(_, let instant), .cancelled(let instant): instant
         }
     }
@@ -79,7 +79,7 @@ struct LeaderWork: Hashable, Sendable {
         -> LeaseOrder?
     {
         let now = turn.now
-        lookedAt = now
+        lastStartCheck = now
         let notice = Timing.stopTime(at: node.timing.electionTimeout.lowerBound)
         let limit = node.lease(at: now).map { now + $0 - notice }
         switch phase {
@@ -97,7 +97,7 @@ struct LeaderWork: Hashable, Sendable {
             return .cancel(at: limit)
         case .cancelled(let giveUpAt) where now >= giveUpAt:
             phase = .stuck
-            turn.note(.workLingers)
+            turn.log(.workLingers)
         case .idle, .cancelled, .stuck: break
         }
         return nil

@@ -76,30 +76,30 @@ extension RaftServer {
     package var hasLeft: Bool { lifecycle == .stopping(.nothing) }
 
     mutating func start(_ startup: Startup, _ turn: inout ServerStep) {
-        turn.note(startup.repairs.map { .repaired($0) })
-        turn.note(.listening(startup, settings, saved: node.durable))
-        turn.note(settings.logDamage.map { .logDamaged($0) })
-        turn.note(startup.warnings.map { .misconfigured($0) })
-        turn.note(node.membership.evenNumberAdvice.map { .evenNumber($0) })
-        turn.note(trust.announcement)
-        turn.note(.removal(of: node))
+        turn.log(startup.repairs.map { .repaired($0) })
+        turn.log(.listening(startup, settings, saved: node.durable))
+        turn.log(settings.logDamage.map { .logDamaged($0) })
+        turn.log(startup.warnings.map { .misconfigured($0) })
+        turn.log(node.membership.evenNumberAdvice.map { .evenNumber($0) })
+        turn.log(trust.announcement)
+        turn.log(.removal(of: node))
         if node.abstains(because: .outdatedFile),
             let uncertainty = settings.memory.mismatch(with: node.membership)
         {
-            turn.note(.otherMembers(settings.memory.members, node, uncertainty))
+            turn.log(.otherMembers(settings.memory.members, node, uncertainty))
         }
         if node.abstains(because: .earlierPromise) {
-            turn.note(.earlierPromise(settings.promiseDuration))
+            turn.log(.earlierPromise(settings.promiseDuration))
         }
         if node.hasRecord { reportStorage(&turn) }
         requestMemory(&turn)
         if members.mayBeOutgrown(node, at: turn.now) {
             for peer in node.learners { probe(peer, &turn) }
         }
-        if isPaused { turn.note(.paused) }
+        if isPaused { turn.log(.paused) }
         if settings.isDrained {
             step(.willingness(false), &turn)
-            turn.note(.drained)
+            turn.log(.drained)
         }
     }
 
@@ -124,7 +124,7 @@ extension RaftServer {
         guard let succession = preferredSuccession(at: turn.now) else {
             return handOverToFitter(&turn)
         }
-        turn.note(.givesWay(succession, at: node))
+        turn.log(.givesWay(succession, at: node))
         lifecycle = .givingWay(to: succession.successor)
     }
 

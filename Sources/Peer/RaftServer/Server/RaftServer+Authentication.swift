@@ -21,7 +21,7 @@ extension RaftServer {
             guard !trust.acceptsUnsigned else { return .unsignedAccepted }
             // The sender must be the peer itself, because a client on the same machine uses a
             // different port.
-            turn.note(trust.reportProblem(.unsigned(peer), at: turn.now))
+            turn.log(trust.reportProblem(.unsigned(peer), at: turn.now))
             throw .unauthenticated
         }
         return try provePeer(datagram, claimed, from: peer, &turn)
@@ -34,7 +34,7 @@ extension RaftServer {
         _ claimed: ClaimedSignature?, from peer: NodeID?, _ turn: inout ServerStep
     ) throws(DropReason) {
         guard let peer, claimed?.refusesUnsigned == true else { return }
-        turn.note(trust.reportProblem(.noKeysHere(peer), at: turn.now))
+        turn.log(trust.reportProblem(.noKeysHere(peer), at: turn.now))
         throw .unauthenticated
     }
 
@@ -63,7 +63,7 @@ extension RaftServer {
             return nil
         case .dropped(let reason):
             if trust.authenticator?.knows(claimed.key) == false {
-                turn.note(trust.reportProblem(.otherKey(peer, claimed.key), at: turn.now))
+                turn.log(trust.reportProblem(.otherKey(peer, claimed.key), at: turn.now))
             }
             if reason == .replayed { checkForRevert(datagram, from: peer, &turn) }
             throw DropReason(reason)
@@ -79,7 +79,7 @@ extension RaftServer {
             trust.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
             trust.repeats.count(peer, at: turn.now)
         else { return }
-        turn.note(trust.reportProblem(.reverted(peer), at: turn.now))
+        turn.log(trust.reportProblem(.reverted(peer), at: turn.now))
     }
 
     private mutating func proveClient(

@@ -11,19 +11,19 @@ extension RaftServer {
     mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout ServerStep) -> ClientQuery? {
         counters.datagramsReceived += 1
         do throws(DropReason) {
-            return try take(datagram, &turn)
+            return try processDatagram(datagram, &turn)
         } catch {
             suspectOtherCluster(datagram, &turn)
             overhear(datagram, error, &turn)
-            noteDrop(error, from: datagram.source, at: turn.now)
+            countDrop(error, from: datagram.source, at: turn.now)
             return nil
         }
     }
 
-    mutating func noteDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
+    mutating func countDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
         counters.dropped[reason, default: 0] += 1
         // Challenges are normal after a peer has started, so they are not worth logging.
-        if reason != .challenged { drops.note(reason, from: source, at: now) }
+        if reason != .challenged { drops.countDrop(reason, from: source, at: now) }
     }
 
     /// Counts a replayed datagram in the metrics without logging it, for replays that also occur in
@@ -33,7 +33,7 @@ extension RaftServer {
     /// Authenticates, decodes and dispatches a datagram, or throws the reason for dropping it.
     ///
     /// The cheap checks come first, and the signature is verified before the message is decoded.
-    private mutating func take(
+    private mutating func processDatagram(
         _ datagram: ArrivedDatagram, _ turn: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
@@ -48,7 +48,7 @@ extension RaftServer {
         if let sender, datagram.bytes.count <= settings.datagramBytes,
             turn.joined?.add(datagram, proof, input: input) == true
         {
-            trust.note(proof, of: sender)
+            trust.recordProof(proof, of: sender)
             return nil
         }
         switch try decode(datagram.bytes) {
@@ -56,19 +56,19 @@ extension RaftServer {
             try verify(from, to: to, in: datagram, of: sender, proof)
             try compare(configuration, of: from, &turn)
             try hear(from, with: configuration, at: datagram.source, &turn)
-            noteCommand(of: from, in: message)
+            recordServicePresence(of: from, in: message)
             guard try admits(message, from: from, configuration?.membershipHeader, &turn) else {
                 return nil
             }
             if case .probeReply(let reply) = message {
-                repair?.note(reply, from: from, configuration?.membershipHeader, sequence)
+                repair?.recordReply(reply, from: from, configuration?.membershipHeader, sequence)
             }
             guard node.storageAllowsHandling(message) else { return nil }
-            let rollback = memory.note(
+            let rollback = memory.checkForRollback(
                 message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
                 to: node,
                 at: turn.now)
-            turn.note(rollback.map(LogLine.init))
+            turn.log(rollback.map(LogLine.init))
             guard !forgetPromises(&turn) else { return nil }
             // A follower whose disk could not save its own vote must not offer to take over.
             if case .appendEntries = message, disk.isHung || !disk.isWritable {
@@ -78,7 +78,7 @@ extension RaftServer {
                 message, from: from, configuration?.membershipHeader, sequence: sequence,
                 in: datagram,
                 proof, &turn)
-            noteCatchUp(after: message)
+            updateCatchUp(after: message)
             return nil
         case .record(let piece, let from, let to, let configuration):
             // A peer that runs on another port with a copy of a data directory must not be able to
@@ -90,7 +90,7 @@ extension RaftServer {
             // settings have changed since.
             if !node.hasRecord { try compare(configuration, of: from, &turn) }
             try hear(from, with: configuration, at: datagram.source, &turn)
-            take(piece, from: from, configuration.membershipHeader, &turn)
+            receiveRecordPiece(piece, from: from, configuration.membershipHeader, &turn)
             return nil
         case .query(.store(let request), let sequence):
             return try admit(request, sequence, in: datagram, proof, &turn)
@@ -122,7 +122,7 @@ extension RaftServer {
         guard sender == from, proof == .signed || peers.isConfigured(datagram.source) else {
             throw .stranger
         }
-        trust.note(proof, of: from)
+        trust.recordProof(proof, of: from)
         guard proof.isPeers else { throw .unauthenticated }
     }
 
@@ -158,7 +158,7 @@ extension RaftServer {
             to == node.id, silent.contains(from)
         else { return nil }
         if peers.isWarningDue(of: from, at: turn.now) {
-            turn.note(.portChanged(of: from, settings, to: datagram.source, trust.hasKeys))
+            turn.log(.portChanged(of: from, settings, to: datagram.source, trust.hasKeys))
         }
         return trust.hasKeys ? from : nil
     }
@@ -186,16 +186,16 @@ extension RaftServer {
             if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&turn) }
             guard hasSameTiming, node.admitsOtherIDs(from: other.membershipHeader) else {
                 if mismatches.configurations.insert(peer).inserted {
-                    turn.note(.otherConfiguration(peer, difference))
+                    turn.log(.otherConfiguration(peer, difference))
                 }
                 throw .otherConfiguration
             }
         }
-        if mismatches.configurations.remove(peer) != nil { turn.note(.sameConfiguration(peer)) }
+        if mismatches.configurations.remove(peer) != nil { turn.log(.sameConfiguration(peer)) }
         if other.layout == digest.layout {
             mismatches.layouts.remove(peer)
         } else if mismatches.layouts.insert(peer).inserted {
-            turn.note(.otherLayout(peer))
+            turn.log(.otherLayout(peer))
         }
     }
 
@@ -211,20 +211,20 @@ extension RaftServer {
         // Anybody can forge such a datagram, so the name is logged only if it differs from this
         // cluster's name just in letter case.
         let isSameWord = name.lowercased() == settings.cluster.lowercased()
-        turn.note(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
+        turn.log(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
     }
 
     /// Handles a host's report that no process is listening at `endpoint`.
     ///
     /// If a peer has exactly this address, the Raft node takes the report as a hint that the peer
     /// has died.
-    mutating func noteRefusal(by endpoint: SocketAddress, _ turn: inout ServerStep) {
+    mutating func handleConnectionRefused(by endpoint: SocketAddress, _ turn: inout ServerStep) {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
         // A peer that is moving may still answer at its other address.
         guard !peers.moving.contains(peer) || peers.endpoint(of: peer, at: turn.now) == endpoint
         else { return }
-        peers.noteRefusal(by: peer, at: turn.now)
+        peers.recordRefusal(by: peer, at: turn.now)
         step(.connectionRefused(by: peer), &turn)
     }
 }

@@ -26,11 +26,11 @@ extension RaftServer {
     /// Call this just before collecting the responses of a step, so that a command and its response
     /// leave in the same step.
     mutating func queueBacklog(_ turn: inout ServerStep) {
-        noteCatchUp()
+        updateCatchUp()
         if !isSealed { replica?.queue?.unseal() }
         let isEarly = awaitsEarlierLease(at: turn.now)
         let queued = replica?.fillQueue(before: isEarly ? node.durable.term : nil, &turn) ?? []
-        for command in queued { requests.note(command) }
+        for command in queued { requests.markApplied(command) }
         let waitingBytes = replica?.queue?.waitingBytes ?? 0
         if waitingBytes > StateMachineQueue.mostWaiting {
             node.lastAcceptable = node.lastAcceptable ?? node.log.last.index
@@ -53,7 +53,7 @@ extension RaftServer {
     ///
     /// The state machine has caught up once it has applied everything that was committed when this
     /// peer first heard a leader.
-    mutating func noteCatchUpOfQueue(after message: Message?) {
+    mutating func updateDetachedCatchUp(after message: Message?) {
         if replica?.queue?.goal == nil {
             let goal = committedByLeader(message)
             replica?.queue?.goal = goal

@@ -38,7 +38,7 @@ extension RaftServer {
     /// to one.
     ///
     /// Every peer probes all other peers when it starts.
-    mutating func noteCommand(of peer: NodeID, in message: Message) {
+    mutating func recordServicePresence(of peer: NodeID, in message: Message) {
         let hasCommand: Bool
         switch message {
         case .probe(let probe): hasCommand = probe.hasCommand
@@ -63,7 +63,7 @@ extension RaftServer {
         guard turn.now >= nextFitnessHandOver, let (successor, line) = fitterPeer(at: turn.now)
         else { return }
         nextFitnessHandOver = turn.now + RaftNode.minFitnessHandOverInterval
-        turn.note(line)
+        turn.log(line)
         lifecycle = .transferring(to: successor)
     }
 
@@ -96,9 +96,9 @@ extension RaftServer {
     ///
     /// A follower calls this after each message from a peer, and a leader calls it without a
     /// message.
-    mutating func noteCatchUp(after message: Message? = nil) {
+    mutating func updateCatchUp(after message: Message? = nil) {
         guard !hasCaughtUp else { return }
-        guard !isDetached else { return noteCatchUpOfQueue(after: message) }
+        guard !isDetached else { return updateDetachedCatchUp(after: message) }
         guard replica?.isCurrent == true else { return }
         if case .appendEntries(let request) = message {
             hasCaughtUp = node.hasAllCommitted(asOf: request)

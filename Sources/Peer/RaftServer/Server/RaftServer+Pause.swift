@@ -35,6 +35,6 @@ extension RaftServer {
     private mutating func save(isPaused: Bool, _ turn: inout ServerStep) {
         settings.isPaused = isPaused
         turn.save(DurableChange(isPaused: isPaused))
-        turn.note(isPaused ? .paused : .resumed)
+        turn.log(isPaused ? .paused : .resumed)
     }
 }

@@ -126,7 +126,7 @@ extension RaftServer {
         _ reply: [UInt8]?, to client: Correspondent, promisesNothing: Bool = false,
         _ turn: inout ServerStep
     ) {
-        guard let reply else { return noteDrop(.shortQuery, from: client.endpoint, at: turn.now) }
+        guard let reply else { return countDrop(.shortQuery, from: client.endpoint, at: turn.now) }
         let signed = client.signer.flatMap { trust.authenticator?.sign(reply: reply, to: $0) }
         guard promisesNothing, !disk.isWritable else {
             return post(signed ?? reply, to: client.endpoint, &turn)
@@ -217,7 +217,7 @@ extension RaftServer {
         guard node.storage == .writable else { return "it cannot write its files" }
         step(.willingness(!isDrained), &turn)
         turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
-        turn.note(isDrained ? .drained : .undrained)
+        turn.log(isDrained ? .drained : .undrained)
         return nil
     }
 

@@ -29,7 +29,7 @@ extension RaftServer {
                 let bytes = frame.datagram(
                     with: request.entries, after: request.previous, limit: messageBytes)
             {
-                counters.noteSent(envelope.message)
+                counters.countSentMessage(envelope.message)
                 let signed = trust.sign(bytes, to: first.to, at: turn.now)
                 post(signed, to: sent.endpoint, carrying: envelope, &turn)
                 next += 1
@@ -56,13 +56,13 @@ extension RaftServer {
         do throws(WireError) {
             let bytes = try codec.encode(
                 envelope, from: node.id, introduction, maximumBytes: messageBytes)
-            counters.noteSent(envelope.message)
+            counters.countSentMessage(envelope.message)
             let signed = trust.sign(bytes, to: envelope.to, at: turn.now)
             post(signed, to: endpoint, carrying: envelope, &turn)
             return (bytes, endpoint)
         } catch {
             counters.unsent[.unencodable, default: 0] += 1
-            turn.note(.unencodable(envelope.to, "\(error)"))
+            turn.log(.unencodable(envelope.to, "\(error)"))
             return nil
         }
     }

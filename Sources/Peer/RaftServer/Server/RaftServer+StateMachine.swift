@@ -105,7 +105,7 @@ extension RaftServer {
         guard replica?.deadline != nil else { return }
         let limit = settings.appliedBytesPerStep
         let applied = replica?.apply(to: &stateMachines[0], upTo: limit, &turn) ?? []
-        for command in applied { requests.note(command) }
+        for command in applied { requests.markApplied(command) }
         turn.output.actions.applied += applied
     }
 
@@ -113,7 +113,7 @@ extension RaftServer {
     ///
     /// A large snapshot is decoded on another thread.
     private mutating func install(_ snapshot: Snapshot, _ turn: inout ServerStep) {
-        snapshots.noteInstalled()
+        snapshots.forgetDiscardedTrial()
         guard let current = stateMachine, let cursor = replica?.cursor else {
             return turn.output.actions.installed = snapshot
         }
@@ -162,7 +162,7 @@ extension RaftServer {
         guard let machine else {
             replica = nil
             stateMachines = []
-            return turn.note(.snapshotUnreadable)
+            return turn.log(.snapshotUnreadable)
         }
         stateMachines = [machine]
         replica?.cursor = ApplyCursor(after: last)

@@ -169,7 +169,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ) -> ServerStep {
         var turn = ServerStep(at: now, seed: generator.next())
         if trust.hasKeys { turn.secrets.source = generator }
-        turn.note(disk.advance(to: now))
+        turn.log(disk.advance(to: now))
         members.beginIteration(at: now)
         return turn
     }
@@ -177,25 +177,27 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Handles one input of a step.
     ///
     /// Returns a client's query if the caller has to answer it, and otherwise `nil`.
-    package mutating func take(_ input: ServerInput, _ turn: inout ServerStep) -> ClientQuery? {
+    package mutating func handle(_ input: ServerInput, _ turn: inout ServerStep) -> ClientQuery? {
         switch input {
         case .started(let startup): start(startup, &turn)
         case .datagram(let datagram): return receive(datagram, &turn)
-        case .refused(let endpoint): noteRefusal(by: endpoint, &turn)
+        case .refused(let endpoint): handleConnectionRefused(by: endpoint, &turn)
         case .socketsReach(let family): peers.family = family
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
             guard turn.now >= node.deadline, repair == nil else { break }
-            if node.isLeader { turn.note(heartbeatDelay.note(due: node.deadline, at: turn.now)) }
+            if node.isLeader {
+                turn.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: turn.now))
+            }
             step(.clockAdvanced, &turn)
         case .wallClock(let seconds): wallClock = WallClock(seconds: seconds, read: turn.now)
-        case .event(.snapshotTaken(let snapshot)): take(snapshot, &turn)
+        case .event(.snapshotTaken(let snapshot)): handleTakenSnapshot(snapshot, &turn)
         case .snapshotRestored(let last, let applier):
             endRestoring(last, with: applier?.machine as? Machine, &turn)
         case .event(let event): step(event, &turn)
-        case .diskFull(let reason): turn.note(disk.noteFull(reason))
-        case .disk(let diskEvent): take(diskEvent, &turn)
-        case .recordSaved(let failure): noteRecordSaved(failure: failure, &turn)
+        case .diskFull(let reason): turn.log(disk.setFull(reason))
+        case .disk(let diskEvent): handleDiskEvent(diskEvent, &turn)
+        case .recordSaved(let failure): finishRecordSave(failure: failure, &turn)
         case .configurationRead(let change): reload(change, &turn)
         case .configurationRefused(let reason): refuseReload(because: reason, &turn)
         case .keysRead(let ring):
@@ -204,10 +206,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
                 members.forgetForeignPeers()
                 exchange.foreignPeers = ForeignPeerTable()
             }
-            turn.note(trust.replaceKeys(ring, using: &turn.secrets))
+            turn.log(trust.replaceKeys(ring, using: &turn.secrets))
         case .keysRefused(let reason):
             reloads.areKeysRefused = true
-            turn.note(.keysRefused(reason, trust.signingKey))
+            turn.log(.keysRefused(reason, trust.signingKey))
         case .resolved(let id, let endpoints) where reloads.unwanted?.ids.contains(id) == true:
             _ = reloads.unwanted?.resolve(id, to: endpoints, at: turn.now)
         case .lookupFailed(let id, _) where reloads.unwanted?.ids.contains(id) == true:
@@ -216,11 +218,11 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             if peers.resolve(id, to: endpoints, at: turn.now), let name = peers.address(of: id),
                 name != "\(endpoints[0])"
             {
-                turn.note(.nameResolved(id, name, endpoints))
+                turn.log(.nameResolved(id, name, endpoints))
             }
         case .lookupFailed(let id, let reason):
             if peers.failLookup(of: id, at: turn.now) {
-                turn.note(.nameUnknown(id, peers.address(of: id) ?? "", reason))
+                turn.log(.nameUnknown(id, peers.address(of: id) ?? "", reason))
             }
         }
         return nil
@@ -238,8 +240,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         sendDueQueries(&turn)
         proposeCommands(&turn)
         planHandOver(&turn)
-        turn.note(drops.take(at: turn.now))
-        turn.note(trust.takeReminder(at: turn.now))
+        turn.log(drops.take(at: turn.now))
+        turn.log(trust.takeReminder(at: turn.now))
         peers.startLookups(isLed: node.leader != nil, &turn)
         reloads.unwanted?.startLookups(isLed: false, &turn)
     }
@@ -252,10 +254,10 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package mutating func finish<Generator: RandomNumberGenerator>(
         _ turn: inout ServerStep, using generator: inout Generator
     ) {
-        if let lent = turn.secrets.source.take() { Self.takeBack(&generator, from: lent) }
+        if let lent = turn.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
         advanceLifecycle(&turn)
         serveClients(&turn)
-        noteCatchUp()
+        updateCatchUp()
         guard repair == nil else { return }
         updateHealth(&turn)
         if let change = promise.update(for: node) { turn.save(change) }
@@ -268,7 +270,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// This is a separate function because the type lookup for the cast happens on entry to the
     /// enclosing function, even when the cast is not reached.
     @inline(never)
-    private static func takeBack<Generator>(
+    private static func restoreGenerator<Generator>(
         _ generator: inout Generator, from lent: any RandomNumberGenerator
     ) {
         generator = lent as? Generator ?? generator
@@ -297,7 +299,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
         _ turn: inout ServerStep
     ) {
-        distances.note(message, from: peer, sequence: sequence, node, at: turn.now)
+        distances.measureRoundTrip(message, from: peer, sequence: sequence, node, at: turn.now)
         step(for: .received(message, from: peer, sequence: sequence), &turn) {
             $0.receive(message, from: peer, standing, sequence: sequence, at: $1, using: &$2)
         }
@@ -340,12 +342,12 @@ extension RaftServer {
         _ observations: [Observation], after event: Event?, _ turn: inout ServerStep
     ) {
         for observation in observations {
-            counters.note(observation)
+            counters.countObservation(observation)
             leaders.record(observation, after: event, of: node, at: turn.now)
             if health.shouldLog(observation, at: turn.now) {
-                turn.note(LogLine(observation, of: node, isOrdered: event == nil))
+                turn.log(LogLine(observation, of: node, isOrdered: event == nil))
             }
-            if observation == .bootstrapped, settings.givesTokens { turn.note(.tokenBegins) }
+            if observation == .bootstrapped, settings.givesTokens { turn.log(.tokenBegins) }
         }
         leaders.update(from: node)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
@@ -375,12 +377,13 @@ extension RaftServer {
 
     /// Records in the history of leader changes that the leader's work has started in the given
     /// term.
-    package mutating func noteWorkStarted(in term: Term, at now: Instant) {
-        leaders.noteCommand(of: node.id, in: term, at: now)
+    package mutating func recordWorkStarted(in term: Term, at now: Instant) {
+        leaders.recordWorkStart(of: node.id, in: term, at: now)
     }
 
-    package mutating func noteWorkEnded(_ cause: ServiceGap.Cause, in term: Term, at end: Instant) {
-        leaders.noteGap(cause, of: node.id, in: term, at: end)
+    package mutating func recordWorkEnded(_ cause: ServiceGap.Cause, in term: Term, at end: Instant)
+    {
+        leaders.recordServiceGap(cause, of: node.id, in: term, at: end)
     }
 }
 

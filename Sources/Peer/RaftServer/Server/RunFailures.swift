@@ -137,7 +137,7 @@ package struct RunFailures: Hashable, Sendable {
         // A standby that fails while its peer holds no lease has term zero. It only counts as not
         // ready yet, so no failure is recorded.
         if failure.term != .zero {
-            note(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
+            recordFailure(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
         }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
         nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelays.upperBound)
@@ -145,7 +145,9 @@ package struct RunFailures: Hashable, Sendable {
         handOvers = HandOvers()
     }
 
-    package mutating func note(_ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero) {
+    package mutating func recordFailure(
+        _ failure: Fitness.Failure, unpreferredUntil end: Instant = .zero
+    ) {
         last = failure
         unpreferredUntil = max(unpreferredUntil, end)
     }

@@ -199,8 +199,8 @@ package struct ServerStep {
         output.durableChange = output.durableChange.take()?.followed(by: change) ?? change
     }
 
-    package mutating func note(_ line: LogLine?) { if let line { output.log.append(line) } }
-    package mutating func note(_ lines: [LogLine]) { output.log += lines }
+    package mutating func log(_ line: LogLine?) { if let line { output.log.append(line) } }
+    package mutating func log(_ lines: [LogLine]) { output.log += lines }
 
     /// Ends the step, and returns its output combined with the caller's own actions.
     package func end<Actions>(adding actions: consuming Actions) -> ServerOutput<Actions> {

@@ -35,7 +35,7 @@ struct StateMachineHealth: Hashable, Sendable {
     /// Updates the health with a new sample of the state machine's thread.
     ///
     /// `activity` is `nil` if the thread is idle.
-    mutating func note(
+    mutating func recordSample(
         _ activity: StateMachineActivity?, committed: LogIndex, _ turn: inout ServerStep
     ) {
         if activity?.call != call {
@@ -45,7 +45,7 @@ struct StateMachineHealth: Hashable, Sendable {
         let isCallOverdue = call != nil && turn.now >= callSince + .seconds(10)
         if isBlocked != isCallOverdue {
             isBlocked.toggle()
-            turn.note(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
+            turn.log(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
         }
         guard let applied = activity?.lastApplied, applied < committed else {
             goal = nil

@@ -113,7 +113,7 @@ struct StateMachineQueue: Hashable, Sendable {
         return .report(end)
     }
 
-    mutating func note(_ progress: StateMachineProgress) { done = progress }
+    mutating func recordProgress(_ progress: StateMachineProgress) { done = progress }
 
     // MARK: Snapshots
 

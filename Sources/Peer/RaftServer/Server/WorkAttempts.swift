@@ -24,7 +24,7 @@ struct WorkAttempts: Hashable, Sendable {
         failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: turn.now)
         report.exits += 1
         report.reason = "with the error \(error.cut(to: 80))"
-        turn.note(.workFailed(error, in: term, backoff: failures.backoffEnd - turn.now))
+        turn.log(.workFailed(error, in: term, backoff: failures.backoffEnd - turn.now))
     }
 
     mutating func follow(_ work: LeaderWork, _ node: RaftNode, at now: Instant) {

@@ -82,13 +82,13 @@ struct LogBatch {
             // An invalid `firstIndex` may overflow here. Such a batch is rejected later, when it is
             // applied to the log.
             let index = LogIndex(start.number &+ UInt64(entries.count))
-            guard let entry = Self.takeEntry(from: &body, at: index) else { return nil }
+            guard let entry = Self.decodeNextEntry(from: &body, at: index) else { return nil }
             entries.append(entry)
         }
         return entries
     }
 
-    private static func takeEntry(
+    private static func decodeNextEntry(
         from body: inout ArraySlice<UInt8>, at index: LogIndex
     ) -> LogEntry? {
         guard body.count >= 12 else { return nil }

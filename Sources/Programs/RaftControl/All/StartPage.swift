@@ -44,7 +44,7 @@ struct StartPage {
     }
 
     /// Stores the state or the metrics that a query to one cluster has returned.
-    mutating func take(_ findings: ClusterSite.Findings, of index: Int) {
+    mutating func record(_ findings: ClusterSite.Findings, forClusterAt index: Int) {
         views[index] = findings.view ?? views[index]
         metrics[index] = findings.metrics ?? metrics[index]
     }

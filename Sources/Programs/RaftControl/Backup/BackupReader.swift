@@ -28,7 +28,7 @@ struct BackupReader {
     /// Parses the next chunk of the file.
     ///
     /// - Throws: An error that describes the first problem and gives its line number.
-    mutating func take(_ bytes: [UInt8]) throws(StoreProblem) {
+    mutating func append(_ bytes: [UInt8]) throws(StoreProblem) {
         bytesRead += bytes.count
         guard bytesRead <= Self.longestFile else {
             throw StoreProblem(
@@ -59,7 +59,7 @@ struct BackupReader {
     /// that it completes.
     private mutating func split(_ bytes: [UInt8]?) throws(StoreProblem) -> [LineReader.Line] {
         do throws(LineReader.Failure) {
-            return try reader.take(bytes)
+            return try reader.consume(bytes)
         } catch {
             switch error {
             case .longLine(let number):

@@ -52,7 +52,7 @@ struct LineReader {
     /// Consumes the next chunk of input, and returns the lines that it completes.
     ///
     /// Pass `nil` at the end of the input.
-    mutating func take(_ bytes: [UInt8]?) throws(Failure) -> [Line] {
+    mutating func consume(_ bytes: [UInt8]?) throws(Failure) -> [Line] {
         undecoded += bytes ?? []
         guard encoding != nil || undecoded.count >= 4 || bytes == nil else { return [] }
         if encoding == nil { encoding = try Self.encoding(of: Array(undecoded.prefix(4))) }

@@ -128,7 +128,7 @@ struct Drain {
         var wait = ExtendableDeadline(serviceContext)
         while true {
             let view = try currentView()
-            wait.note(view)
+            wait.extendIfNeeded(for: view)
             let status = move.update(with: view, at: .now)
             if status == .failed { throw undo(before: before, failure: view) }
             if status == .works || .now >= wait.deadline + CommandReport.trial {
@@ -186,7 +186,7 @@ struct Drain {
         var hasLed = false
         while .now < wait.deadline + CommandReport.trial {
             let view = try currentView()
-            wait.note(view)
+            wait.extendIfNeeded(for: view)
             if let leader = view.leaderReport?.id {
                 if view.reasonServiceIsUnproven(without: []) == nil { return leader }
                 if leader == host {

@@ -28,7 +28,7 @@ extension Command {
         let count = path == nil ? nil : elements.count
         let text = elements.map { $0.key.json(value: $0.value ?? [], $0.revision, oneOf: count) }
         try context.write(Array(text.joined().utf8), to: path ?? "-")
-        if count == 0 { context.console.note("exported 0 keys: the store is empty") }
+        if count == 0 { context.console.printNotice("exported 0 keys: the store is empty") }
         return .done
     }
 }

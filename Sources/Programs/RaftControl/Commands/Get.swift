@@ -70,7 +70,7 @@ extension CommandContext {
             do {
                 let answer = try (isFirst ? initialStore : pollingStore).read(
                     .value(key, unless: watch.known))
-                events = watch.take(answer, at: .now)
+                events = watch.handleResponse(answer, at: .now)
             } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {
                 events = watch.miss(at: .now)
             }
@@ -91,9 +91,9 @@ extension CommandContext {
             let printsMissingKey = isJSON && !isFirst
             guard value != nil || printsMissingKey else { return }
             try write(key, value, entry?.revision ?? .zero)
-        case .note(let sentence): if !isJSON { console.note(sentence) }
+        case .notice(let sentence): if !isJSON { console.printNotice(sentence) }
         case .blind(let problem):
-            guard isJSON else { return console.note(problem.message) }
+            guard isJSON else { return console.printNotice(problem.message) }
             console.warn(String(decoding: problem.object, as: UTF8.self) + "\n")
         }
     }

@@ -32,7 +32,7 @@ extension Command {
             .write(to: context.store())
         let unchanged = lines.count - written
         let suffix = unchanged > 0 ? "; \(unchanged) had the same value already" : ""
-        context.console.note(
+        context.console.printNotice(
             lines.isEmpty
                 ? "wrote 0 keys: the file has no keys"
                 : "wrote \(counted(written, "key"))" + suffix)
@@ -53,7 +53,7 @@ extension BackupReader {
         var reader = BackupReader(of: path)
         do {
             let file = try path == "-" ? FileDescriptor(owning: 0) : FileDescriptor(reading: path)
-            while let bytes = try file.nextBytes() { try reader.take(bytes) }
+            while let bytes = try file.nextBytes() { try reader.append(bytes) }
         } catch let error as SystemError {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }

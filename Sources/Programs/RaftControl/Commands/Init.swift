@@ -79,11 +79,11 @@ extension Command {
         if machine.traces.hasUnfinishedInit {
             let facts = try machine.facts(cluster: founding.name)
             let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
-            if !context.isDryRun { context.console.note("undoing an unfinished init") }
+            if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
             try executor.run(undo)
             if context.isDryRun {
                 try founding.check(on: machine).expectSuitableUnits()
-                context.console.note(
+                context.console.printNotice(
                     "init would first undo an unfinished init, and then begin again")
                 return try context.reportDryRun(undo, machine.paths)
             }
@@ -97,7 +97,7 @@ extension Command {
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
         executor.reservation = try setup.checkOtherMachines(isForced: context.arguments.has(.force))
-        for warning in setup.warnings { context.console.note("warning: \(warning)") }
+        for warning in setup.warnings { context.console.printNotice("warning: \(warning)") }
         var trial = try machine.trial(of: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
@@ -113,7 +113,7 @@ extension Command {
         try executor.run(plan)
         if context.isDryRun { return try context.reportDryRun(plan, machine.paths) }
         for gate in facts.formerGates(after: setup) {
-            context.console.note(
+            context.console.printNotice(
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
         try context.console.write(

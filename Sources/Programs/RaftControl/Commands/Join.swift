@@ -45,7 +45,7 @@ extension Command {
         var context = baseContext.waitingByDefault(.seconds(10))
         context.configurationPath = SetupPaths(name: invitation.name).configuration
         let view = try? context.connect().view(until: .now + .milliseconds(300))
-        let (outcome, plan) = try context.take(invitation, view)
+        let (outcome, plan) = try context.install(invitation, view)
         if context.isDryRun {
             let lines = plan.preview(outcome.paths) + outcome.forecast.map(\.printable)
             return try context.report(outcome, lines + [CommandContext.endOfDryRun])
@@ -64,7 +64,7 @@ extension CommandContext {
     ///
     /// `view` is the state of the cluster beforehand. It is `nil` if the peers could not be
     /// queried, for example because this machine has no cluster file yet.
-    fileprivate func take(_ invitation: Invitation, _ view: ClusterView?) throws
+    fileprivate func install(_ invitation: Invitation, _ view: ClusterView?) throws
         -> (JoinOutcome, SetupPlan)
     {
         let machine = try Installation(invitation.name, for: "join", isDryRun: isDryRun)

@@ -52,7 +52,7 @@ extension Command {
                 if !awaitsSilentPeer, !mayHearOlderCluster { break }
             } else {
                 if .now > graceEnd {
-                    wait.note(try client.leader(until: .now + queryTimeout / 4).view)
+                    wait.extendIfNeeded(for: try client.leader(until: .now + queryTimeout / 4).view)
                 }
                 unblockedSince = .now
             }

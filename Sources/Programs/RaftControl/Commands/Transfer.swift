@@ -68,7 +68,7 @@ extension CommandContext {
             let view = try? client.view(until: .now + .milliseconds(500), isEnough: \.isComplete),
             let warning = view.preemptionWarning(for: leader, after: former)
         else { return }
-        console.note(warning)
+        console.printNotice(warning)
     }
 
     /// Asks the leader to hand over, and waits for a leader in a later term.

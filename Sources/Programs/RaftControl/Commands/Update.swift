@@ -109,9 +109,11 @@ extension CommandContext {
         try SetupExecutor(installation: installation, context: self).run(plan)
         if !isJSON {
             for gate in outdated where !isDryRun {
-                console.note("renewed the gate of \(gate.unit)")
+                console.printNotice("renewed the gate of \(gate.unit)")
             }
-            for warning in units.compactMap(\.rootWarning) { console.note(warning.printable) }
+            for warning in units.compactMap(\.rootWarning) {
+                console.printNotice(warning.printable)
+            }
         }
         var outcome = JoinOutcome(of: id, in: file, on: facts, view)
         outcome.isChanged = !outdated.isEmpty

@@ -93,7 +93,7 @@ extension CommandContext {
         var deadline: Instant { wait.deadline }
         func examine(until limit: Instant) throws -> ClusterView {
             try client.examine(until: limit, settlingTime: timeout) {
-                wait.note($0)
+                wait.extendIfNeeded(for: $0)
                 return $0.verdict.isReady
             }.view
         }
@@ -110,11 +110,13 @@ extension CommandContext {
         guard view.verdict.isReady, let leadership = view.agreement.leadership else {
             try client.addWait(to: &view, until: .now + .milliseconds(500))
             let missing = view.verdict.rolloutBlockers.map(view.verdict.text)
-            for line in missing.dropFirst() { console.note(line) }
+            for line in missing.dropFirst() { console.printNotice(line) }
             throw CommandError("not ready after \(wait.extendedTimeout.inWords): \(missing[0])")
         }
         try write(leadership, client)
-        if !isJSON { console.note("\(view.cluster) is ready: \(view.verdict.summaryWithCause)") }
+        if !isJSON {
+            console.printNotice("\(view.cluster) is ready: \(view.verdict.summaryWithCause)")
+        }
         return .done
     }
 }

@@ -61,7 +61,7 @@ struct ClusterWatch {
             &query, until: limit, or: [signals], hangUpOf: StandardStream.output.descriptor)
         let now = Instant.now
         let view = query.view(of: client.configuration, at: now, notOlderThan: context.timeout)
-        let change = watcher.look(at: view, now)
+        let change = watcher.detectChange(in: view, at: now)
         try show(change, view)
         query.change(toFindLeader: watcher.hasLostLeader, at: now)
         if client.followMembers(in: view, until: now + context.timeout) {

@@ -96,16 +96,18 @@ struct LeaderTimeline: Equatable {
     /// Each peer's list must begin with its oldest change since it was started.
     init(_ histories: [RememberedChanges]) {
         for history in histories {
-            for change in history.changes { note(change, in: history) }
+            for change in history.changes { mergeChange(change, from: history) }
         }
         tenures.sort { $0.leadership.term < $1.leadership.term }
-        for history in histories { noteEnds(in: history) }
-        noteGaps()
+        for history in histories { recordTenureEnds(in: history) }
+        computeGaps()
     }
 
     /// Adds what one peer remembers about a new leader to that leader's tenure, creating the tenure
     /// if necessary.
-    private mutating func note(_ change: RememberedChanges.Change, in history: RememberedChanges) {
+    private mutating func mergeChange(
+        _ change: RememberedChanges.Change, from history: RememberedChanges
+    ) {
         guard let leader = change.leader else { return }
         let leadership = LeaderAndTerm(leader: leader, term: change.term)
         guard let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
@@ -135,13 +137,13 @@ struct LeaderTimeline: Equatable {
     ///
     /// A change to no leader ends the preceding tenure, unless the same leader comes back next in
     /// the same term.
-    private mutating func noteEnds(in history: RememberedChanges) {
+    private mutating func recordTenureEnds(in history: RememberedChanges) {
         var last: LeaderAndTerm?
         var end: RememberedChanges.Change?
         for change in history.changes {
             if let leader = change.leader {
                 let leadership = LeaderAndTerm(leader: leader, term: change.term)
-                if leadership != last { noteEnd(of: last, end, by: history.peer) }
+                if leadership != last { recordTenureEnd(of: last, end, by: history.peer) }
                 if let last, let end, leadership != last, history.peer != last.leader,
                     let index = tenures.firstIndex(where: { $0.leadership == leadership })
                 {
@@ -156,7 +158,7 @@ struct LeaderTimeline: Equatable {
                 end = end ?? change
             }
         }
-        noteEnd(of: last, end, by: history.peer)
+        recordTenureEnd(of: last, end, by: history.peer)
     }
 
     /// Records one peer's view of when a tenure ended, keeping the earliest end that any peer
@@ -164,7 +166,7 @@ struct LeaderTimeline: Equatable {
     ///
     /// If the leader's own end is the earliest and a follower's comes later, the leader was not
     /// frozen, so its time is exact.
-    private mutating func noteEnd(
+    private mutating func recordTenureEnd(
         of leadership: LeaderAndTerm?, _ end: RememberedChanges.Change?, by peer: NodeID
     ) {
         guard let end, let index = tenures.firstIndex(where: { $0.leadership == leadership }) else {
@@ -200,7 +202,7 @@ struct LeaderTimeline: Equatable {
     ///
     /// A tenure ends at the latest when the next one begins, even if the old leader learned of its
     /// successor later.
-    private mutating func noteGaps() {
+    private mutating func computeGaps() {
         for index in tenures.indices.dropFirst() {
             var old = tenures[index - 1]
             var new = tenures[index]
@@ -209,7 +211,7 @@ struct LeaderTimeline: Equatable {
                 old.until = nil
                 if new.witnesses == [old.leadership.leader] { new.beganEarlier = true }
             }
-            noteServiceEnd(after: &old, by: new.since)
+            recordServiceEnd(after: &old, noLaterThan: new.since)
             if old.openOutage?.cause == .failed,
                 new.cause == ElectionCause.leadershipTransfer.rawValue
             {
@@ -226,7 +228,7 @@ struct LeaderTimeline: Equatable {
             tenures[index] = new
         }
         guard var last = tenures.last else { return }
-        noteServiceEnd(after: &last, by: last.until)
+        recordServiceEnd(after: &last, noLaterThan: last.until)
         tenures[tenures.count - 1] = last
     }
 
@@ -241,7 +243,8 @@ struct LeaderTimeline: Equatable {
     /// The service is assumed to end with the tenure, and no later than `limit`, unless the leader
     /// remembers an earlier end. If the leader never started the service, `serviceEnd` stays as it
     /// is.
-    private mutating func noteServiceEnd(after tenure: inout Tenure, by limit: Instant?) {
+    private mutating func recordServiceEnd(after tenure: inout Tenure, noLaterThan limit: Instant?)
+    {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
         guard !tenure.hadNoService, hasCommand else { return }

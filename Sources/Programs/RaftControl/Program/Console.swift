@@ -73,7 +73,7 @@ struct Console {
 
     /// Prints a message on standard error, where a script cannot confuse it with the command's
     /// result.
-    func note(_ sentence: String) { warn("raftctl: \(sentence.printable)\n") }
+    func printNotice(_ sentence: String) { warn("raftctl: \(sentence.printable)\n") }
 
     func write(lines: [String]) throws { try write(lines.map { $0 + "\n" }.joined()) }
 }

@@ -56,14 +56,14 @@ struct ExtendableDeadline {
     ///
     /// Once a stop or start has lasted 2 s, this also tells the user what the command is waiting
     /// for. A service that is reported as stuck gets no extension.
-    mutating func note(_ view: ClusterView, at now: Instant = .now) {
+    mutating func extendIfNeeded(for view: ClusterView, at now: Instant = .now) {
         guard let leader = view.leaderReport, let command = leader.command,
             states.contains(command.state), command.failing != .stuck
         else { return }
         let message =
             "the service is \(command.state.rawValue) on \(view.machines.names([leader.id]))"
         if command.since >= .seconds(2), printed.insert(message).inserted {
-            context.console.note("waiting: \(message)")
+            context.console.printNotice("waiting: \(message)")
         }
         // If the stop or start began before this wait, that earlier part has used none of the
         // timeout and does not count.
@@ -89,7 +89,7 @@ struct ExtendableDeadline {
         while true {
             let found = try client.leader(until: deadline) { leadership, view in
                 if isWanted(leadership, view) { return true }
-                note(view)
+                extendIfNeeded(for: view)
                 return false
             }
             if found.leadership != nil || .now >= deadline { return found }

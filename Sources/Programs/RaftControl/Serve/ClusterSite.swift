@@ -145,7 +145,7 @@ final class ClusterSite {
         lastLocalPeerSearch = now
         // This fails if no file descriptor is available. The previous result then stays in use.
         if let found = try? client.peersHere() { service.peersHere = found }
-        if service.peersHere.isEmpty { try? client.lookUpNames() }
+        if service.peersHere.isEmpty { try? client.refreshNameLookups() }
     }
 
     // MARK: Answers

@@ -101,7 +101,7 @@ struct WebServer: ~Copyable {
     private mutating func answer(at now: Instant) {
         for (index, site) in sites.enumerated() {
             let results = site.answer(&server, at: now)
-            startPage?.take(results, of: index)
+            startPage?.record(results, forClusterAt: index)
         }
         for (number, request) in commonRequests {
             guard let response = startPage?.response(for: request.path, at: now) else { continue }

@@ -36,7 +36,7 @@ extension CommandContext {
         context.configurationPath = installation.paths.configuration
         let client = try context.connect()
         let goal = options.check == nil ? "start" : "start and pass its health check"
-        if !service.words.isEmpty { console.note("waiting for the service to \(goal)") }
+        if !service.words.isEmpty { console.printNotice("waiting for the service to \(goal)") }
         var start = FirstStart.pending
         var report: StateReport?
         while start == .pending, .now < context.deadline {
@@ -61,7 +61,7 @@ extension CommandContext {
             throw CommandError(line ?? "the service \(reason); see journalctl -e")
         }
         guard start == .pending else { return }
-        console.note("the time is up after \(context.timeout.inWords)")
+        console.printNotice("the time is up after \(context.timeout.inWords)")
         // The peer logs no failures during the health check's grace period, so run the check here
         // to find out why it fails.
         let state = report?.command?.state

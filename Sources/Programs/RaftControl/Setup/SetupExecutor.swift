@@ -69,16 +69,17 @@ struct SetupExecutor {
         case .restoreFiles(let steps):
             do {
                 for step in steps { try perform(step) }
-                console.note("the earlier files are restored; a unit that got a gate keeps it")
+                console.printNotice(
+                    "the earlier files are restored; a unit that got a gate keeps it")
             } catch let undoError {
-                console.note(
+                console.printNotice(
                     "cannot restore the earlier files: \(undoError); type the command again")
             }
             return error
         case .undoInit(let kept):
             guard installation.traces.hasUnfinishedInit else { return error }
-            console.note("\(error)")
-            console.note("undoing init, which waits for the service")
+            console.printNotice("\(error)")
+            console.printNotice("undoing init, which waits for the service")
             let facts = try installation.facts(cluster: paths.name)
             try run(.undoingInit(on: facts, data: .delete(keeping: kept)))
             return CommandError(
@@ -115,7 +116,8 @@ struct SetupExecutor {
         case .enable(let unit): try systemctl("enable", unit)
         case .disable(let unit): try systemctl("disable", unit)
         case .link(let path): _ = try? systemctl("link", path)
-        case .awaitStop(let units): console.note("waiting for \(units.listed(with: "and")) to stop")
+        case .awaitStop(let units):
+            console.printNotice("waiting for \(units.listed(with: "and")) to stop")
         case .runUndoCommand(let command): try runUndoCommand(command)
         case .bootstrap(let configuration, let id, let raftd):
             try bootstrap(with: configuration, as: id, by: raftd)
@@ -131,7 +133,7 @@ struct SetupExecutor {
             try context.awaitService(service, units: units, of: id, installation, interruptions)
         case .confirmUndoIsAllowed: try context.expectUndoable(installation.traces, view)
         case .commit: break
-        case .announce(let sentence): console.note(sentence)
+        case .announce(let sentence): console.printNotice(sentence)
         case .refuse(let reason): throw CommandError(reason)
         }
     }

@@ -77,7 +77,7 @@ struct StartLine: Equatable {
         var rest = line.drop(while: \.isBlank)
         while !rest.isEmpty {
             let start = rest.startIndex
-            let text = rest.takeWord().withoutDoubled("%")?.withoutDoubled("$")
+            let text = rest.consumeWord().withoutDoubled("%")?.withoutDoubled("$")
             words.append(
                 Word(
                     spelling: String(systemBytes: line[start..<rest.startIndex]),
@@ -134,14 +134,14 @@ extension ArraySlice<UInt8> {
     /// escapes resolved.
     ///
     /// The argument ends at the first blank outside quotation marks.
-    fileprivate mutating func takeWord() -> [UInt8] {
+    fileprivate mutating func consumeWord() -> [UInt8] {
         var word: [UInt8] = []
         var quote = UInt8?.none
         while let byte = first {
             if quote == nil, byte.isBlank { break }
             removeFirst()
             if byte == .backslash {
-                word += takeEscape()
+                word += consumeEscape()
             } else if byte == quote {
                 quote = nil
             } else if quote == nil, "\"'".utf8.contains(byte) {
@@ -157,12 +157,13 @@ extension ArraySlice<UInt8> {
     /// for.
     ///
     /// Like systemd, it leaves an unknown escape sequence as it is.
-    private mutating func takeEscape() -> [UInt8] {
+    private mutating func consumeEscape() -> [UInt8] {
         guard let letter = first else { return [.backslash] }
-        if let byte = takeNumber(after: "x", digits: 2) ?? takeNumber(digits: 3, radix: 8) {
+        if let byte = consumeNumber(after: "x", digits: 2) ?? consumeNumber(digits: 3, radix: 8) {
             return [UInt8(truncatingIfNeeded: byte)]
         }
-        if let number = takeNumber(after: "u", digits: 4) ?? takeNumber(after: "U", digits: 8) {
+        if let number = consumeNumber(after: "u", digits: 4) ?? consumeNumber(after: "U", digits: 8)
+        {
             return Array(String(Unicode.Scalar(number) ?? "?").utf8)
         }
         removeFirst()
@@ -174,7 +175,7 @@ extension ArraySlice<UInt8> {
     /// number.
     ///
     /// If the bytes do not match, nothing is removed and the result is `nil`.
-    private mutating func takeNumber(after mark: String = "", digits: Int, radix: Int = 16)
+    private mutating func consumeNumber(after mark: String = "", digits: Int, radix: Int = 16)
         -> UInt32?
     {
         let text = dropFirst(mark.count).prefix(digits)

@@ -14,7 +14,7 @@ struct KeyWatch {
         case value(Store.Entry?)
         /// A message that goes to standard error, so that a script does not confuse it with a
         /// value.
-        case note(String)
+        case notice(String)
         /// The store has not responded for too long, so the last value may be out of date.
         case blind(StoreProblem)
     }
@@ -39,13 +39,13 @@ struct KeyWatch {
     }
 
     /// Records a response from the store, and returns the events to print.
-    mutating func take(_ response: StoreResponse, at now: Instant) -> [Event] {
-        var events: [Event] = isBlind ? [.note("the store answers again")] : []
+    mutating func handleResponse(_ response: StoreResponse, at now: Instant) -> [Event] {
+        var events: [Event] = isBlind ? [.notice("the store answers again")] : []
         lastResponseTime = now
         isBlind = false
         guard case .value(let entry) = response else { return events }
         if entry == nil, known != nil {
-            events.append(.note("the key \("\(key)".quoted) was deleted"))
+            events.append(.notice("the key \("\(key)".quoted) was deleted"))
         }
         known = entry?.revision ?? .zero
         return events + [.value(entry)]

@@ -42,7 +42,7 @@ struct Watcher {
     var hasLostLeader: Bool { lost != nil }
 
     /// Records a new view of the cluster, and returns the leader change that it shows, if any.
-    mutating func look(at view: ClusterView, _ now: Instant) -> LeaderChangeNotice? {
+    mutating func detectChange(in view: ClusterView, at now: Instant) -> LeaderChangeNotice? {
         guard let leadership = view.agreement.leadership else { return miss(view, now) }
         defer {
             last = leadership

@@ -39,7 +39,7 @@ extension MembersOperator {
         cluster.network.mendAll()
         split(off: [leader, successor])
         for other in rest where !generator.oneIn(8) {
-            cluster.take(.event(.electionCooldown(for: .seconds(2))), at: other)
+            cluster.handle(.event(.electionCooldown(for: .seconds(2))), at: other)
         }
         pass(80...170)
         transfer(from: leader, to: successor)

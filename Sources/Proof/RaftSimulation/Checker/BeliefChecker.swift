@@ -30,7 +30,9 @@ struct BeliefChecker: Sendable {
 
     /// Checks that the messages that a node received from a packet are what the packet's sender put
     /// into it.
-    mutating func note(_ events: [Event], of index: Int, in incarnation: Int, from packet: Flight)
+    mutating func checkReceived(
+        _ events: [Event], of index: Int, in incarnation: Int, from packet: Flight
+    )
         -> [String]
     {
         guard case .datagram = packet.input else { return [] }
@@ -54,7 +56,7 @@ struct BeliefChecker: Sendable {
                     "it accepts a message from peer \(sender), whose configuration differs")
             }
             if machines[index]?.hasKeys ?? hasKeys {
-                violations += noteSigned(packet, of: index, in: incarnation)
+                violations += checkForReplay(packet, of: index, in: incarnation)
             }
         }
         return violations
@@ -66,7 +68,7 @@ struct BeliefChecker: Sendable {
 
     /// Checks that an accepted signed datagram is not a duplicate or a replay from an earlier
     /// incarnation.
-    private mutating func noteSigned(_ packet: Flight, of index: Int, in incarnation: Int)
+    private mutating func checkForReplay(_ packet: Flight, of index: Int, in incarnation: Int)
         -> [String]
     {
         let sender = packet.sender
@@ -88,13 +90,13 @@ struct BeliefChecker: Sendable {
     }
 
     /// Records a machine's peer id, and whether the machine accepts only signed datagrams.
-    mutating func note(_ id: NodeID, _ keys: SimulatedFile.Keys, of index: Int) {
+    mutating func register(_ id: NodeID, _ keys: SimulatedFile.Keys, of index: Int) {
         machines[index] = (id, keys == .required || keys == .foreign)
     }
 
     /// Records that a peer has started, and has therefore forgotten the incarnations of the other
     /// peers.
-    mutating func noteStart(of index: Int, in incarnation: Int, isStale: Bool) {
+    mutating func recordStart(of index: Int, in incarnation: Int, isStale: Bool) {
         if isStale { staleIncarnations[index, default: []].insert(incarnation) }
         incarnations[index] = nil
     }

@@ -31,7 +31,7 @@ struct ClientChecker: Sendable {
 
     /// Checks the commands that a peer has applied, and its responses to clients, against
     /// everything seen before.
-    mutating func note(_ actions: ServiceActions, by ledger: Ledger) -> [String] {
+    mutating func check(_ actions: ServiceActions, by ledger: Ledger) -> [String] {
         var violations: [String] = []
         for command in actions.peer.applied {
             let index = command.position.index
@@ -45,10 +45,10 @@ struct ClientChecker: Sendable {
                 violations.append("it applies a command twice")
             }
         }
-        return violations + actions.responses.flatMap { note($0, ledger) }
+        return violations + actions.responses.flatMap { checkResponse($0, ledger) }
     }
 
-    private mutating func note(_ answer: ClientResponse, _ ledger: Ledger) -> [String] {
+    private mutating func checkResponse(_ answer: ClientResponse, _ ledger: Ledger) -> [String] {
         let requiredIndex = pendingReads.removeValue(forKey: answer.ticket) ?? 0
         switch answer.outcome {
         case .applied(let position, _):

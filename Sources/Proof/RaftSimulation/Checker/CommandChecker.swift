@@ -73,17 +73,17 @@ struct CommandChecker: Sendable {
 
     /// Checks that a peer's order to its guard process does not promise a longer lease than the
     /// peer holds, and returns any violations.
-    mutating func note(_ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant)
+    mutating func checkOrder(_ order: GuardOrder, of node: RaftNode, _ index: Int, at now: Instant)
         -> [String]
     {
         let until: Instant
         switch order {
-        case .standBy: return noteOrderToStart(of: index, at: now)
+        case .standBy: return checkStartOrder(of: index, at: now)
         case .start(_, let leaseUntil), .lead(_, let leaseUntil):
             until = leaseUntil
             promised[index] = until
             if until > now { excused.remove(index) }
-            let violations = noteOrderToStart(of: index, at: now)
+            let violations = checkStartOrder(of: index, at: now)
             guard violations.isEmpty else { return violations }
         case .extend(let leaseUntil):
             until = leaseUntil
@@ -107,7 +107,7 @@ struct CommandChecker: Sendable {
 
     /// Records an order to start the command, and checks that the order does not follow an
     /// unexpected exit too soon.
-    private mutating func noteOrderToStart(of index: Int, at now: Instant) -> [String] {
+    private mutating func checkStartOrder(of index: Int, at now: Instant) -> [String] {
         stopped.remove(index)
         startOrders += 1
         guard let end = ownEnds[index], now < end + Self.minimumRestartDelay else { return [] }
@@ -116,7 +116,7 @@ struct CommandChecker: Sendable {
 
     /// Records a report from a guard process, and returns whether it says that the command ended
     /// without being asked to.
-    mutating func note(_ report: GuardReport, of index: Int, at now: Instant) -> Bool {
+    mutating func recordReport(_ report: GuardReport, of index: Int, at now: Instant) -> Bool {
         guard case .ended(_, let end) = report else { return false }
         if end.reason == .lease { lateRenewals += 1 }
         guard end.reason == .itself || end.reason == .check, !stopped.contains(index)
@@ -126,13 +126,13 @@ struct CommandChecker: Sendable {
     }
 
     /// Records that a guard process has tried to start a cleanup, whether or not it succeeded.
-    mutating func noteCleanup(of index: Int) { uncleaned.remove(index) }
+    mutating func recordCleanupAttempt(of index: Int) { uncleaned.remove(index) }
 
     /// Resets a peer's state when its daemon starts.
     ///
     /// A new daemon knows nothing of earlier commands, and runs the cleanup before it starts
     /// listening.
-    mutating func noteIncarnation(of index: Int) {
+    mutating func recordDaemonStart(of index: Int) {
         uncleaned.remove(index)
         ownEnds[index] = nil
         stopped.insert(index)
@@ -140,7 +140,7 @@ struct CommandChecker: Sendable {
 
     /// Checks that a command starts under a valid lease, with a current fencing token, after any
     /// due cleanup, and while no other command runs.
-    mutating func noteStart(of index: Int, in term: Term, at now: Instant) -> [String] {
+    mutating func checkStart(of index: Int, in term: Term, at now: Instant) -> [String] {
         var violations: [String] = []
         if uncleaned.contains(index) {
             violations.append("its command starts before anybody has cleaned up after the last one")
@@ -183,14 +183,14 @@ struct CommandChecker: Sendable {
     }
 
     /// Records that a peer's command has ended, and checks that it did not outlive its lease.
-    mutating func noteEnd(of index: Int, at now: Instant) -> [String] {
+    mutating func checkEnd(of index: Int, at now: Instant) -> [String] {
         guard let end = leaseEnds.removeValue(forKey: index), now > end else { return [] }
         return ["its command outlives its lease by \((now - end).microseconds) µs"]
     }
 
     /// Checks that a leader has stopped its service and released the floating address before it
     /// orders another peer to take over.
-    func noteTransfer(_ index: Int) -> [String] {
+    func checkHandOver(_ index: Int) -> [String] {
         if addresses.contains(index) { return ["it hands over while it has the floating address"] }
         return leaseEnds[index] != nil || units.contains(index)
             ? ["it hands over while its command runs"] : []
@@ -200,21 +200,21 @@ struct CommandChecker: Sendable {
 // At most one machine may have the floating address or a running systemd unit, and only while that
 // machine holds the lease.
 extension CommandChecker {
-    mutating func noteAddress(of index: Int, at now: Instant) -> [String] {
+    mutating func checkAddressHeld(of index: Int, at now: Instant) -> [String] {
         if !excused.contains(index) { addresses.insert(index) }
         return violations(of: "the floating address", among: addresses, by: index, at: now)
     }
 
-    mutating func noteUnit(of index: Int, at now: Instant) -> [String] {
+    mutating func checkUnitStart(of index: Int, at now: Instant) -> [String] {
         if !excused.contains(index) { units.insert(index) }
         return violations(of: "a running unit", among: units, by: index, at: now)
     }
 
-    mutating func noteRelease(of index: Int, at now: Instant) -> [String] {
+    mutating func checkAddressRelease(of index: Int, at now: Instant) -> [String] {
         addresses.remove(index) == nil ? [] : lateness(of: "the floating address", index, at: now)
     }
 
-    mutating func noteUnitEnd(of index: Int, at now: Instant) -> [String] {
+    mutating func checkUnitEnd(of index: Int, at now: Instant) -> [String] {
         units.remove(index) == nil ? [] : lateness(of: "a running unit", index, at: now)
     }
 
@@ -224,7 +224,7 @@ extension CommandChecker {
     /// The result contains a violation if the address or the unit has already outlived the lease.
     mutating func excuseResources(of index: Int, at now: Instant) -> [String] {
         excused.insert(index)
-        return noteRelease(of: index, at: now) + noteUnitEnd(of: index, at: now)
+        return checkAddressRelease(of: index, at: now) + checkUnitEnd(of: index, at: now)
     }
 
     /// Checks that a peer is the only holder of a resource, and that its lease has not expired.

@@ -58,10 +58,12 @@ struct HealthChecker: Sendable {
 
     /// Checks one step of a guard process against the health check results that the guard has seen
     /// so far.
-    mutating func note(_ input: GuardInput, _ actions: [GuardAction], at now: Instant) -> [String] {
+    mutating func checkStep(_ input: GuardInput, _ actions: [GuardAction], at now: Instant)
+        -> [String]
+    {
         guard let plan else { return [] }
-        var violations = take(input, at: now, plan)
-        for action in actions { violations += take(action, at: now, plan) }
+        var violations = checkInput(input, at: now, plan)
+        for action in actions { violations += checkAction(action, at: now, plan) }
         if let failures = run?.failures, failures >= plan.failures + min(failuresWhileSuspended, 5)
         {
             violations.append(
@@ -70,7 +72,8 @@ struct HealthChecker: Sendable {
         return violations
     }
 
-    private mutating func take(_ input: GuardInput, at now: Instant, _ plan: CheckPlan) -> [String]
+    private mutating func checkInput(_ input: GuardInput, at now: Instant, _ plan: CheckPlan)
+        -> [String]
     {
         switch input {
         case .spawned(.command, _):
@@ -95,14 +98,14 @@ struct HealthChecker: Sendable {
             isOrderedToKeepGrace = isOn
             if isOn { grace.isKept = true }
         case .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
-            .descendantsGone, .killRefused, .looked, .addressHeld, .addressRefused,
+            .descendantsGone, .killRefused, .suspensionChecked, .addressHeld, .addressRefused,
             .addressDisturbed, .unit:
             break
         }
         return []
     }
 
-    private mutating func take(_ action: GuardAction, at now: Instant, _ plan: CheckPlan)
+    private mutating func checkAction(_ action: GuardAction, at now: Instant, _ plan: CheckPlan)
         -> [String]
     {
         switch action {
@@ -135,7 +138,8 @@ struct HealthChecker: Sendable {
         case .spawn(.check, _):
             grace.hasStartedCheck = true
             return []
-        case .spawn, .spawnStandby, .kill, .look, .report, .send, .closeSocket, .exit, .unit,
+        case .spawn, .spawnStandby, .kill, .findSuspendedProcess, .report, .send, .closeSocket,
+            .exit, .unit,
             .holdAddress, .announceAddress, .releaseAddress:
             return []
         }

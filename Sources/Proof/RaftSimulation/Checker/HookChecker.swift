@@ -42,17 +42,19 @@ struct HookChecker: Sendable {
     mutating func excuse() { isExcused = true }
 
     /// Records that the peer has seen the leader change.
-    mutating func noteChange(to leader: NodeID?, in term: Term) {
+    mutating func recordLeaderChange(to leader: NodeID?, in term: Term) {
         unreportedChanges = unreportedChanges.prefix(1) + [(term, leader)]
         knowsLeader = leader != nil
     }
 
     /// Records a leader change if the peer has logged that it lost contact with its leader, or if
     /// the peer hears a leader again.
-    mutating func noteContact(of node: RaftNode, _ log: [LogLine], at now: Instant) {
+    mutating func trackLeaderContact(of node: RaftNode, _ log: [LogLine], at now: Instant) {
         let hasChanged =
             knowsLeader ? log.contains { $0.event == "leaderless" } : node.hearsLeader(at: now)
-        if hasChanged { noteChange(to: knowsLeader ? nil : node.leader, in: node.durable.term) }
+        if hasChanged {
+            recordLeaderChange(to: knowsLeader ? nil : node.leader, in: node.durable.term)
+        }
     }
 
     /// Checks that the hooks requested in a server's step match the leader changes that have not
@@ -60,7 +62,7 @@ struct HookChecker: Sendable {
     ///
     /// The peer chooses the hook's notice in this step, even if the hook then has to wait for a
     /// disk write.
-    mutating func note(_ inputs: [ServiceInput], _ actions: ServiceActions) -> [String] {
+    mutating func checkStep(_ inputs: [ServiceInput], _ actions: ServiceActions) -> [String] {
         for input in inputs {
             switch input {
             case .signal(.terminate), .signal(.interrupt): stops += 1
@@ -89,7 +91,7 @@ struct HookChecker: Sendable {
     }
 
     /// Records the start of a hook, and checks that no other hook is running.
-    mutating func noteRun(at now: Instant) -> [String] {
+    mutating func checkStart(at now: Instant) -> [String] {
         defer {
             runsSince = now
             isExcused = false
@@ -98,7 +100,7 @@ struct HookChecker: Sendable {
     }
 
     /// Records the end of a hook, and checks that the hook stayed within its time limit.
-    mutating func noteEnd(at now: Instant) -> [String] {
+    mutating func checkEnd(at now: Instant) -> [String] {
         guard let since = runsSince.take(), !isExcused, now > since + Self.limit else { return [] }
         return ["its hook runs for \((now - since).milliseconds) ms"]
     }

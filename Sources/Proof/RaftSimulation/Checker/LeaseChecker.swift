@@ -58,7 +58,9 @@ struct LeaseChecker: Sendable {
 
     /// Reads a peer's current lease from its node, and checks that it overlaps with no other peer's
     /// lease.
-    mutating func note(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
+    mutating func checkCurrentLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime)
+        -> [String]
+    {
         // Calling `SimulatedPeer.lease(at:)` here would copy the whole peer in each step.
         guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .leaving,
             let remaining = peers[index].node.lease(at: peers[index].clock.instant(at: now))
@@ -72,13 +74,14 @@ struct LeaseChecker: Sendable {
             firstMoment(after: $0, until: now, of: peers[index])
         }
         terms[index] = leadership.term
-        return note(index, from: start ?? now, until: now + longest(remaining))
+        return checkLease(of: index, from: start ?? now, until: now + longest(remaining))
     }
 
     /// Records a lease, and checks that it overlaps with no other peer's lease.
     ///
     /// The lease began or was first seen at `start`, and ends at `end` at the latest.
-    mutating func note(_ holder: Int, from start: TrueTime, until end: TrueTime) -> [String] {
+    mutating func checkLease(of holder: Int, from start: TrueTime, until end: TrueTime) -> [String]
+    {
         ends[holder] = max(ends[holder], end)
         return ends.indices.filter {
             $0 != holder && ends[$0] > start && services[$0] == services[holder]
@@ -88,7 +91,7 @@ struct LeaseChecker: Sendable {
     }
 
     /// Records that a peer has given up its lease.
-    mutating func noteEnd(of holder: Int, at now: TrueTime) {
+    mutating func endLease(of holder: Int, at now: TrueTime) {
         ends[holder] = min(ends[holder], now)
     }
 
@@ -96,12 +99,12 @@ struct LeaseChecker: Sendable {
     ///
     /// The lease keeps the end that it had at that moment. The leader believes in the lease for
     /// longer, and the `Operator` checks for how long when the machine wakes up.
-    mutating func noteStoppedClock(of index: Int, in term: Term) {
+    mutating func recordStoppedClock(of index: Int, in term: Term) {
         stoppedClocks.insert(LeaderIndexAndTerm(peer: index, term: term))
     }
 
     /// Records that a peer is not the leader at this time, and therefore has no lease.
-    mutating func noteFollower(_ index: Int, at now: TrueTime) { lastWithout[index] = now }
+    mutating func recordNoLease(_ index: Int, at now: TrueTime) { lastWithout[index] = now }
 
     /// Returns whether a peer has an unexpired lease, as far as the checker knows.
     func isRunning(for index: Int, at now: TrueTime) -> Bool {
@@ -139,6 +142,6 @@ struct LeaseChecker: Sendable {
     /// may rely on it.
     mutating func recordLastWill(of index: Int, in term: Term, at now: TrueTime) {
         guard term == terms[index] else { return }
-        noteEnd(of: index, at: max(now, advertisedEnds[index]))
+        endLease(of: index, at: max(now, advertisedEnds[index]))
     }
 }

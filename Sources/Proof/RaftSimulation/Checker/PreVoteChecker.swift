@@ -18,33 +18,33 @@ struct PreVoteChecker: Sendable {
     init(peers: Int) { quorum = peers / 2 + 1 }
 
     /// Checks one step of a node, which may receive a pre-vote request or start an election.
-    mutating func note(_ event: Event, from old: RaftNode, to new: RaftNode) -> [String] {
+    mutating func checkStep(_ event: Event, from old: RaftNode, to new: RaftNode) -> [String] {
         if case .received(.requestVote(let request), let peer, _) = event, request.isPreVote {
             lastRequests[new.id] = (peer, request.term)
             return []
         }
         if case .received(.timeoutNow, _, _) = event { return [] }
         guard new.durable.vote == new.id, new.durable.term > old.durable.term else { return [] }
-        return noteElection(of: new.id, in: new.durable.term, new.membership)
+        return checkElection(of: new.id, in: new.durable.term, new.membership)
     }
 
     /// Records that a voter grants the last pre-vote request that it received.
-    mutating func noteGrant(of voter: NodeID, to candidate: NodeID) {
+    mutating func recordGrant(of voter: NodeID, to candidate: NodeID) {
         guard let lastRequests = lastRequests[voter], lastRequests.candidate == candidate else {
             return
         }
-        note(voter, grants: candidate, in: lastRequests.term)
+        recordGrant(of: voter, to: candidate, in: lastRequests.term)
     }
 
     /// Records that a voter grants a candidate a pre-vote for this term.
-    mutating func note(_ voter: NodeID, grants candidate: NodeID, in term: Term) {
+    mutating func recordGrant(of voter: NodeID, to candidate: NodeID, in term: Term) {
         let before = granted[candidate]?[voter] ?? term
         granted[candidate, default: [:]][voter] = max(term, before)
     }
 
     /// Checks that a candidate had a quorum of pre-votes for an election that is not part of a
     /// leadership transfer.
-    func noteElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
+    func checkElection(of candidate: NodeID, in term: Term, _ membership: Membership) -> [String] {
         func grants(_ voter: NodeID) -> Bool {
             if voter == candidate { return true }
             guard let grantedTerm = granted[candidate]?[voter] else { return false }

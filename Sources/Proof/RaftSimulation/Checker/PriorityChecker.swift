@@ -51,7 +51,7 @@ struct PriorityChecker: Sendable {
     }
 
     /// Checks that a witness or a drained peer neither starts a needless election nor gets a lease.
-    mutating func note(_ node: RaftNode, _ index: Int, at now: Instant) -> [String] {
+    mutating func checkRole(of node: RaftNode, _ index: Int, at now: Instant) -> [String] {
         let term = node.durable.term
         let isBoundByDrain = isDrained[index] && reclaimedTerms[index] != term
         let isReluctant = isBoundByDrain || priority(of: node.id, at: index) == 0
@@ -73,7 +73,7 @@ struct PriorityChecker: Sendable {
 
     /// Checks that a hand-over by priority, if the log line reports one, goes to a peer of higher
     /// priority and does not come too early.
-    func note(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
+    func checkLogLine(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
         guard Self.isGivingWay(line) else { return [] }
         let own = priority(of: id, at: index)
         let isHigher = line.fields.contains { field in

@@ -40,7 +40,7 @@ extension SimulationChecker {
     ///
     /// The machine joins the latest bootstrap with the same peer ids that is still in progress, or
     /// else begins a new cluster.
-    mutating func noteFirstTerm(
+    mutating func recordFirstTerm(
         of index: Int, _ node: RaftNode, _ peers: [SimulatedPeer], _ addresses: SimulatedAddresses,
         at now: TrueTime
     ) {
@@ -61,7 +61,7 @@ extension SimulationChecker {
         clusters[cluster].bootstrapIDs = ids
         machines[index].clusterIndex = cluster
         machines[index].bootstrappedCluster = cluster
-        clusters[cluster].entries.noteStart(of: index)
+        clusters[cluster].entries.recordStart(of: index)
         let bootstrapsAnotherCluster = cluster > 0 && node.durable.vote == node.id
         machines[index].bootstrapViolation =
             bootstrapsAnotherCluster
@@ -120,7 +120,7 @@ extension SimulationChecker {
         else { return [] }
         clusterIndicesByID[record.clusterID] = cluster
         if cluster != machines[index].clusterIndex {
-            clusters[cluster].entries.noteStart(of: index, after: applied)
+            clusters[cluster].entries.recordStart(of: index, after: applied)
         }
         machines[index].clusterIndex = cluster
         machines[index].clusterID = record.clusterID
@@ -152,10 +152,11 @@ extension SimulationChecker {
     ///
     /// If it is the cluster's first leader, this method also checks the bootstrap or recovery that
     /// created the cluster.
-    mutating func noteLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedFile) -> [String] {
+    mutating func checkNewLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedFile) -> [String]
+    {
         let own = clusterIndex(of: index)
-        var violations = clusters[own].elections.note(
-            leader: NodeID(at: index), in: node.durable.term)
+        var violations = clusters[own].elections.recordLeader(
+            NodeID(at: index), in: node.durable.term)
         violations += clusters[own].entries.missing(in: node)
         if clusters[own].beginning == nil {
             violations += begin(own, under: node)

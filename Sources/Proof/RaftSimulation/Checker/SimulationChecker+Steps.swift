@@ -12,7 +12,7 @@ extension SimulationChecker {
     ///
     /// Replies that are still waiting for a disk write are checked too. `instant` is the time on
     /// the peer's own clock, and `now` is the true time.
-    mutating func note(
+    mutating func checkNodeStep(
         _ step: NodeStep, of index: Int, _ peers: [SimulatedPeer], at instant: Instant,
         _ now: TrueTime
     ) -> [String] {
@@ -24,10 +24,10 @@ extension SimulationChecker {
             invariants.check(from: step.old, to: node, by: event, at: instant)
         }
         for request in step.output.requests { invariants.check(request, from: node) }
-        var violations = step.event.map { preVotes.note($0, from: step.old, to: node) } ?? []
+        var violations = step.event.map { preVotes.checkStep($0, from: step.old, to: node) } ?? []
         for reply in promises.replies {
             invariants.check(reply, from: node)
-            if reply.message.grantsPreVote { preVotes.noteGrant(of: node.id, to: reply.to) }
+            if reply.message.grantsPreVote { preVotes.recordGrant(of: node.id, to: reply.to) }
         }
         if case .willingness(let isWilling) = step.event {
             priorities.isDrained[index] = !isWilling
@@ -35,24 +35,24 @@ extension SimulationChecker {
         }
         // A leader that begins to hand over gives its lease up.
         if case .transferRequested = step.event, node.isLeader, node.lease(at: instant) == nil {
-            leases.noteEnd(of: index, at: now)
+            leases.endLease(of: index, at: now)
         }
         if step.output.observations.contains(where: \.isAboutLeadership) {
-            hooks[index].noteChange(to: node.leader, in: node.durable.term)
+            hooks[index].recordLeaderChange(to: node.leader, in: node.durable.term)
         }
         if node.isLeader, !step.old.isLeader {
-            violations += noteLeader(node, index, peers[index].file)
+            violations += checkNewLeader(node, index, peers[index].file)
         }
         if settings.changesMachines { priorities.membership = node.membership }
-        violations += priorities.note(node, index, at: instant) + step.falseProposal
-        violations += clusters[clusterIndex(of: index)].entries.noteApplied(
+        violations += priorities.checkRole(of: node, index, at: instant) + step.falseProposal
+        violations += clusters[clusterIndex(of: index)].entries.checkApplied(
             promises.committed, by: index, node, after: promises.snapshot?.last)
         return invariants.broken + violations
     }
 
     /// Checks one step of a server, including the state of its node, the hooks that it requests and
     /// the lines that it logs.
-    mutating func note(
+    mutating func checkServerStep(
         _ inputs: [ServiceInput], _ output: ServiceOutput, of index: Int, _ peers: [SimulatedPeer],
         at instant: Instant
     ) -> [String] {
@@ -67,10 +67,12 @@ extension SimulationChecker {
         {
             violations.append("it changes though nobody told it anything")
         }
-        hooks[index].noteContact(of: node, output.log, at: instant)
-        violations += hooks[index].note(inputs, output.actions)
+        hooks[index].trackLeaderContact(of: node, output.log, at: instant)
+        violations += hooks[index].checkStep(inputs, output.actions)
         if settings.changesMachines { priorities.membership = node.membership }
-        violations += output.log.flatMap { priorities.note($0, of: node.id, index, at: instant) }
+        violations += output.log.flatMap {
+            priorities.checkLogLine($0, of: node.id, index, at: instant)
+        }
         violations += drains.check(node, output.log, of: index, at: instant)
         for record in output.log where record.level == .warning && record.event == "recovered" {
             if record.message.contains("nothing is lost") {
@@ -88,7 +90,7 @@ extension SimulationChecker {
     }
 
     /// Checks that a reload changes neither the term nor the leader, and does not stop the peer.
-    func noteReload(_ steps: [NodeStep], _ log: [LogLine]) -> [String] {
+    func checkReload(_ steps: [NodeStep], _ log: [LogLine]) -> [String] {
         let isSame = steps.allSatisfy {
             $0.old.durable == $0.new.durable && $0.old.leader == $0.new.leader
         }
@@ -100,16 +102,18 @@ extension SimulationChecker {
     ///
     /// A candidate's vote for itself counts from this moment. For a leader, this method compares
     /// the match indices with the followers' disks, and checks the lease.
-    mutating func noteSaved(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
+    mutating func checkAfterSave(_ index: Int, _ peers: [SimulatedPeer], at now: TrueTime)
+        -> [String]
+    {
         let state = peers[index].disk.state
         let node = peers[index].node
         let own = clusterIndex(of: index)
         let voter = NodeID(at: index)
         var violations =
             state.vote == node.id && state.term == node.durable.term
-            ? clusters[own].elections.note(vote: voter, of: voter, in: state.term) : []
+            ? clusters[own].elections.recordVote(for: voter, by: voter, in: state.term) : []
         guard node.isLeader else {
-            leases.noteFollower(index, at: now)
+            leases.recordNoLease(index, at: now)
             return violations
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
@@ -117,7 +121,7 @@ extension SimulationChecker {
             violations += clusters[own].entries.check(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
-        return violations + noteLease(of: index, peers, at: now)
+        return violations + checkLease(of: index, peers, at: now)
     }
 
     /// Returns the index of the machine whose replies a leader counts for a peer id.
@@ -137,25 +141,26 @@ extension SimulationChecker {
     }
 
     /// Checks a peer's current lease, unless the peers have different timings.
-    mutating func noteLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String] {
-        settings.timings.isEmpty ? leases.note(index, peers, at: now) : []
+    mutating func checkLease(of index: Int, _ peers: [SimulatedPeer], at now: TrueTime) -> [String]
+    {
+        settings.timings.isEmpty ? leases.checkCurrentLease(of: index, peers, at: now) : []
     }
 
     /// Checks a message that a peer is about to send, and that the peer has saved everything that
     /// the message promises.
-    mutating func noteMessage(
+    mutating func checkOutgoingMessage(
         _ envelope: Envelope, from index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
         let isSaved = peers[index].hasSaved(before: envelope.message, to: envelope.to)
         var violations = isSaved ? [] : ["it sends what its disk has not: \(envelope.message)"]
         switch envelope.message {
         case .requestVoteReply(let reply) where envelope.message.grantsVote:
-            violations += clusters[clusterIndex(of: index)].elections.note(
-                vote: envelope.to, of: NodeID(at: index), in: reply.term)
+            violations += clusters[clusterIndex(of: index)].elections.recordVote(
+                for: envelope.to, by: NodeID(at: index), in: reply.term)
         case .appendEntries(let request) where request.entries.isEmpty && request.snapshot == nil:
-            violations += heartbeats.note(from: index, to: envelope.to.index, at: now)
+            violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
-            violations += commands.noteTransfer(index)
+            violations += commands.checkHandOver(index)
             if peers[index].isCleaningUp, peers[index].server.peer.work != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardian?.subject.isRepeating != true
@@ -169,16 +174,18 @@ extension SimulationChecker {
 
     /// Records that a daemon has died, which cancels its candidacy if it had not saved its vote for
     /// itself yet.
-    mutating func noteDeath(of index: Int, _ peer: SimulatedPeer) {
+    mutating func recordCrash(of index: Int, _ peer: SimulatedPeer) {
         let node = peer.node
         guard node.durable.vote == node.id, peer.disk.state.term < node.durable.term else { return }
-        clusters[clusterIndex(of: index)].elections.noteUnsavedCandidacy(
+        clusters[clusterIndex(of: index)].elections.recordUnsavedCandidacy(
             of: NodeID(at: index), in: node.durable.term)
     }
 
     /// Resets the checkers for a daemon that starts from its disk, and checks that its term has not
     /// decreased.
-    mutating func noteStart(of index: Int, _ peer: SimulatedPeer, at now: TrueTime) -> [String] {
+    mutating func checkDaemonStart(of index: Int, _ peer: SimulatedPeer, at now: TrueTime)
+        -> [String]
+    {
         let known = clusterIndex(ofDiskAt: index, peer.disk)
         let own = known ?? 0
         machines[index] = Acquaintance(
@@ -186,19 +193,19 @@ extension SimulationChecker {
             version: peer.disk.record?.stamp,
             bootstrappedCluster: peer.disk.record == nil ? known : nil, started: now,
             steadySince: now)
-        clusters[own].entries.noteStart(of: index, after: peer.disk.readable.log.base.index)
+        clusters[own].entries.recordStart(of: index, after: peer.disk.readable.log.base.index)
         // Peers that keep a membership record accept a cluster file with different ids.
         let usual = settings.file(of: index)
         let hasWrongPeers = !settings.recordsMembers && peer.file.hosts != usual.hosts
         let isStale = peer.file.timing != usual.timing || hasWrongPeers
-        beliefs.noteStart(of: index, in: peer.incarnation, isStale: isStale)
-        beliefs.note(peer.id, peer.file.keys, of: index)
+        beliefs.recordStart(of: index, in: peer.incarnation, isStale: isStale)
+        beliefs.register(peer.id, peer.file.keys, of: index)
         nodes[index] = peer.node
-        leases.noteFollower(index, at: now)
-        commands.noteIncarnation(of: index)
+        leases.recordNoLease(index, at: now)
+        commands.recordDaemonStart(of: index)
         hooks[index] = HookChecker(isOn: hooks[index].isOn)
         priorities.isDrained[index] = peer.disk.isDrained
-        return clusters[own].elections.note(term: peer.node.durable.term, of: NodeID(at: index))
+        return clusters[own].elections.recordTerm(peer.node.durable.term, of: NodeID(at: index))
     }
 
     /// Checks that a dead leader's last will announces the end of its lease only after its service
@@ -230,7 +237,7 @@ extension SimulationChecker {
     /// Checks that a peer may start the service's command now.
     ///
     /// Call this method before the new command replaces the previous one in `peer`.
-    mutating func noteCommandStart(
+    mutating func checkCommandStart(
         of index: Int, _ peer: SimulatedPeer, in term: Term, at now: Instant
     )
         -> [String]
@@ -245,7 +252,7 @@ extension SimulationChecker {
         }
         // A standby starts in term zero, and is checked later, when its guard confirms a lease.
         guard term != .zero else { return violations }
-        return violations + commands.noteStart(of: index, in: term, at: now)
+        return violations + commands.checkStart(of: index, in: term, at: now)
     }
 }
 

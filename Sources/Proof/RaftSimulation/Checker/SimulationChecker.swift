@@ -64,7 +64,7 @@ struct SimulationChecker: Sendable {
 
     /// Starts tracking one more machine.
     mutating func add(_ peer: SimulatedPeer) {
-        beliefs.note(peer.id, peer.file.keys, of: machines.count)
+        beliefs.register(peer.id, peer.file.keys, of: machines.count)
         machines.append(Acquaintance())
         leases.add()
         // A health check that runs on every machine does not stop the command. The `Operator`
@@ -76,39 +76,41 @@ struct SimulationChecker: Sendable {
 
     /// Records that a machine's disk has been replaced by an empty disk or by one that it had
     /// earlier.
-    mutating func noteOtherDisk(of index: Int, _ id: NodeID, upTo term: Term) {
+    mutating func recordDiskReplacement(of index: Int, _ id: NodeID, upTo term: Term) {
         for cluster in clusters.indices {
             if clusters[cluster].isRecorded {
-                clusters[cluster].elections.noteNewVoter(NodeID(at: index))
+                clusters[cluster].elections.recordNewVoter(NodeID(at: index))
             } else {
-                clusters[cluster].elections.noteWipe(of: NodeID(at: index))
+                clusters[cluster].elections.recordLostDisk(of: NodeID(at: index))
             }
         }
         machines[index].bootstrappedCluster = nil
-        noteLostLog(of: id, upTo: term)
+        recordLostLog(of: id, upTo: term)
     }
 
     /// Records that a peer has lost its log, which invalidates the match indices that leaders up to
     /// this term have for the peer.
-    mutating func noteLostLog(of id: NodeID, upTo term: Term) {
-        for cluster in clusters.indices { clusters[cluster].entries.noteWipe(of: id, upTo: term) }
+    mutating func recordLostLog(of id: NodeID, upTo term: Term) {
+        for cluster in clusters.indices {
+            clusters[cluster].entries.recordLostDisk(of: id, upTo: term)
+        }
     }
 
     /// Checks a peer's applied commands and its responses against what clients and other peers have
     /// seen before.
-    mutating func noteClients(
+    mutating func checkClientGuarantees(
         _ actions: ServiceActions, _ stateMachine: SimulatedStateMachine?, of index: Int
     )
         -> [String]
     {
         let service = service(of: index)
         switch stateMachine {
-        case .ledger(let ledger): return clusters[service].clients.note(actions, by: ledger)
+        case .ledger(let ledger): return clusters[service].clients.check(actions, by: ledger)
         case .store(let store):
             // A peer that has moved here from another cluster keeps its old store until it receives
             // a snapshot.
             guard clusters.count == 1 || !actions.peer.applied.isEmpty else { return [] }
-            return clusters[service].store.note(actions.peer.applied, by: store)
+            return clusters[service].store.checkApplied(actions.peer.applied, by: store)
         case nil: return ["it has lost its state machine"]
         }
     }
@@ -136,7 +138,7 @@ struct HeartbeatChecker: Sendable {
     /// The times of the last ten heartbeats for each pair of sender and receiver.
     private var times: [SIMD2<Int>: [TrueTime]] = [:]
 
-    mutating func note(from sender: Int, to receiver: Int, at now: TrueTime) -> [String] {
+    mutating func checkHeartbeat(from sender: Int, to receiver: Int, at now: TrueTime) -> [String] {
         let link = SIMD2(sender, receiver)
         times[link, default: []].append(now)
         guard times[link]?.count == 11, let tenth = times[link]?.removeFirst(),

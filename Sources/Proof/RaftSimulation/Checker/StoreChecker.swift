@@ -38,7 +38,7 @@ struct StoreChecker: Sendable {
 
     /// Adds a finished operation to the history of its key, and checks that no revision has two
     /// different values.
-    mutating func note(
+    mutating func checkOutcome(
         _ outcome: Outcome, of operation: SimulatedClient.Operation, at now: TrueTime
     ) -> [String] {
         let start = operation.start.microseconds
@@ -49,11 +49,11 @@ struct StoreChecker: Sendable {
         switch outcome {
         case .found(let known):
             histories[operation.key, default: []].append(.read(known.value, from: start, to: end))
-            return note(known.value, at: known.revision)
+            return checkValue(known.value, at: known.revision)
         case .done(let revision):
             histories[operation.key, default: []].append(
                 .write(written, if: condition, from: start, to: end))
-            return revision.map { note(written, at: $0) } ?? []
+            return revision.map { checkValue(written, at: $0) } ?? []
         case .conflict(let found): conflicts.append((operation, found, end))
         case .unknown where operation.effect != .none:
             histories[operation.key, default: []].append(
@@ -63,7 +63,7 @@ struct StoreChecker: Sendable {
         return []
     }
 
-    private mutating func note(_ value: String?, at revision: LogIndex) -> [String] {
+    private mutating func checkValue(_ value: String?, at revision: LogIndex) -> [String] {
         guard let value else { return [] }
         let other = values.updateValue(value, forKey: revision) ?? value
         return other == value ? [] : ["revision \(revision) has two different values"]
@@ -71,7 +71,7 @@ struct StoreChecker: Sendable {
 
     /// Checks that a peer has applied no write in a later term than the write names, and that its
     /// store matches those of the other peers.
-    mutating func note(_ applied: [AppliedCommand], by store: Store) -> [String] {
+    mutating func checkApplied(_ applied: [AppliedCommand], by store: Store) -> [String] {
         var violations: [String] = []
         for command in applied {
             guard let request = StoreTransaction(command.command), !request.changes.isEmpty,

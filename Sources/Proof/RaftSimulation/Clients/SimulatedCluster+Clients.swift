@@ -88,7 +88,8 @@ extension SimulatedCluster {
         case (.unknown, _): statistics[.unansweredOperations] += 1
         default: break
         }
-        report(checker.clusters[operation.service].store.note(outcome, of: operation, at: now))
+        report(
+            checker.clusters[operation.service].store.checkOutcome(outcome, of: operation, at: now))
         planOperation(of: client)
     }
 }

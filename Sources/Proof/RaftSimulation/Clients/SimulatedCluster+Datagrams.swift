@@ -152,7 +152,7 @@ extension SimulatedCluster {
     private mutating func receive(_ bytes: [UInt8], at client: Int, from index: Int) {
         guard let position = clients[client].machines.firstIndex(of: index) else { return }
         switch clients[client].requests?.receive(bytes, from: position) {
-        case .taken:
+        case .accepted:
             guard let (reply, sequence) = Wire.reply(in: bytes) else { return }
             clients[client].exchange?.handle(
                 .reply(reply, from: position, sequence: sequence), at: Instant(now))

@@ -27,7 +27,7 @@ extension SimulatedCluster {
         guard let ring = ring(of: index, for: peers[index].firstFile),
             client == SimulatedAddresses.local
         else {
-            return take(.datagram(ArrivedDatagram(plain, from: client)), at: index)
+            return handle(.datagram(ArrivedDatagram(plain, from: client)), at: index)
         }
         let paddingLength = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
         let padded = plain + repeatElement(UInt8(ascii: " "), count: paddingLength)
@@ -35,9 +35,9 @@ extension SimulatedCluster {
             with: peers[index].id.number, cluster: Wire.cluster, ring: ring,
             using: &generators.processes)
         lastReply = []
-        take(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
+        handle(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
         guard session.receive(lastReply) == .challenged, peers[index].isRunning else { return }
-        take(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
+        handle(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
     }
 
     /// Decides at random whether to simulate `raftctl vouch`, which assures a newly started peer
@@ -68,7 +68,7 @@ extension SimulatedCluster {
         guard !clients.isEmpty, let key = StoreKey("unread") else { return propose(at: index) }
         let value = newProposal()
         let request = StoreTransaction(term: nil, changes: [.put(key, value: value)])
-        take(.command(request.encoded, ticket: ticket), at: index)
+        handle(.command(request.encoded, ticket: ticket), at: index)
     }
 
     /// Assigns the next proposal number, and returns it as the four-byte prefix by which the

@@ -67,13 +67,14 @@ extension SimulatedCluster {
     /// This method also closes the socket when the peer's leadership ends, and opens a new socket
     /// when a leadership begins.
     mutating func serve(_ answers: [ClientResponse], at index: Int) {
-        guard !clients.isEmpty, let store = look(at: index, { $0.server.peer.stateMachine?.store })
+        guard !clients.isEmpty,
+            let store = withPeer(at: index, { $0.server.peer.stateMachine?.store })
         else {
             return
         }
         let node = peers[index].node
         let time = clock(index)
-        _ = peers[index].storeService?.take(answers, from: store, at: time)
+        _ = peers[index].storeService?.handleResults(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
         if isOver { peers[index].storeService?.end(at: time) }
         sendResponses(at: index)
@@ -84,13 +85,13 @@ extension SimulatedCluster {
     /// Delivers a peer's pending HTTP responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
         let time = clock(index)
-        for number in look(at: index, { $0.storeService?.server.numbers }) ?? [] {
+        for number in withPeer(at: index, { $0.storeService?.server.numbers }) ?? [] {
             var response: [UInt8] = []
             while let output = peers[index].storeService?.server.output(of: number),
                 !output.isEmpty
             {
                 response += output
-                peers[index].storeService?.server.noteSent(output.count, to: number, at: time)
+                peers[index].storeService?.server.didSend(output.count, to: number, at: time)
             }
             guard !response.isEmpty else { continue }
             peers[index].storeService?.forget(number)

@@ -24,7 +24,7 @@ extension SimulatedCluster {
         let lateness = generators.processes.number(in: 0...1_000_000)
         keepAddress(at: index, for: lifetime + lateness)
         if isNew { record(.custom(.command, "adds the floating address"), at: index) }
-        report(checker.commands.noteAddress(of: index, at: clock(index)), by: index)
+        report(checker.commands.checkAddressHeld(of: index, at: clock(index)), by: index)
         return .addressHeld(isNew: isNew)
     }
 
@@ -51,13 +51,13 @@ extension SimulatedCluster {
     mutating func loseNetwork(at index: Int, until end: TrueTime) {
         peers[index].offlineUntil = end
         removeAddress(at: index)
-        take(.networkChanged(problem: "no network"), at: index)
-        plan(at: end) { $0.take(.networkChanged(problem: nil), at: index) }
+        handle(.networkChanged(problem: "no network"), at: index)
+        plan(at: end) { $0.handle(.networkChanged(problem: nil), at: index) }
     }
 
     mutating func removeAddress(at index: Int) {
         guard peers[index].address.take() != nil else { return }
         record(.custom(.command, "no longer has the floating address"), at: index)
-        report(checker.commands.noteRelease(of: index, at: clock(index)), by: index)
+        report(checker.commands.checkAddressRelease(of: index, at: clock(index)), by: index)
     }
 }

@@ -23,7 +23,8 @@ extension SimulatedCluster {
             term == .zero ? .custom(.command, "'s standby starts") : .commandStarted(term),
             at: index)
         report(
-            checker.noteCommandStart(of: index, peers[index], in: term, at: clock(index)), by: index
+            checker.checkCommandStart(of: index, peers[index], in: term, at: clock(index)),
+            by: index
         )
         if guardPlan.holdsAddress, term != .zero, peers[index].address == nil {
             report("its command starts without the floating address", by: index)
@@ -104,7 +105,7 @@ extension SimulatedCluster {
         killShell(of: index)
         guard let command = peers[index].command else { return notifyGuardIfDescendantsGone(index) }
         if !command.isMainGone { peers[index].command?.end = .signal(9) }
-        if command.cannotBeKilled { noteCommandEnd(of: index) }
+        if command.cannotBeKilled { checkCommandEnd(of: index) }
         planCommandEnd(of: index, after: command.death, isKilled: true)
     }
 
@@ -150,7 +151,7 @@ extension SimulatedCluster {
         guard peers[index].command != nil else { return }
         peers[index].command = nil
         record(.commandEnded, at: index)
-        noteCommandEnd(of: index)
+        checkCommandEnd(of: index)
     }
 
     /// Exempts a machine's command, floating address and systemd unit from the lease checks if
@@ -160,7 +161,7 @@ extension SimulatedCluster {
     mutating func excuseCommand(of index: Int) {
         excuseResources(of: index)
         guard peers[index].command != nil, isUnsupervised(index) else { return }
-        noteCommandEnd(of: index)
+        checkCommandEnd(of: index)
     }
 
     /// Exempts a machine's floating address and systemd unit from the lease checks if neither the
@@ -177,7 +178,7 @@ extension SimulatedCluster {
         return !isDaemonActive && !isGuardActive
     }
 
-    private mutating func noteCommandEnd(of index: Int) {
-        report(checker.commands.noteEnd(of: index, at: clock(index)), by: index)
+    private mutating func checkCommandEnd(of index: Int) {
+        report(checker.commands.checkEnd(of: index, at: clock(index)), by: index)
     }
 }

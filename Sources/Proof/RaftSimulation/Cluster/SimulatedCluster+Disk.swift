@@ -121,7 +121,7 @@ extension SimulatedCluster {
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
             let before = peers[index].disk.log.saving(cut)
             let cluster = checker.clusterIndex(of: index)
-            report(checker.clusters[cluster].entries.note(log, to: before), by: index)
+            report(checker.clusters[cluster].entries.checkWrite(log, to: before), by: index)
         }
         let end = peers[index].disk.log.last
         let overwritesEntries = change.log.map { $0.start <= end.index } == true

@@ -20,14 +20,14 @@ extension SimulatedCluster {
     mutating func replaceDisk(of index: Int) {
         peers[index].disk = SimulatedDisk()
         peers[index].disk.id = newDiskID(at: index)
-        checker.noteOtherDisk(of: index, peers[index].id, upTo: highestTerm)
+        checker.recordDiskReplacement(of: index, peers[index].id, upTo: highestTerm)
         record(.wiped, at: index)
     }
 
     /// Puts a previously used disk back into a machine while its daemon is down.
     mutating func mount(_ disk: SimulatedDisk, at index: Int) {
         peers[index].disk = disk
-        checker.noteOtherDisk(of: index, peers[index].id, upTo: highestTerm)
+        checker.recordDiskReplacement(of: index, peers[index].id, upTo: highestTerm)
         record(.custom(.wiped, "gets an earlier disk back"), at: index)
     }
 
@@ -35,27 +35,27 @@ extension SimulatedCluster {
     /// disks.
     mutating func damageLog(of index: Int) {
         peers[index].disk.isLogDamaged = true
-        checker.noteLostLog(of: peers[index].id, upTo: highestTerm)
+        checker.recordLostLog(of: peers[index].id, upTo: highestTerm)
         record(.custom(.wiped, "has a flipped bit in its log"), at: index)
     }
 
     /// Makes a peer reload its cluster file and key file, either of which may randomly turn out to
     /// be invalid.
     mutating func readFiles(_ index: Int) {
-        take(configurationAsRead(), at: index)
+        handle(configurationAsRead(), at: index)
         guard peers[index].hasKeys, peers[index].isRunning else { return }
-        if generators.processes.oneIn(8) { return take(.keysRefused("no keys"), at: index) }
+        if generators.processes.oneIn(8) { return handle(.keysRefused("no keys"), at: index) }
         keyFiles.read(by: index)
-        take(.keysRead(keyFiles.ring(of: index)), at: index)
+        handle(.keysRead(keyFiles.ring(of: index)), at: index)
     }
 
     /// Makes a peer reload its cluster file and key file, both of which are valid this time.
     mutating func correctFiles(of index: Int) {
         guard peers[index].isRunning else { return }
-        take(.configurationRead(ConfigurationChange()), at: index)
+        handle(.configurationRead(ConfigurationChange()), at: index)
         guard peers[index].hasKeys else { return }
         keyFiles.read(by: index)
-        take(.keysRead(keyFiles.ring(of: index)), at: index)
+        handle(.keysRead(keyFiles.ring(of: index)), at: index)
     }
 
     private mutating func configurationAsRead() -> ServerInput {

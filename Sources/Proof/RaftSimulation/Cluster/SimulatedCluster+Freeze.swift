@@ -25,7 +25,7 @@ extension SimulatedCluster {
         suspend(index, for: Self.indefinitely)
         _ = stopGuard(of: index, for: Self.indefinitely)
         peers[index].clock.stop(at: now)
-        checker.leases.noteStoppedClock(of: index, in: peers[index].node.durable.term)
+        checker.leases.recordStoppedClock(of: index, in: peers[index].node.durable.term)
         record(.custom(.trial, "is paused, and its clock stands still"), at: index)
         return FrozenMachine(index: index, addressLifetime: lifetime)
     }

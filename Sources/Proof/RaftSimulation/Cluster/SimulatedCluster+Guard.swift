@@ -82,7 +82,7 @@ extension SimulatedCluster {
             let instant = clock(index)
             let input = inputs.removeFirst()
             let actions = peers[index].guardian?.subject.handle(input, at: instant) ?? []
-            report(checker.health[index].note(input, actions, at: instant), by: index)
+            report(checker.health[index].checkStep(input, actions, at: instant), by: index)
             for action in actions { inputs += perform(action, byGuardOf: index) }
         }
     }
@@ -96,11 +96,11 @@ extension SimulatedCluster {
             return [outcome]
         case .terminateMain: terminateCommand(of: index, isMainAlone: true)
         case .terminateAll: terminateCommand(of: index, isMainAlone: false)
-        case .look:
+        case .findSuspendedProcess:
             let frozen = peers[index].command.flatMap {
                 $0.standby?.isFrozen == true ? $0.run : nil
             }
-            return [.looked(stopped: frozen.map { UInt32($0) })]
+            return [.suspensionChecked(suspendedProcess: frozen.map { UInt32($0) })]
         case .killAll: killVisibleProcesses(of: index)
         case .kill(let task):
             if peers[index].guardian?.shell?.task == task { killShell(of: index) }
@@ -109,11 +109,11 @@ extension SimulatedCluster {
         case .releaseAddress: removeAddress(at: index)
         case .unit(let action): return perform(action, at: index, byGuard: true).map { .unit($0) }
         case .report(let report):
-            if case .started(let term, _) = report { noteLease(ofStandbyOf: index, in: term) }
+            if case .started(let term, _) = report { promoteStandby(of: index, in: term) }
             say(.report(report), to: index)
         case .send(let bytes, let address): sendLastWill(bytes, to: address, from: index)
         case .closeSocket: peers[index].guardian?.holdsSocket = false
-        case .exit: noteGuardEnd(of: index)
+        case .exit: handleGuardExit(of: index)
         }
         return []
     }
@@ -135,7 +135,7 @@ extension SimulatedCluster {
 
     /// Removes a guard process that has exited, and either notifies its daemon or starts the daemon
     /// that was waiting for the exit.
-    private mutating func noteGuardEnd(of index: Int) {
+    private mutating func handleGuardExit(of index: Int) {
         peers[index].guardian = nil
         excuseResources(of: index)
         say(.guardLost, to: index)
@@ -146,7 +146,7 @@ extension SimulatedCluster {
     mutating func killGuard(of index: Int) {
         guard peers[index].guardian != nil else { return }
         killCommand(of: index)
-        noteGuardEnd(of: index)
+        handleGuardExit(of: index)
     }
 
     /// Suspends a machine's guard process for this many microseconds, and returns whether there was

@@ -11,7 +11,7 @@ extension SimulatedCluster {
     mutating func give(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
             let node = peers[index].node
-            report(checker.commands.note(order, of: node, index, at: clock(index)), by: index)
+            report(checker.commands.checkOrder(order, of: node, index, at: clock(index)), by: index)
             if case .standBy(let run) = order {
                 peers[index].standbySocket = (run, StoreService(standby: run))
             }
@@ -67,7 +67,7 @@ extension SimulatedCluster {
     private mutating func forwardGuardUpdates(_ updates: [ServiceInput], to index: Int) {
         for input in updates where peers[index].isRunning {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
-            take(input, at: index)
+            handle(input, at: index)
         }
         if peers[index].supervisor.hasLeft { restart(index) }
     }
@@ -82,7 +82,7 @@ extension SimulatedCluster {
     /// Requires the daemon to exit soon if its command has exited or failed its health checks, and
     /// its exit policy is `exit`.
     private mutating func expectConsequence(of report: GuardReport, at index: Int) {
-        guard checker.commands.note(report, of: index, at: clock(index)) else { return }
+        guard checker.commands.recordReport(report, of: index, at: clock(index)) else { return }
         if case .ended(_, let end) = report, end.reason == .check {
             statistics[.sickCommands] += 1
         }

@@ -23,7 +23,7 @@ extension SimulatedCluster {
 
     /// Starts a hook, which a fault can make fail to start, run slowly, or hang.
     private mutating func startHook(at index: Int) {
-        report(checker.hooks[index].noteRun(at: clock(index)), by: index)
+        report(checker.hooks[index].checkStart(at: clock(index)), by: index)
         children += 1
         peers[index].hook = children
         let strength = isFaulty ? settings.mix[.hook] : 0
@@ -59,7 +59,7 @@ extension SimulatedCluster {
 
     private mutating func finishHook(of index: Int, with input: ServiceInput) {
         peers[index].hook = nil
-        report(checker.hooks[index].noteEnd(at: clock(index)), by: index)
-        take(input, at: index)
+        report(checker.hooks[index].checkEnd(at: clock(index)), by: index)
+        handle(input, at: index)
     }
 }

@@ -72,7 +72,7 @@ extension SimulatedCluster {
             peers: file.peers, isProbing: file.timing.isProbing,
             isPreempting: settings.preempts,
             mayBootstrap: file.mayBootstrap)
-        take(.configurationRead(ConfigurationChange(file: reloaded)), at: index)
+        handle(.configurationRead(ConfigurationChange(file: reloaded)), at: index)
     }
 
     /// Cuts a machine's power and cancels any scheduled restart, so that the machine stays off.

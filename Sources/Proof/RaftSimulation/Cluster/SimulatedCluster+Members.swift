@@ -36,21 +36,21 @@ extension SimulatedCluster {
         plan(inIncarnationOf: index, after: settings.flush + delay + stall(of: index)) { cluster in
             guard cluster.now >= cluster.peers[index].fullUntil,
                 !cluster.peers[index].refusesRecords, let record = MembershipRecord(bytes: bytes)
-            else { return cluster.take(.recordSaved(failure: "the disk is full"), at: index) }
+            else { return cluster.handle(.recordSaved(failure: "the disk is full"), at: index) }
             if settingLogAside { cluster.peers[index].disk.setLogAside() }
             cluster.peers[index].disk.record = record
             if cluster.settings.changesMachines, cluster.peers[index].disk.state.isEmpty {
                 cluster.openings.append(.firstRecord(of: index))
             }
             cluster.record(.custom(.members, "saves the members: \(record.summary)"), at: index)
-            cluster.take(.recordSaved(failure: nil), at: index)
+            cluster.handle(.recordSaved(failure: nil), at: index)
         }
     }
 
     /// Returns the membership record that a peer currently uses, whether or not the peer has saved
     /// it.
     mutating func recordInUse(at index: Int) -> MembershipRecord? {
-        look(at: index) { $0.loop.server.peer.node.record }
+        withPeer(at: index) { $0.loop.server.peer.node.record }
     }
 
     /// Whether no membership change is due or in progress, because every saved membership record is

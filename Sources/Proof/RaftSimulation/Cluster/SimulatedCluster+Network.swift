@@ -12,7 +12,7 @@ extension SimulatedCluster {
         statistics[.datagrams] += 1
         if settings.datagramCost > 0 { occupy(index) }
         guard let receiver = network.addresses.peer(at: datagram.destination) else {
-            if !reply(datagram, from: index) { noteReply(datagram.bytes, from: index) }
+            if !reply(datagram, from: index) { recordClientReply(datagram.bytes, from: index) }
             return
         }
         guard var envelope = datagram.envelope else {
@@ -46,7 +46,7 @@ extension SimulatedCluster {
 
     /// Remembers a reply to a client, and tells the lease checker about any lease that the reply
     /// reports.
-    private mutating func noteReply(_ bytes: [UInt8], from index: Int) {
+    private mutating func recordClientReply(_ bytes: [UInt8], from index: Int) {
         lastReply = bytes
         guard let lease = Wire.lease(in: bytes) else { return }
         checker.leases.recordAdvertisedLease(lease, of: index, at: now)
@@ -104,16 +104,16 @@ extension SimulatedCluster {
         if settings.changesMachines {
             let firstArrival = times.first ?? .never
             let isLostOrLate = firstArrival > now + settings.latency.upperBound
-            if isLostOrLate { noteMiss(between: sender, and: receiver) }
+            if isLostOrLate { markUnreachable(between: sender, and: receiver) }
         }
         if times.isEmpty {
             statistics[.lost] += 1
             let isCut = !network[sender, receiver].isOpen(at: now)
-            _ = trace.recorder?.noteSent(
+            _ = trace.recorder?.recordDatagram(
                 bytes, from: sender, to: receiver, at: now, arrival: nil, isCut: isCut)
         }
         for time in times {
-            packet.datagram = trace.recorder?.noteSent(
+            packet.datagram = trace.recorder?.recordDatagram(
                 bytes, from: sender, to: receiver, at: now, arrival: time)
             plan(packet, at: time)
         }
@@ -123,7 +123,7 @@ extension SimulatedCluster {
     ///
     /// The checker then accepts it if either machine bootstraps a new cluster while the other is a
     /// member of an existing one.
-    mutating func noteMiss(between one: Int, and other: Int) {
+    mutating func markUnreachable(between one: Int, and other: Int) {
         checker.machines[one].missed.insert(other)
         checker.machines[other].missed.insert(one)
     }
@@ -184,8 +184,8 @@ extension SimulatedCluster {
         statistics[.refusals] += 1
         var refusal = Flight(
             sender: host, receiver: sender, input: .refused(by: network.addresses[host]))
-        refusal.datagram = trace.recorder?.noteRefusal(
-            of: packet.datagram, until: times[0], at: now)
+        refusal.datagram = trace.recorder?.recordRefusal(
+            of: packet.datagram, arrival: times[0], at: now)
         plan(refusal, at: times[0])
     }
 
@@ -193,7 +193,7 @@ extension SimulatedCluster {
     mutating func startLookup(of id: NodeID, _ name: String, at index: Int) {
         let delay = generators.processes.longTailed(from: 100, doublings: isFaulty ? 12 : 1)
         if isFaulty, let other = network.addresses.names[name] {
-            noteMiss(between: index, and: other)
+            markUnreachable(between: index, and: other)
         }
         plan(inIncarnationOf: index, after: delay) { $0.finishLookup(of: id, name, at: index) }
     }
@@ -206,12 +206,12 @@ extension SimulatedCluster {
     private mutating func finishLookup(of id: NodeID, _ name: String, at index: Int) {
         guard peers[index].isRunning else { return startLookup(of: id, name, at: index) }
         if let endpoint = SimulatedAddresses.endpoint(spelled: name) {
-            return take(.resolved(id, [endpoint]), at: index)
+            return handle(.resolved(id, [endpoint]), at: index)
         }
         guard let other = network.addresses.names[name], !isHostGone(other),
             !(isFaulty && generators.processes.oneIn(8))
-        else { return take(.lookupFailed(id, "no such host"), at: index) }
-        take(.resolved(id, [network.addresses[other]]), at: index)
+        else { return handle(.lookupFailed(id, "no such host"), at: index) }
+        handle(.resolved(id, [network.addresses[other]]), at: index)
     }
 }
 

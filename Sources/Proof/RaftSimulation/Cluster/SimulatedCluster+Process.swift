@@ -16,7 +16,7 @@ extension SimulatedCluster {
     /// Schedules a wake-up for the next deadline of a peer's event loop, unless an earlier wake-up
     /// is already scheduled.
     mutating func planWake(of index: Int) {
-        plan(wakeOf: index, at: look(at: index, { $0.loop.deadline }))
+        plan(wakeOf: index, at: withPeer(at: index, { $0.loop.deadline }))
     }
 
     /// Schedules a wake-up for the moment when the peer's own clock shows `instant`, unless an
@@ -34,14 +34,14 @@ extension SimulatedCluster {
         guard peers[index].wakeTime == now else { return }
         peers[index].wakeTime = .never
         switch peers[index].process {
-        case .running: lookAtClock(index)
+        case .running: fireTimers(index)
         case .leaving: supervise(.clockAdvanced, at: index)
         case .suspended, .down: break
         }
     }
 
     /// Lets a daemon's guard supervisor and event loop act on any deadlines that have passed.
-    private mutating func lookAtClock(_ index: Int) {
+    private mutating func fireTimers(_ index: Int) {
         supervise(.clockAdvanced, at: index)
         runEventLoop(at: index)
     }
@@ -73,7 +73,7 @@ extension SimulatedCluster {
         record(.resumed, at: index)
         checker.machines[index].steadySince = now
         readGuardEvents(index)
-        if peers[index].isRunning { lookAtClock(index) }
+        if peers[index].isRunning { fireTimers(index) }
     }
 
     /// Kills a daemon, alone or together with its host.
@@ -81,9 +81,9 @@ extension SimulatedCluster {
     /// A disk write that is in progress may reach the disk completely, partly or not at all.
     mutating func crash(_ index: Int, _ kind: End) {
         guard peers[index].isUp else { return }
-        if peers[index].node.isLeader { statistics.noteVacancy(at: now) }
+        if peers[index].node.isLeader { statistics.recordLeaderLoss(at: now) }
         if let change = peers[index].written { peers[index].disk.write(change, randomExtent()) }
-        checker.noteDeath(of: index, peers[index])
+        checker.recordCrash(of: index, peers[index])
         peers[index].inbox = []
         peers[index].reading = []
         peers[index].isInEventLoop = false
@@ -169,9 +169,9 @@ extension SimulatedCluster {
         // If the disk does not say how long the peer's promises last, the new process cannot know
         // that the dead process had a longer lease.
         if peer.disk.promiseDuration == nil, peers[index].node.timing != earlierTiming {
-            checker.leases.noteEnd(of: index, at: now)
+            checker.leases.endLease(of: index, at: now)
         }
-        report(checker.noteStart(of: index, peers[index], at: now), by: index)
+        report(checker.checkDaemonStart(of: index, peers[index], at: now), by: index)
         record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
         begin(index)
         if !peer.hasStarted { vouch(for: index) }
@@ -196,7 +196,7 @@ extension SimulatedCluster {
             peers[index].loop.add([.prepared(commandProblem: nil, cleanupProblem: problem)])
         }
         runEventLoop(at: index)
-        if peers[index].isRunning { lookAtClock(index) }
+        if peers[index].isRunning { fireTimers(index) }
     }
 
     /// The longest time for which hooks can delay a daemon's exit, in microseconds.

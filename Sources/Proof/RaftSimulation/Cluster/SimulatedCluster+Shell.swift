@@ -22,7 +22,7 @@ extension SimulatedCluster {
     }
 
     mutating func startCleanup(at index: Int) -> GuardInput {
-        checker.commands.noteCleanup(of: index)
+        checker.commands.recordCleanupAttempt(of: index)
         if let command = peers[index].command,
             command.peerIncarnation == peers[index].guardian?.peerIncarnation,
             !command.isStandingBy

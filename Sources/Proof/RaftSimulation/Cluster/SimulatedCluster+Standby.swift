@@ -68,7 +68,7 @@ extension SimulatedCluster {
             peers[index].command?.standby?.leadRequest = connection
         default: return
         }
-        takeRequests(ofStandbyOf: index, token: standby.token)
+        forwardRequests(ofStandbyOf: index, token: standby.token)
     }
 
     /// Sends an HTTP request from a standby on a new connection, and returns the number of that
@@ -86,7 +86,7 @@ extension SimulatedCluster {
     /// fencing token.
     ///
     /// The `StoreChecker` verifies that such a write has no effect in a later term.
-    private mutating func takeRequests(ofStandbyOf index: Int, token: Term?) {
+    private mutating func forwardRequests(ofStandbyOf index: Int, token: Term?) {
         let time = clock(index)
         for input in peers[index].standbySocket?.service.takeRequests(
             at: time,
@@ -147,14 +147,14 @@ extension SimulatedCluster {
     /// Records that the guard process has put a standby under a lease.
     ///
     /// From then on, the checks treat the standby as the running service.
-    mutating func noteLease(ofStandbyOf index: Int, in term: Term) {
+    mutating func promoteStandby(of index: Int, in term: Term) {
         guard term != .zero, peers[index].command?.isStandingBy == true else { return }
         peers[index].command?.standby?.leased = term
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
             report("its standby gets a lease beside a clean-up, which is not gone", by: index)
         }
-        report(checker.commands.noteStart(of: index, in: term, at: clock(index)), by: index)
+        report(checker.commands.checkStart(of: index, in: term, at: clock(index)), by: index)
     }
 }
 

@@ -6,12 +6,12 @@ internal import RaftWire
 
 extension SimulatedCluster {
     /// Adds an input to a daemon's event loop, and runs the loop on all pending inputs.
-    mutating func take(_ input: ServiceInput, at index: Int) {
+    mutating func handle(_ input: ServiceInput, at index: Int) {
         peers[index].loop.add([input])
         runEventLoop(at: index)
     }
 
-    mutating func take(_ input: ServerInput, at index: Int) { take(.peer(input), at: index) }
+    mutating func handle(_ input: ServerInput, at index: Int) { handle(.peer(input), at: index) }
 
     /// Runs a daemon's event loop until the daemon has nothing left to do or stops running.
     ///
@@ -35,7 +35,7 @@ extension SimulatedCluster {
                 case .save(let change): beginWrite(of: change, at: index)
                 }
             }
-        } while isGoing(index, in: incarnation) && look(at: index, { $0.hasPendingInput })
+        } while isGoing(index, in: incarnation) && withPeer(at: index, { $0.hasPendingInput })
             && cost == 0
         peers[index].isInEventLoop = false
         guard isGoing(index, in: incarnation) else { return }
@@ -57,8 +57,9 @@ extension SimulatedCluster {
     }
 
     private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
-        if !checker.leases.isRunning(for: index, at: now), look(at: index, { $0.node.isLeader }) {
-            report(checker.noteLease(of: index, peers, at: now), by: index)
+        if !checker.leases.isRunning(for: index, at: now), withPeer(at: index, { $0.node.isLeader })
+        {
+            report(checker.checkLease(of: index, peers, at: now), by: index)
         }
         var stepGenerator = generators.steps
         let effect = peers[index].loop.next(at: clock(index), using: &stepGenerator)
@@ -86,24 +87,25 @@ extension SimulatedCluster {
             let steps =
                 inputs.count == 1
                 ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == position }
-            trace.recorder?.noteReading(of: packet?.datagram)
+            trace.recorder?.recordRead(of: packet?.datagram)
             // The recorder needs the node as it is after this input. If the input caused no step,
             // that is the node before the next step, or the current node if no step follows.
-            trace.recorder?.noteStep(
+            trace.recorder?.recordStep(
                 of: index, by: input, steps,
                 to: steps.last?.new ?? output.steps.first { $0.input > position }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
                 trackCluster(after: step, at: index)
                 for observation in step.output.observations {
-                    statistics.note(observation, at: now)
+                    statistics.record(observation, at: now)
                     trace.add(observation, by: index, at: now)
                 }
-                report(checker.note(step, of: index, peers, at: clock(index), now), by: index)
-                report(look(at: index) { $0.disk.contradictions(of: step.new) }, by: index)
+                report(
+                    checker.checkNodeStep(step, of: index, peers, at: clock(index), now), by: index)
+                report(withPeer(at: index) { $0.disk.contradictions(of: step.new) }, by: index)
             }
             if input.isAboutFiles, inputs.count == 1 {
-                report(checker.noteReload(steps, output.log), by: index)
+                report(checker.checkReload(steps, output.log), by: index)
             }
             guard let packet else { continue }
             if let disk = packet.recordedDisk {
@@ -114,11 +116,13 @@ extension SimulatedCluster {
             }
             let incarnation = peers[index].incarnation
             report(
-                checker.beliefs.note(events, of: index, in: incarnation, from: packet), by: index)
+                checker.beliefs.checkReceived(events, of: index, in: incarnation, from: packet),
+                by: index)
         }
         if let record { follow(record, at: index) }
         if settings.changesMachines { keep(output.log, of: index) }
-        report(checker.note(inputs, output, of: index, peers, at: clock(index)), by: index)
+        report(
+            checker.checkServerStep(inputs, output, of: index, peers, at: clock(index)), by: index)
         statistics.faults[.priority] += output.log.count(where: PriorityChecker.isGivingWay)
         if !sendAll(output.requests, from: index) { tearStep(of: index) }
     }
@@ -136,7 +140,7 @@ extension SimulatedCluster {
         }
         guard step.new.durable.term > step.old.durable.term else { return }
         if step.old.durable.term == .zero, checker.machines[index].clusterID == nil {
-            checker.noteFirstTerm(of: index, step.new, peers, network.addresses, at: now)
+            checker.recordFirstTerm(of: index, step.new, peers, network.addresses, at: now)
         }
         if settings.changesMachines, step.new.durable.vote == step.new.id {
             openings.append(.candidacy(of: index))
@@ -181,10 +185,10 @@ extension SimulatedCluster {
         if let record = actions.peer.record {
             write(record: record, settingLogAside: actions.peer.setsLogAside, at: index)
         }
-        report(checker.noteSaved(index, peers, at: now), by: index)
+        report(checker.checkAfterSave(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {
-            let stateMachine = look(at: index) { $0.server.peer.stateMachine }
-            report(checker.noteClients(actions, stateMachine, of: index), by: index)
+            let stateMachine = withPeer(at: index) { $0.server.peer.stateMachine }
+            report(checker.checkClientGuarantees(actions, stateMachine, of: index), by: index)
         }
         give(actions.guardOrders, at: index)
         sendAll(actions.peer.datagrams, from: index)
@@ -206,7 +210,8 @@ extension SimulatedCluster {
         for (sent, datagram) in datagrams.enumerated() {
             if peers[index].crashPoint == .sending(sent) { return false }
             if let envelope = datagram.envelope {
-                report(checker.noteMessage(envelope, from: index, peers, at: now), by: index)
+                report(
+                    checker.checkOutgoingMessage(envelope, from: index, peers, at: now), by: index)
             }
             send(datagram, from: index)
         }
@@ -226,10 +231,10 @@ extension SimulatedCluster {
         for job in actions.peer.snapshotJobs {
             beside(index) { cluster in
                 if case .take = job { cluster.statistics[.snapshots] += 1 }
-                cluster.take(job.run(), at: index)
+                cluster.handle(job.run(), at: index)
             }
         }
-        if let job = actions.listingJob { beside(index) { $0.take(job.run(), at: index) } }
+        if let job = actions.listingJob { beside(index) { $0.handle(job.run(), at: index) } }
     }
 
     /// Runs a job after a random delay, as the daemon's background thread would.

@@ -132,7 +132,7 @@ extension SimulatedCluster {
         statistics[.commands] += 1
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp { report("its unit starts beside a clean-up", by: index) }
-        report(checker.commands.noteUnit(of: index, at: clock(index)), by: index)
+        report(checker.commands.checkUnitStart(of: index, at: clock(index)), by: index)
         enter(.changing, at: index) { cluster in
             cluster.enter(.active, at: index)
             guard cluster.peers[index].unit.hasProcesses else {
@@ -170,7 +170,7 @@ extension SimulatedCluster {
         guard peers[index].unit.hasProcesses else { return }
         peers[index].unit.hasProcesses = false
         record(.commandEnded, at: index)
-        report(checker.commands.noteUnitEnd(of: index, at: clock(index)), by: index)
+        report(checker.commands.checkUnitEnd(of: index, at: clock(index)), by: index)
     }
 
     /// Removes the floating address and stops the systemd unit, as happens when a daemon starts or

@@ -167,7 +167,7 @@ package struct SimulatedCluster: Sendable {
 
     /// Calls `body` with in-place access to a peer, because calling the peer's server directly
     /// would copy the whole peer.
-    mutating func look<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
+    mutating func withPeer<Value>(at index: Int, _ body: (inout SimulatedPeer) -> Value) -> Value {
         body(&peers[index])
     }
 

@@ -47,7 +47,7 @@ extension Operator {
         case .transfer: return requestRandomTransfer()
         case .cooldown where isRunning:
             let duration = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
-            cluster.take(.event(.electionCooldown(for: duration)), at: victim)
+            cluster.handle(.event(.electionCooldown(for: duration)), at: victim)
         case .guardCrash where peers[victim].guardian != nil: strikeGuard(victim)
         case .guardPause: return cluster.stopGuard(of: victim, for: randomFaultDuration())
         case .signal where isRunning: requestShutdown(of: victim)
@@ -90,7 +90,7 @@ extension Operator {
     }
 
     private mutating func strikeClock(_ victim: Int) {
-        cluster.report(cluster.checker.noteLease(of: victim, peers, at: now), by: victim)
+        cluster.report(cluster.checker.checkLease(of: victim, peers, at: now), by: victim)
         cluster.peers[victim].clock.drift(to: cluster.randomDrift(), at: now)
         if peers[victim].isRunning { cluster.planWake(of: victim) }
     }
@@ -120,7 +120,7 @@ extension Operator {
         for victim in generator.oneIn(4) ? Array(peers.indices) : [victim]
         where peers[victim].isRunning && victim != other {
             cluster.record(.custom(.forgedRefusal, text), at: victim)
-            cluster.take(.refused(by: cluster.network.addresses[other]), at: victim)
+            cluster.handle(.refused(by: cluster.network.addresses[other]), at: victim)
             isForged = true
         }
         return isForged
@@ -151,6 +151,6 @@ extension Operator {
         cluster.statistics[.reads] += 1
         let service = cluster.checker.service(of: index)
         cluster.checker.clusters[service].clients.recordReadStart(cluster.ticket)
-        cluster.take(.read(ticket: cluster.ticket), at: index)
+        cluster.handle(.read(ticket: cluster.ticket), at: index)
     }
 }

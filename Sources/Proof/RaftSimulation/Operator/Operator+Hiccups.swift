@@ -102,7 +102,7 @@ extension Operator {
         case .narrowPath:
             setLinks(of: leader, \.narrowUntil, to: end)
             let command = cluster.newProposal() + Array(repeating: 0, count: 2 * Link.narrowBytes)
-            cluster.take(.command(command, ticket: cluster.ticket), at: leader)
+            cluster.handle(.command(command, ticket: cluster.ticket), at: leader)
         }
     }
 

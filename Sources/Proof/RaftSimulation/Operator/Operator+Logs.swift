@@ -32,7 +32,7 @@ extension Operator {
         let command = cluster.newProposal() + Array(repeating: 0, count: length - 4)
         let before = peers[leader].node.log.last.index
         let incarnation = peers[leader].incarnation
-        cluster.take(.command(command, ticket: cluster.ticket), at: leader)
+        cluster.handle(.command(command, ticket: cluster.ticket), at: leader)
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         // A restarted daemon does not know the commit index yet, and a leader that is handing over
         // accepts no commands.

@@ -51,7 +51,7 @@ extension Operator {
     /// key file first.
     mutating func requestReload(of victim: Int) {
         if cluster.generators.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
-        cluster.take(.signal(.hangUp), at: victim)
+        cluster.handle(.signal(.hangUp), at: victim)
     }
 
     /// Sends a daemon a signal to shut down, and in half of the cases sends a second signal a
@@ -66,7 +66,7 @@ extension Operator {
                 inIncarnationOf: victim, after: generator.longTailed(from: 1_000, doublings: 10),
                 Self.errand { $0.signalAgain(victim, stallCount) })
         }
-        cluster.take(.signal(generator.oneIn(2) ? .terminate : .interrupt), at: victim)
+        cluster.handle(.signal(generator.oneIn(2) ? .terminate : .interrupt), at: victim)
     }
 
     /// Sends a second stop signal to a daemon, which must then kill the service or stop waiting for
@@ -79,7 +79,7 @@ extension Operator {
         cluster.record(.custom(.stopRequest, "is asked to stop once more"), at: index)
         let duration = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
         cluster.expectExit(of: index, after: duration, stallCount)
-        cluster.take(.signal(.terminate), at: index)
+        cluster.handle(.signal(.terminate), at: index)
     }
 
     /// Kills a machine's guard process, and in half of the cases kills its daemon at the same

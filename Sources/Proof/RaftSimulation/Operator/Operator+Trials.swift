@@ -57,7 +57,7 @@ extension Operator {
         case .forgedRefusals:
             bringTogether(others)
             for victim in others.prefix(quorum) where peers[victim].isRunning {
-                cluster.take(.refused(by: cluster.network.addresses[leader]), at: victim)
+                cluster.handle(.refused(by: cluster.network.addresses[leader]), at: victim)
             }
         }
     }
@@ -69,7 +69,7 @@ extension Operator {
             for index in peers.indices where isSound {
                 cluster.keyFiles.change(of: index)
                 while isSound, !cluster.keyFiles.isRead(by: index) {
-                    if peers[index].isRunning { cluster.take(.signal(.hangUp), at: index) }
+                    if peers[index].isRunning { cluster.handle(.signal(.hangUp), at: index) }
                     cluster.run(for: .microseconds(generator.number(in: 10_000...500_000)))
                     if !settings.hasKeys { break }
                 }

@@ -97,7 +97,7 @@ extension Operator {
         switch scenario.plannedStop {
         case nil: return
         case .transfer: cluster.sendQuery(.transfer(to: nil), to: leader)
-        case .shutdown: cluster.take(.signal(.terminate), at: leader)
+        case .shutdown: cluster.handle(.signal(.terminate), at: leader)
         }
         // If the service is only a floating address, it is removed within microseconds, so the
         // machine has to freeze before the guard reads the order.

@@ -27,7 +27,7 @@ struct Recorder: Sendable {
     // MARK: Steps
 
     /// Records that the next step reads the datagram with this index, unless the index is `nil`.
-    mutating func noteReading(of datagram: Int?) {
+    mutating func recordRead(of datagram: Int?) {
         guard let datagram else { return }
         arriving = datagram
         recording.datagrams[datagram].reading = recording.events.count
@@ -36,7 +36,7 @@ struct Recorder: Sendable {
     /// Records a step of a peer, together with its cause and the peer's resulting state.
     ///
     /// The step's observations are added afterwards by `addObservation(_:by:)`.
-    mutating func noteStep(
+    mutating func recordStep(
         of index: Int, by input: ServiceInput, _ steps: [NodeStep], to node: RaftNode,
         _ clock: SimulatedClock, at now: TrueTime
     ) {
@@ -69,7 +69,7 @@ struct Recorder: Sendable {
     /// recording.
     ///
     /// `arrival` is `nil` if the message is lost.
-    mutating func noteSent(
+    mutating func recordDatagram(
         _ bytes: [UInt8], from sender: Int, to receiver: Int, at now: TrueTime, arrival: TrueTime?,
         isCut: Bool = false
     ) -> Int {
@@ -84,18 +84,17 @@ struct Recorder: Sendable {
     /// index of the refusal in the recording.
     ///
     /// The result is `nil` if `datagram` is `nil`.
-    mutating func noteRefusal(of datagram: Int?, until arrival: TrueTime, at now: TrueTime) -> Int?
-    {
+    mutating func recordRefusal(of datagram: Int?, arrival: TrueTime, at now: TrueTime) -> Int? {
         guard let refused = datagram.map({ recording.datagrams[$0] }) else { return nil }
         let bytes = Array(Recording.Datagram.refusal.utf8)
-        return noteSent(
+        return recordDatagram(
             bytes, from: refused.receiver, to: refused.sender, at: now, arrival: arrival)
     }
 
     // MARK: External events
 
     /// Records an external event that affects a peer or, if `peer` is `nil`, the network.
-    mutating func note(_ event: WorldEvent, to peer: Int?, at now: TrueTime) {
+    mutating func recordEvent(_ event: WorldEvent, affecting peer: Int?, at now: TrueTime) {
         var state: Recording.State?
         if let peer, event.account.kind == .command {
             states[peer]?.runsCommand = event != .commandEnded
@@ -106,15 +105,16 @@ struct Recorder: Sendable {
     }
 
     /// Records the content of a peer's store, if it has changed.
-    mutating func note(store: String, of peer: Int, at now: TrueTime) {
-        guard states[peer]?.store != store else { return }
-        states[peer]?.store = store
-        let event = WorldEvent.custom(.applied, "applies what is committed: its store has \(store)")
+    mutating func recordStore(content: String, of peer: Int, at now: TrueTime) {
+        guard states[peer]?.store != content else { return }
+        states[peer]?.store = content
+        let event = WorldEvent.custom(
+            .applied, "applies what is committed: its store has \(content)")
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: states[peer]))
     }
 
     /// Attaches an observation to the peer's most recent event.
-    mutating func note(_ observation: Observation, by peer: Int) {
+    mutating func addObservation(_ observation: Observation, by peer: Int) {
         guard let event = newest[peer] else { return }
         recording.events[event].observations.append(observation)
     }

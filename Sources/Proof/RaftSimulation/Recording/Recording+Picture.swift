@@ -44,7 +44,7 @@ extension Recording {
             elements.append(#"<text x="\#(first)" y="\#(y - 8)">\#(term)</text>"#)
         }
         for event in events where event.peer == index {
-            let next = event.look(after: style)
+            let next = event.cssClass(after: style)
             let nextTerm = event.state?.inspection.term ?? term
             guard next != style || nextTerm != term else { continue }
             finish(at: event.time)
@@ -60,7 +60,7 @@ extension Recording {
 extension Recording.Event {
     /// Returns the CSS class of the peer's timeline after this event, or `nil` if its daemon is
     /// down.
-    fileprivate func look(after before: String?) -> String? {
+    fileprivate func cssClass(after before: String?) -> String? {
         switch cause {
         case .world(.killed), .world(.lostPower), .world(.diskFailed): nil
         case .world(.paused): "stopped"

@@ -78,7 +78,7 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// Updates the counts of elections, terms and leadership transfers for something that a peer
     /// has observed.
-    mutating func note(_ observation: Observation, at now: TrueTime) {
+    mutating func record(_ observation: Observation, at now: TrueTime) {
         switch observation.election {
         case .started: self[.elections] += 1
         case .lost: self[.split] += 1
@@ -91,12 +91,12 @@ package struct RunStatistics: Hashable, Sendable {
         if case .electionStarted(let term, _) = observation {
             self[.terms] = max(self[.terms], Int(term.number))
         }
-        if case .leadershipLost = observation { noteVacancy(at: now) }
+        if case .leadershipLost = observation { recordLeaderLoss(at: now) }
         if case .transferStarted = observation { self[.transfers] += 1 }
     }
 
     /// Starts measuring a period without a leader, unless such a period has already begun.
-    mutating func noteVacancy(at now: TrueTime) { vacantSince = vacantSince ?? now }
+    mutating func recordLeaderLoss(at now: TrueTime) { vacantSince = vacantSince ?? now }
 
     /// The statistics as text for people to read, with one statistic per line.
     package var summary: String {

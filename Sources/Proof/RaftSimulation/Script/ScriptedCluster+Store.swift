@@ -18,7 +18,7 @@ extension ScriptedCluster {
             cluster.record(.custom(.write, text), at: index(peer))
         }
         let call = send(arguments, from: peer, to: leader)
-        cluster.trace.recorder?.noteReading(of: call)
+        cluster.trace.recorder?.recordRead(of: call)
         set(key, to: value, at: leader, token: Term(token))
         run(for: .milliseconds(2))
         guard let outcome = replay(at: leader).outcome else { return }
@@ -38,7 +38,7 @@ extension ScriptedCluster {
         guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
         let request = StoreTransaction(term: token, changes: [.put(name, value: Array(value.utf8))])
         let command = cluster.newProposal() + request.encoded
-        cluster.take(.command(command, ticket: cluster.proposals), at: index(peer))
+        cluster.handle(.command(command, ticket: cluster.proposals), at: index(peer))
     }
 
     /// Runs the cluster for this many milliseconds, and records the contents of each peer's store
@@ -52,8 +52,8 @@ extension ScriptedCluster {
                 guard !pairs.isEmpty else { continue }
                 let peerIndex = index(peer)
                 let now = cluster.now
-                cluster.trace.recorder?.note(
-                    store: pairs.joined(separator: ", "), of: peerIndex, at: now)
+                cluster.trace.recorder?.recordStore(
+                    content: pairs.joined(separator: ", "), of: peerIndex, at: now)
             }
             run(for: .microseconds(300))
         }
@@ -82,7 +82,7 @@ extension ScriptedCluster {
         let from = index(sender)
         let to = index(receiver)
         let bytes = Array(#"{"rpc":"Put",\#(content)}"#.utf8)
-        let call = cluster.trace.recorder?.noteSent(
+        let call = cluster.trace.recorder?.recordDatagram(
             bytes, from: from, to: to, at: now, arrival: now + 6_000)
         run(for: .milliseconds(6))
         return call

@@ -128,7 +128,7 @@ extension ScriptedCluster {
     /// Restores all links.
     mutating func heal() {
         cluster.network.heal()
-        cluster.trace.recorder?.note(.linksMended, to: nil, at: cluster.now)
+        cluster.trace.recorder?.recordEvent(.linksMended, affecting: nil, at: cluster.now)
     }
 
     /// Leaves only the given pairs of peers connected, in both directions, and cuts all other
@@ -146,21 +146,21 @@ extension ScriptedCluster {
     private mutating func cut(_ pairs: [(Int, Int)]) {
         let links = pairs.map { SIMD2(index($0), index($1)) }
         for link in links { cluster.network[link.x, link.y].cutUntil = .never }
-        cluster.trace.recorder?.note(.linksCut(links), to: nil, at: cluster.now)
+        cluster.trace.recorder?.recordEvent(.linksCut(links), affecting: nil, at: cluster.now)
     }
 
     mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
 
     /// Keeps a peer from starting elections for a while, although it can still vote.
     mutating func coolDown(_ peer: Int, for duration: Duration) {
-        cluster.take(.event(.electionCooldown(for: duration)), at: index(peer))
+        cluster.handle(.event(.electionCooldown(for: duration)), at: index(peer))
     }
 
     /// Forges a granted pre-vote, so that a peer starts an election as if there were no pre-vote.
     mutating func skipPreVote(of peer: Int, asIfBy other: Int) {
         let term = node(peer).durable.term
         let reply = RequestVote.Reply(term: term, isGranted: true, isPreVote: true)
-        cluster.checker.preVotes.note(id(other), grants: id(peer), in: term.next)
+        cluster.checker.preVotes.recordGrant(of: id(other), to: id(peer), in: term.next)
         deliver(.requestVoteReply(reply), from: other, to: peer)
     }
 
@@ -172,7 +172,7 @@ extension ScriptedCluster {
 
     /// Tells `peer` that the host of `other` has refused a datagram, whether or not that is true.
     mutating func refuse(_ peer: Int, at other: Int) {
-        cluster.take(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
+        cluster.handle(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
     }
 
     /// Applies a fault to the next datagram of this kind from `sender` to `receiver`.
@@ -189,6 +189,6 @@ extension ScriptedCluster {
         let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
         let bytes = Wire.bytes(of: envelope, from: id(sender))
         let source = cluster.network.addresses[index(sender)]
-        cluster.take(.datagram(ArrivedDatagram(bytes, from: source)), at: index(receiver))
+        cluster.handle(.datagram(ArrivedDatagram(bytes, from: source)), at: index(receiver))
     }
 }

@@ -44,13 +44,13 @@ package struct Trace: Sendable {
 
     /// Adds an external event that affects the given peer or, if `peer` is `nil`, the network.
     mutating func add(_ event: WorldEvent, by peer: Int?, at time: TrueTime) {
-        recorder?.note(event, to: peer, at: time)
+        recorder?.recordEvent(event, affecting: peer, at: time)
         add(Line(time: time, peer: peer, id: peer.map { ids[$0] }, occurrence: .world(event)))
     }
 
     /// Adds something that a peer has observed in its last step.
     mutating func add(_ observation: Observation, by peer: Int, at time: TrueTime) {
-        recorder?.note(observation, by: peer)
+        recorder?.addObservation(observation, by: peer)
         add(Line(time: time, peer: peer, id: ids[peer], occurrence: .observed(observation)))
     }
 

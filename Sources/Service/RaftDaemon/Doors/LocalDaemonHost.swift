@@ -99,20 +99,21 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         try peerIO.nextFromNetwork()
     }
 
-    mutating func takeFromElsewhere(for server: Composition) throws(HostFailure) -> [ServiceInput] {
-        try takeFromElsewhere()
+    mutating func collectLocalInputs(for server: Composition) throws(HostFailure) -> [ServiceInput]
+    {
+        try collectLocalInputs()
     }
 
-    mutating func takeFromElsewhere() throws(HostFailure) -> [ServiceInput] {
-        defer { write(peerIO.takeLines()) }
-        let results = peerIO.takeResults().map(ServiceInput.peer)
-        var inputs = peerIO.isReady(signals.descriptor) ? takeSignals() : []
+    mutating func collectLocalInputs() throws(HostFailure) -> [ServiceInput] {
+        defer { write(peerIO.drainLogLines()) }
+        let results = peerIO.collectBackgroundResults().map(ServiceInput.peer)
+        var inputs = peerIO.isReady(signals.descriptor) ? processSignals() : []
         let now = now
         if let change = systemState.advance(at: now, isUrgent: !inputs.isEmpty) {
             inputs.insert(change, at: 0)
         }
         if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
-        if peerIO.isReady(network.descriptor) { inputs += network.look() }
+        if peerIO.isReady(network.descriptor) { inputs += network.checkInterfaces() }
         if let inspection = service.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
         let isGuardDue = guardDriver.deadline.map { now >= $0 } ?? false
@@ -141,7 +142,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         return read.map(ServiceInput.peer)
     }
 
-    private mutating func takeSignals() -> [ServiceInput] {
+    private mutating func processSignals() -> [ServiceInput] {
         var inputs: [ServiceInput] = []
         while let signal = signals.next() {
             if signal == .childChanged {
@@ -158,9 +159,9 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
 
     mutating func save(_ change: DurableChange) throws(HostFailure) { try peerIO.save(change) }
 
-    mutating func takeSaved() throws(HostFailure) -> WriteOutcome? {
-        defer { write(peerIO.takeLines()) }
-        return try peerIO.takeSaved()
+    mutating func pollSaveOutcome() throws(HostFailure) -> WriteOutcome? {
+        defer { write(peerIO.drainLogLines()) }
+        return try peerIO.pollSaveOutcome()
     }
 
     mutating func perform(_ actions: ServiceActions, of server: Composition) -> [ServiceInput] {

@@ -31,7 +31,7 @@ struct NetworkWatch {
     var descriptor: CInt? { changes?.descriptor }
 
     /// Checks the network interfaces, and returns an input for each change since the last check.
-    mutating func look() -> [ServiceInput] {
+    mutating func checkInterfaces() -> [ServiceInput] {
         changes?.reset()
         let previous = self
         problem = addresses.compactMap(\.problem).first

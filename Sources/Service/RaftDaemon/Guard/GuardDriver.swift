@@ -121,7 +121,7 @@ struct GuardDriver: ~Copyable {
         var inputs: [GuardSupervisor.Input] = []
         while channel != nil {
             switch (try? channel?.read(maximumBytes: 4_096)) ?? .ended {
-            case .bytes(let bytes): inputs += lines.take(bytes).map { .report($0) }
+            case .bytes(let bytes): inputs += lines.decode(bytes).map { .report($0) }
             case .wouldBlock: return inputs
             case .ended: return inputs + [.guardLost]
             }

@@ -183,7 +183,7 @@ package final class GuardProcess {
         var orders: [GuardOrder] = []
         while !hasChannelEnded {
             switch try channel.read(maximumBytes: 4_096) {
-            case .bytes(let bytes): orders += lines.take(bytes)
+            case .bytes(let bytes): orders += lines.decode(bytes)
             case .wouldBlock: return orders
             case .ended: hasChannelEnded = true
             }
@@ -216,7 +216,7 @@ package final class GuardProcess {
             hasKilled = true
             return tasks.killAll()
         case .kill(let task): tasks.kill(task)
-        case .look: return [.looked(stopped: tasks.stopped)]
+        case .findSuspendedProcess: return [.suspensionChecked(suspendedProcess: tasks.stopped)]
         case .holdAddress: return resources.addresses.map { [$0.hold()] } ?? []
         case .announceAddress: resources.addresses?.announce()
         case .releaseAddress: resources.addresses?.release()

@@ -57,7 +57,7 @@ package struct HeldResources {
             }
             if now < killTime, signals.hasStopSignal() { return }
             var actions = now >= killTime ? keeper.kill(at: now) : []
-            for event in events + units.receive() { _ = keeper.note(event, at: now) }
+            for event in events + units.receive() { _ = keeper.handle(event, at: now) }
             actions += keeper.advance(at: now)
             events = actions.flatMap(units.perform)
             guard events.isEmpty, !keeper.isIdle else { continue }

@@ -117,13 +117,13 @@ final class StoreSocket {
 
     /// Sends responses to the clients whose requests have finished, and returns any requests to
     /// list keys that are still needed.
-    func take(
-        _ answers: [ClientResponse], _ listings: [FinishedListing] = [], from store: Store,
+    func respond(
+        with answers: [ClientResponse], listings: [FinishedListing] = [], from store: Store,
         lead: LeadResponse = .notYet, at now: Instant
     ) -> [ServiceInput] {
         service.respondToLeadRequests(with: lead, at: now)
         service.finish(listings, at: now)
-        let inputs = service.take(answers, from: store, at: now)
+        let inputs = service.handleResults(answers, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error
         // response.
         try? send(to: service.takeAnswered(), at: now)

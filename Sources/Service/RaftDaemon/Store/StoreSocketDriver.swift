@@ -67,7 +67,7 @@ struct StoreSocketDriver {
     ///
     /// The event loop does not wake up for this check, because a leader wakes up for every
     /// heartbeat anyway.
-    private static let lookInterval = Duration.milliseconds(200)
+    private static let checkInterval = Duration.milliseconds(200)
 
     /// Chooses a directory for the sockets, if the service has a command or a health check that
     /// could use them.
@@ -135,7 +135,7 @@ struct StoreSocketDriver {
             wanted = (scope, now)
         }
         guard let directory, let (scope, nextCheck) = wanted, now >= nextCheck else { return [] }
-        wanted = (scope, now + Self.lookInterval)
+        wanted = (scope, now + Self.checkInterval)
         let path = "\(directory.path)/\(scope.name)"
         var isSocketFileMissing: Bool { socket != nil && !WholeFile.exists(path) }
         let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
@@ -182,8 +182,8 @@ struct StoreSocketDriver {
         defer { if isRunOver || isDeposed == true { closeSocket() } }
         guard let store = server.peer.stateMachine, let socket else { return [] }
         let now = Instant.now
-        return socket.take(
-            actions.responses, actions.listings, from: store,
+        return socket.respond(
+            with: actions.responses, listings: actions.listings, from: store,
             lead: isRunOver ? .fenced : server.leadResponse(at: now), at: now)
     }
 

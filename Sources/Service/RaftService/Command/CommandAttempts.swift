@@ -94,7 +94,7 @@ struct CommandAttempts: Hashable, Sendable {
         // If there is only a floating address and no service, the log already says that the address
         // was removed.
         guard settings.plan.service != .nothing || end.reason != .ordered else { return next }
-        turn.note(.commandEnded(settings, end, then: next))
+        turn.log(.commandEnded(settings, end, then: next))
         return next
     }
 
@@ -113,7 +113,7 @@ struct CommandAttempts: Hashable, Sendable {
         exits += 1
         lastStatus = end.exit?.statusOfShell
         hasFailedCheck = false
-        turn.note(.commandEnded(settings, end, then: nil))
+        turn.log(.commandEnded(settings, end, then: nil))
     }
 
     /// Decides how the peer reacts to an end that `raftd` did not order, and starts the backoff if
@@ -145,7 +145,7 @@ struct CommandAttempts: Hashable, Sendable {
     mutating func fail(
         _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceStep
     ) -> Consequence? {
-        if failure != loggedFailure { turn.note(.commandCannotStart(settings.name, failure)) }
+        if failure != loggedFailure { turn.log(.commandCannotStart(settings.name, failure)) }
         loggedFailure = wasStopping ? nil : failure
         let policy = settings.isStandby ? .restart : settings.exitPolicy
         let next = beginBackoff(policy, after: .init(.start, in: term), status: 127, at: turn.now)
@@ -171,7 +171,7 @@ struct CommandAttempts: Hashable, Sendable {
     ///
     /// The run must have passed its health check or, if there is no check, have lasted 5 s. A
     /// failure to start is cleared as soon as the service runs.
-    mutating func note(_ run: CommandRun, runningFor duration: Duration) {
+    mutating func clearFailureIfHealthy(_ run: CommandRun, runningFor duration: Duration) {
         let works =
             settings.plan.check == nil
             ? duration >= RunFailures.probations.lowerBound : run.hasPassedCheck

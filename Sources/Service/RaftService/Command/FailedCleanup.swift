@@ -117,7 +117,7 @@ extension LeaderCommand {
     ///
     /// A problem is logged only when it changes, because the retries may go on for days.
     mutating func failCleanup(_ problem: String, _ turn: inout ServiceStep) {
-        if problem != failedCleanup?.problem { turn.note(.cleanupFailed(problem)) }
+        if problem != failedCleanup?.problem { turn.log(.cleanupFailed(problem)) }
         failedCleanup =
             failedCleanup ?? FailedCleanup(after: run?.term ?? .zero, problem, at: turn.now)
         failedCleanup?.problem = problem
@@ -126,7 +126,7 @@ extension LeaderCommand {
     /// Records the end of a retry of the clean-up, and forgets the failure if the retry succeeded.
     mutating func endRepeat(hasSucceeded: Bool, _ turn: inout ServiceStep) {
         failedCleanup?.end(at: turn.now)
-        if hasSucceeded, failedCleanup.take() != nil { turn.note(.cleanupSucceeded) }
+        if hasSucceeded, failedCleanup.take() != nil { turn.log(.cleanupSucceeded) }
     }
 
     /// Orders the guard process to repeat a failed clean-up if a retry is due.

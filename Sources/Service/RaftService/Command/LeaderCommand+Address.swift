@@ -23,7 +23,7 @@ extension LeaderCommand {
     ///
     /// `problem` is `nil` if they do. While this machine holds the addresses, a problem takes
     /// effect only if it persists, because a link may lose its carrier for just a moment.
-    mutating func noteNetwork(problem: String?, _ turn: inout ServiceStep) {
+    mutating func updateNetworkStatus(problem: String?, _ turn: inout ServiceStep) {
         let until =
             pendingNetworkProblem.take()?.until ?? turn.now + settings.plan.networkLossTimeout
         if let problem, holdsAddress, networkProblem == nil, turn.now < until {
@@ -32,18 +32,18 @@ extension LeaderCommand {
         }
         guard problem != networkProblem else { return }
         networkProblem = problem
-        turn.note(problem.map { .addressUnusable($0) } ?? .addressUsable)
+        turn.log(problem.map { .addressUnusable($0) } ?? .addressUsable)
     }
 
     /// Records whether the guard process holds the floating addresses, and logs any change.
     ///
     /// The guard also reports each renewal of the addresses, which is ignored.
-    mutating func noteAddress(isHeld: Bool, _ turn: inout ServiceStep) {
+    mutating func updateAddressStatus(isHeld: Bool, _ turn: inout ServiceStep) {
         guard isHeld != holdsAddress else { return }
         holdsAddress = isHeld
         if addressSeen != nil { addressSeen = turn.now }
         let addresses = settings.addresses.joined(separator: ", ")
-        turn.note(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
+        turn.log(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
     }
 
     /// Adds the state of the floating addresses and of their network to a report for clients.

@@ -77,7 +77,7 @@ extension LeaderCommand {
         apply(result, at: turn.now)
         // The checked server may be down for days, and its failures must not fill the log.
         if case .failing(let count, _, _) = result, count > failureLimit { return }
-        turn.note(.commandChecked(settings.name, result))
+        turn.log(.commandChecked(settings.name, result))
     }
 
     /// Adds the result of the `--check-on all` health check to a report, if the service is not

@@ -40,7 +40,7 @@ extension LeaderCommand {
             return
         }
         self.run?.isLeaseAbandoned = true
-        turn.note(.leaseAbandoned(settings.name, in: run.term, leaseLeft: leaseLeft))
+        turn.log(.leaseAbandoned(settings.name, in: run.term, leaseLeft: leaseLeft))
         if settings.plan.holdsAddress {
             turn.actions.guardOrders.append(.releaseAddress)
             // The new leader announces the addresses again when it hears from this peer. Without

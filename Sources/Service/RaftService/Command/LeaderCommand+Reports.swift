@@ -8,7 +8,8 @@ extension LeaderCommand {
     /// peer should do next.
     ///
     /// Returns `nil` if the peer does not have to react.
-    mutating func take(_ report: GuardReport, _ turn: inout ServiceStep) -> CommandAttempts
+    mutating func handleGuardReport(_ report: GuardReport, _ turn: inout ServiceStep)
+        -> CommandAttempts
         .Consequence?
     {
         withdrawLease(after: report)
@@ -22,8 +23,8 @@ extension LeaderCommand {
             if run?.isStopping == false { enter(.starting, at: turn.now) }
             run?.awaitStart()
         case .crashed(run?.term, let end): if let run { attempts.countCrash(end, in: run, &turn) }
-        case .address(let isHeld): noteAddress(isHeld: isHeld, &turn)
-        case .started(run?.term, let process): noteStart(process, &turn)
+        case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &turn)
+        case .started(run?.term, let process): handleServiceStarted(process, &turn)
         case .cannotStart(run?.term, let number, let reason):
             return fail(.refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
         case .cleaning(run?.term), .deactivating: run?.cleanUp()
@@ -34,13 +35,13 @@ extension LeaderCommand {
             let staysOnThisPeer = isPaused && isExcusedByPause
             return finish(end, staysOnThisPeer ? .restart : settings.exitPolicy, &turn)
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
-        case .stopped(let process): noteStop(of: process, &turn)
+        case .stopped(let process): updateSuspendedProcess(process, &turn)
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
             survivor = "process \(process) cannot be ended: \(reason)"
-            turn.note(.commandCannotEnd(settings.name, process, reason))
+            turn.log(.commandCannotEnd(settings.name, process, reason))
         case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all:
             handleMachineCheckResult(result, &turn)
@@ -61,8 +62,8 @@ extension LeaderCommand {
         isGuardPaused = false
         doesGuardKeepGrace = false
         failedCleanup?.end(at: turn.now)
-        turn.note(.guardLost(running: run == nil ? nil : settings.name))
-        noteAddress(isHeld: false, &turn)
+        turn.log(.guardLost(running: run == nil ? nil : settings.name))
+        updateAddressStatus(isHeld: false, &turn)
         guard settings.plan.hasCleanup, run?.isStandby != true else { return finishLost(&turn) }
         let limit = turn.now + settings.plan.longestEnd
         run?.cleanUp()
@@ -84,9 +85,9 @@ extension LeaderCommand {
     ///
     /// `problem` says why the socket cannot be created, and is `nil` if the socket has been
     /// restored.
-    mutating func noteSocket(problem: String?, _ turn: inout ServiceStep) {
+    mutating func updateSocketStatus(problem: String?, _ turn: inout ServiceStep) {
         socketProblem = problem
-        turn.note(problem.map { .socketFailed($0) } ?? .socketRestored)
+        turn.log(problem.map { .socketFailed($0) } ?? .socketRestored)
     }
 
     /// Ends the current run, if there is one, after its guard process has died.
@@ -99,7 +100,7 @@ extension LeaderCommand {
     /// Handles the guard's report that the service is running.
     ///
     /// `process` is the id of its main process, or 0 if it has none.
-    private mutating func noteStart(_ process: UInt32, _ turn: inout ServiceStep) {
+    private mutating func handleServiceStarted(_ process: UInt32, _ turn: inout ServiceStep) {
         guard let run else { return }
         switch run.stage {
         case .starting:
@@ -113,22 +114,22 @@ extension LeaderCommand {
         case .stopping: break
         }
         self.run?.process = process == 0 ? nil : process
-        guard !run.isStandby else { return turn.note(.standbyStarted(settings.name, process)) }
+        guard !run.isStandby else { return turn.log(.standbyStarted(settings.name, process)) }
         self.run?.isLeaseConfirmed = true
         // The service runs on this machine again, so the earlier clean-up is obsolete. The end of
         // this run has its own clean-up.
         failedCleanup = nil
         guard settings.plan.service != .nothing else { return }
-        turn.note(.commandStarted(settings.name, process, run.term))
+        turn.log(.commandStarted(settings.name, process, run.term))
     }
 
     /// Records and logs that a signal has suspended a process of the service.
     ///
     /// `process` is `nil` if no process is suspended any longer.
-    private mutating func noteStop(of process: UInt32?, _ turn: inout ServiceStep) {
+    private mutating func updateSuspendedProcess(_ process: UInt32?, _ turn: inout ServiceStep) {
         guard let run, run.stopped != process else { return }
         self.run?.stopped = process
-        turn.note(
+        turn.log(
             process.map { .commandStopped(settings.name, $0) } ?? .commandResumed(settings.name))
     }
 
@@ -142,7 +143,7 @@ extension LeaderCommand {
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasFailedCheck = true
         }
-        turn.note(.commandChecked(settings.name, result))
+        turn.log(.commandChecked(settings.name, result))
     }
 
     /// Marks the running service as healthy or failing, according to the result of a health check.

@@ -30,12 +30,12 @@ extension LeaderCommand {
     mutating func standBy<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceStep) -> Bool
     {
         guard settings.isStandby, run?.isStandby != false else { return false }
-        lookedAt = turn.now
+        lastStartCheck = turn.now
         let node = peer.node
         let isWanted = !peer.isStopping && !peer.isWitness && !peer.isDismissed
         if let run, !run.isStopping {
             if !isWanted { stop(&turn) } else if peer.wantsWork { lead(run, node, &turn) }
-            noteSlowWarming(&turn)
+            warnIfWarmUpIsSlow(&turn)
         } else if run == nil, isWanted {
             startStandby(&turn)
         }
@@ -77,12 +77,12 @@ extension LeaderCommand {
 
     /// Logs a warning, once per run, if the standby has not asked to lead within
     /// `slowWarmUpThreshold`.
-    private mutating func noteSlowWarming(_ turn: inout ServiceStep) {
+    private mutating func warnIfWarmUpIsSlow(_ turn: inout ServiceStep) {
         guard let run, !run.hasRequestedLead, !run.isCalledSlow,
             turn.now >= run.ordered + Self.longWarming
         else { return }
         self.run?.isCalledSlow = true
-        turn.note(.standbySlow(settings.name, Self.longWarming))
+        turn.log(.standbySlow(settings.name, Self.longWarming))
     }
 
     /// Records whether the standby with this run number has a request to lead that is waiting for
@@ -101,7 +101,7 @@ extension LeaderCommand {
         // A standby may ask and withdraw in a tight loop, so only its first request is logged.
         guard isPending, !run.hasRequestedLead else { return }
         self.run?.hasRequestedLead = true
-        turn.note(.standbyReady(settings.name, after: turn.now - run.ordered))
+        turn.log(.standbyReady(settings.name, after: turn.now - run.ordered))
     }
 
     /// Turns the run back into a standby if the report shows that it ended before the guard process

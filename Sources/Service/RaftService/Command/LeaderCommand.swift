@@ -51,7 +51,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// When this peer last checked whether to start the service.
     ///
     /// `deadline(of:)` ignores start times up to this one, or the event loop would spin.
-    var lookedAt: Instant
+    var lastStartCheck: Instant
     /// A description of a process from an earlier run that could not be killed.
     ///
     /// It is `nil` if there was no such process, or if another run has started since.
@@ -139,7 +139,7 @@ struct LeaderCommand: Hashable, Sendable {
     init(_ settings: CommandSettings, at now: Instant) {
         self.settings = settings
         since = now
-        lookedAt = now
+        lastStartCheck = now
         attempts = CommandAttempts(settings)
     }
 
@@ -186,7 +186,8 @@ struct LeaderCommand: Hashable, Sendable {
     func deadline(of node: RaftNode) -> Instant? {
         if let run, !canRepeatCleanup { return run.limit }
         let cleanup = canRepeatCleanup ? failedCleanup?.deadline : nil
-        guard guarding != .awaited, let start = earliestStart(of: node), start > lookedAt else {
+        guard guarding != .awaited, let start = earliestStart(of: node), start > lastStartCheck
+        else {
             return cleanup
         }
         return start.orEarlier(cleanup)
@@ -223,13 +224,15 @@ extension LeaderCommand {
     mutating func follow(
         _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceStep
     ) -> CommandAttempts.Consequence? {
-        lookedAt = turn.now
+        lastStartCheck = turn.now
         guard let run else {
             let consequence = isWanted ? start(node, &turn) : nil
             repeatCleanup(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
             return consequence
         }
-        if run.state == .running { attempts.note(run, runningFor: turn.now - since) }
+        if run.state == .running {
+            attempts.clearFailureIfHealthy(run, runningFor: turn.now - since)
+        }
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
@@ -315,7 +318,8 @@ extension LeaderCommand {
         }
         nextSocketResignation = turn.now + Self.socketResignation
         stop(&turn)
-        attempts.failures.note(.init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
+        attempts.failures.recordFailure(
+            .init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
         return .resign
     }
 
@@ -327,7 +331,7 @@ extension LeaderCommand {
                 &turn)
         }
         if failedCleanup?.giveUpWaiting(at: turn.now) == true {
-            turn.note(.commandLingers("the clean-up", ""))
+            turn.log(.commandLingers("the clean-up", ""))
         }
     }
 
@@ -335,7 +339,7 @@ extension LeaderCommand {
     mutating func giveUp(because reason: String, _ turn: inout ServiceStep) {
         guard !isStuck else { return }
         run?.giveUp(because: reason)
-        turn.note(.commandLingers(settings.name, reason))
+        turn.log(.commandLingers(settings.name, reason))
     }
 }
 

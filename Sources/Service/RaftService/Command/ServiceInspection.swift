@@ -53,9 +53,9 @@ extension LeaderCommand {
         inspection = new
         guard hasChanged else { return }
         if let blocker = new.startBlocker {
-            return turn.note(.commandMissing(settings.name, blocker))
+            return turn.log(.commandMissing(settings.name, blocker))
         }
-        turn.note(.commandFound(settings.name))
+        turn.log(.commandFound(settings.name))
         // The blocker was the cause of the failed start, so this peer is fit to run the service
         // again.
         if case .cannotStart(.refused) = phase {

@@ -90,5 +90,5 @@ struct ServiceStep {
     var now: Instant { peer.now }
 
     /// Adds a line to the log output of this step, unless the line is `nil`.
-    mutating func note(_ line: LogLine?) { peer.note(line) }
+    mutating func log(_ line: LogLine?) { peer.log(line) }
 }

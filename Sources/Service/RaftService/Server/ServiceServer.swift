@@ -92,12 +92,12 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     @_specialize(where Machine == Store)
     private mutating func begin(with inputs: [ServiceInput], _ turn: inout ServiceStep) {
         for input in inputs {
-            take(input, &turn)
+            handleInput(input, &turn)
             align(&turn)
             turn.peer.input += 1
         }
         if let pending = command?.pendingNetworkProblem {
-            take(.networkChanged(problem: pending.problem), &turn)
+            handleInput(.networkChanged(problem: pending.problem), &turn)
         }
         command?.interruptions.follow(peer.node, at: turn.now)
         command?.attempts.failures.forgetIfOutdated(peer.node, at: turn.now)
@@ -134,18 +134,18 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     }
 
     /// Passes one input to the part of the server that is responsible for it.
-    private mutating func take(_ input: ServiceInput, _ turn: inout ServiceStep) {
+    private mutating func handleInput(_ input: ServiceInput, _ turn: inout ServiceStep) {
         switch input {
         case .peer(let input):
             if case .started = input {
                 turn.actions.notifications += [.ready, .status("no leader is known yet")]
             }
-            if let query = peer.take(input, &turn.peer) { handleQuery(query, &turn) }
-        case .signal(let signal): take(signal, &turn)
+            if let query = peer.handle(input, &turn.peer) { handleQuery(query, &turn) }
+        case .signal(let signal): handleSignal(signal, &turn)
         case .prepared(let commandProblem, let cleanupProblem):
             command?.update(ServiceInspection(startBlocker: commandProblem), &turn)
             guard let cleanupProblem else { return }
-            if command == nil { turn.note(.cleanupFailed(cleanupProblem)) }
+            if command == nil { turn.log(.cleanupFailed(cleanupProblem)) }
             command?.failCleanup(cleanupProblem, &turn)
         case .command(let command, let ticket):
             peer.propose(command, ticket: storeHandler.room.admit(.socket(ticket)), &turn.peer)
@@ -161,24 +161,24 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         case .listed(let listing): storeHandler.finish(listing, by: &peer, &turn)
         case .guardReport(let report):
             remember(report, at: turn.now)
-            accept(command?.take(report, &turn), &turn)
+            accept(command?.handleGuardReport(report, &turn), &turn)
         case .guardGone:
             rememberEnd(.failed, at: turn.now)
-            if command == nil { turn.note(.guardLost(running: nil)) }
+            if command == nil { turn.log(.guardLost(running: nil)) }
             accept(command?.loseGuard(&turn), &turn)
         case .guardFailed(let reason):
-            turn.note(.guardFailed(reason))
+            turn.log(.guardFailed(reason))
             accept(command?.failGuard(reason, &turn), &turn)
-        case .socketFailed(let reason): command?.noteSocket(problem: reason, &turn)
-        case .socketRestored: command?.noteSocket(problem: nil, &turn)
-        case .networkChanged(let problem): command?.noteNetwork(problem: problem, &turn)
+        case .socketFailed(let reason): command?.updateSocketStatus(problem: reason, &turn)
+        case .socketRestored: command?.updateSocketStatus(problem: nil, &turn)
+        case .networkChanged(let problem): command?.updateNetworkStatus(problem: problem, &turn)
         case .addressChanged(let isPresent): command?.addressSeen = isPresent ? turn.now : nil
         case .inspected(let inspection): command?.update(inspection, &turn)
         case .systemStateChanged(let state): systemState = state
         case .hookEnded: notifier?.end()
         case .hookFailed(let reason):
             notifier?.end()
-            turn.note(.hookFailed(reason))
+            turn.log(.hookFailed(reason))
         }
     }
 
@@ -235,7 +235,7 @@ extension ServiceServer {
     /// describes one.
     private mutating func remember(_ report: GuardReport, at now: Instant) {
         if case .started(let term, _) = report, term != .zero {
-            peer.noteWorkStarted(in: term, at: now)
+            peer.recordWorkStarted(in: term, at: now)
         }
         if case .cannotStart(command?.run?.term, _, _) = report { rememberEnd(.failed, at: now) }
         guard case .ended(command?.run?.term, let end) = report else { return }
@@ -253,7 +253,7 @@ extension ServiceServer {
     /// time is never later than the end of the lease.
     private mutating func rememberEnd(_ cause: ServiceGap.Cause, at now: Instant) {
         guard let run = command?.run else { return }
-        peer.noteWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
+        peer.recordWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
     }
 }
 
@@ -267,7 +267,7 @@ extension ServiceServer {
         case .metrics(let line, let client):
             peer.reply(prometheus(at: turn.now), afterLine: line, to: client, &turn.peer)
         case .store(let datagram, let client):
-            storeHandler.take(datagram, of: client, by: &peer, &turn)
+            storeHandler.handleDatagram(datagram, from: client, on: &peer, &turn)
         }
     }
 

@@ -28,8 +28,8 @@ struct Shutdown: Hashable, Sendable {
 
 extension ServiceServer {
     /// Logs a signal, and shuts down or reloads the configuration if the signal asks for that.
-    mutating func take(_ signal: ServerSignal, _ turn: inout ServiceStep) {
-        turn.note(.signalReceived(signal, hasKeys: peer.settings.keys != nil))
+    mutating func handleSignal(_ signal: ServerSignal, _ turn: inout ServiceStep) {
+        turn.log(.signalReceived(signal, hasKeys: peer.settings.keys != nil))
         switch signal {
         case .terminate, .interrupt: hasten(&turn)
         case .hangUp: turn.actions.readsFiles = true
@@ -89,7 +89,7 @@ extension ServiceServer {
                 if keepsWaiting { return }
             }
             guard notifier?.isDone ?? true, command?.delaysExit != true else { return }
-            turn.note(.stopped)
+            turn.log(.stopped)
             shutdown?.stage = .nothing
         }
         turn.actions.exitStatus = shutdown?.status

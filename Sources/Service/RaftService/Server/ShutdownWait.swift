@@ -79,7 +79,7 @@ struct ShutdownWait: Hashable, Sendable {
         case .absent?: return false
         case .notStopping?: if reportEnd != nil { reportEnd = turn.now }
         case .stopping?:
-            if reportEnd == nil { turn.note(.shutdownDelayed) }
+            if reportEnd == nil { turn.log(.shutdownDelayed) }
             // A few replies may get lost. After an election timeout of silence, the leader's lease
             // is over.
             let silence = peer.node.timing.electionTimeout.lowerBound

@@ -72,7 +72,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     ///
     /// If `refusal` is not `nil`, a new request is rejected with that reply. Requests that are
     /// already known are still served.
-    mutating func take(
+    mutating func handleDatagram(
         _ datagram: StoreDatagram, from client: Correspondent, unless refusal: StoreReply?,
         at now: Instant
     ) -> Step {

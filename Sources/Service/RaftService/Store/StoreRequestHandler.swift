@@ -44,8 +44,8 @@ struct StoreRequestHandler: Hashable, Sendable {
 
     /// Handles a datagram from a client of the store, and either replies at once or passes the
     /// completed request to the Raft peer.
-    mutating func take<Machine: StoreKeeper>(
-        _ datagram: StoreDatagram, of client: Correspondent, by peer: inout RaftServer<Machine>,
+    mutating func handleDatagram<Machine: StoreKeeper>(
+        _ datagram: StoreDatagram, from client: Correspondent, on peer: inout RaftServer<Machine>,
         _ turn: inout ServiceStep
     ) {
         let refusal: StoreReply? =
@@ -56,7 +56,8 @@ struct StoreRequestHandler: Hashable, Sendable {
             } else {
                 .notLeader(peer.node.leader)
             }
-        switch datagramHandler.take(datagram, from: client, unless: refusal, at: turn.now) {
+        switch datagramHandler.handleDatagram(datagram, from: client, unless: refusal, at: turn.now)
+        {
         case .reply(let report): peer.reply(report, to: client, &turn.peer)
         case .execute(.change(let request), let ticket):
             peer.propose(request.encoded, ticket: room.admit(.datagram(ticket)), &turn.peer)
@@ -74,9 +75,9 @@ struct StoreRequestHandler: Hashable, Sendable {
     ) {
         if alarm.isFull(by: turn.peer.responses, at: turn.now), let store = peer.stateMachine?.store
         {
-            turn.note(.storeFull(keys: store.entries.count, bytes: store.size))
+            turn.log(.storeFull(keys: store.entries.count, bytes: store.size))
         }
-        if peer.stateMachine != nil { turn.note(alarm.watch(peer.node, at: turn.now)) }
+        if peer.stateMachine != nil { turn.log(alarm.watch(peer.node, at: turn.now)) }
         datagramHandler.forget(at: turn.now)
         for answer in turn.peer.responses {
             switch room.call(answer) {

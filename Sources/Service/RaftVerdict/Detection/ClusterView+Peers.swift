@@ -46,7 +46,7 @@ extension ClusterView {
     /// The findings about the key-value store, which may be unable to save writes or running out of
     /// space.
     var storeFindings: [Finding] {
-        let working = reports.count { $0.takesWrites && $0.diskFault != .damaged }
+        let working = reports.count { $0.canWriteToDisk && $0.diskFault != .damaged }
         let stalled = working < min(quorum, reports.count) ? [Finding(.storeStalled)] : []
         // The Prometheus alert `RaftStoreFull` uses the same threshold of 90%.
         let limit = StoreLimits.storeBytes
@@ -96,7 +96,7 @@ extension ClusterView {
     func reasonNotInQuorum(_ peer: PeerView) -> NotReadyReason? {
         guard let own = peer.report else { return .unreachable }
         guard !outdatedPeers.contains(own.id) else { return .outdatedRelease }
-        guard own.takesWrites else { return .diskNotWritable }
+        guard own.canWriteToDisk else { return .diskNotWritable }
         guard own.mayVote != false else { return .notAllowedToVote }
         guard let leader = leaderReport, own.leadership == leader.leadership else {
             return .notFollowingAgreedLeader
@@ -123,7 +123,7 @@ extension StateReport {
             && (version == nil || version == "0.2.0")
     }
 
-    fileprivate var takesWrites: Bool {
+    fileprivate var canWriteToDisk: Bool {
         !isDiskFull && !isDiskHung && diskFault != .readOnly && diskFault != .unwritable
     }
 }

@@ -67,11 +67,11 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     /// The process that started or adopted this process.
     ///
     /// The value is `nil` if this process does not exist or has no visible parent.
-    package var parent: ProcessID? { look().flatMap { ProcessID(rawValue: $0.parent) } }
+    package var parent: ProcessID? { readProcessInfo().flatMap { ProcessID(rawValue: $0.parent) } }
 
     /// The scheduling state of the process, or `nil` if the process does not exist.
     package var state: State? {
-        look().map { State(rawValue: UInt8(bitPattern: $0.state)) ?? .other }
+        readProcessInfo().map { State(rawValue: UInt8(bitPattern: $0.state)) ?? .other }
     }
 
     /// The process states that can explain why a process makes no progress.
@@ -91,7 +91,7 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
         case other = 0
     }
 
-    private func look() -> csystem_process? {
+    private func readProcessInfo() -> csystem_process? {
         var found = csystem_process()
         return unsafe csystem_look_at_process(rawValue, &found) == 0 ? found : nil
     }

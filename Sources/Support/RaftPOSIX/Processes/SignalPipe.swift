@@ -12,7 +12,7 @@ private let bell = Atomic<CInt>(-1)
 ///
 /// A handler can interrupt any code in the process. It therefore performs only two atomic
 /// operations and one `write`, and restores `errno`.
-private func note(_ number: CInt) {
+private func recordSignal(_ number: CInt) {
     let savedErrno = errno
     pending.bitwiseOr(1 << UInt64(number), ordering: .sequentiallyConsistent)
     var byte: UInt8 = 0
@@ -53,7 +53,7 @@ package struct SignalPipe: ~Copyable {
         self.watched = signals.filter { $0 != .hangUp || despiteNohup || !isIgnored($0) }
         self.reader = reader
         self.writer = writer
-        for signal in watched { handle(signal, with: note) }
+        for signal in watched { handle(signal, with: recordSignal) }
         unblock(watched)
     }
 

@@ -28,7 +28,7 @@ extension StoryTests {
         try #require(world.run { world[1].record?.phase == .joint }, "\(world.story)")
         // The followers become willing only after their disks have stalled.
         let cooldown = ServerInput.event(.electionCooldown(for: .seconds(2)))
-        for id in 2...3 { world.cluster.take(cooldown, at: world[id].index) }
+        for id in 2...3 { world.cluster.handle(cooldown, at: world[id].index) }
         world.run(for: .seconds(1))
         let term = world[1].node?.durable.term
         for id in 2...3 { world[id].stalledUntil = world.now + .seconds(3) }

@@ -106,7 +106,7 @@ final class GuardStage {
         switch channel {
         case .some(let channel):
             while case .bytes(let bytes)? = try? channel.read(maximumBytes: 4_096) {
-                reports += lines.take(bytes)
+                reports += lines.decode(bytes)
             }
         case nil: break
         }

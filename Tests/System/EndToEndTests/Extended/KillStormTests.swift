@@ -99,10 +99,10 @@ private struct KillStorm {
     private mutating func noteEverything(_ reports: Cluster.Reports) -> [CapturedDatagram] {
         for report in reports.values {
             guard let asked = cluster.lastQueryTime(of: report.id) else { continue }
-            record.note(report, askedAt: asked)
+            record.record(report, requestedAt: asked)
         }
         let captured = proxy.takeCaptured()
-        for datagram in captured { record.note(datagram) }
+        for datagram in captured { record.record(datagram) }
         return captured
     }
 }

@@ -45,7 +45,7 @@ extension RealProcesses {
         ) {
             var record = TrafficChecker()
             record.mayForgetTerms = [wiped]
-            for datagram in cluster.proxy?.captured ?? [] { record.note(datagram) }
+            for datagram in cluster.proxy?.captured ?? [] { record.record(datagram) }
             #expect(record.violations == [])
             #expect(record.vote(of: wiped, in: leadership.term) == leadership.leader)
         }

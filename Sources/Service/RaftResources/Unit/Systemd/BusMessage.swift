@@ -136,7 +136,7 @@ private struct BusReader {
         case "s", "o": return text(lengthBytes: 4)
         case "g": return text(lengthBytes: 1)
         case "v": return text(lengthBytes: 1).flatMap { value(of: $0.text) }
-        case "a": return array(of: types.takeType())
+        case "a": return array(of: types.removeFirstType())
         case "(", "{":
             align(to: 8)
             var fields: [BusValue] = []
@@ -164,7 +164,7 @@ private struct BusReader {
 
     private mutating func align(to size: Int) { offset += -offset & (size - 1) }
 
-    private mutating func take(_ count: Int) -> ArraySlice<UInt8>? {
+    private mutating func readBytes(_ count: Int) -> ArraySlice<UInt8>? {
         guard offset + count <= bytes.count else { return nil }
         defer { offset += count }
         return bytes.dropFirst(offset).prefix(count)
@@ -172,7 +172,7 @@ private struct BusReader {
 
     private mutating func number(_ size: Int) -> UInt64? {
         align(to: size)
-        guard let digits = take(size) else { return nil }
+        guard let digits = readBytes(size) else { return nil }
         let isLittleEndian = bytes.first == UInt8(ascii: "l")
         return (isLittleEndian ? digits.reversed() : Array(digits)).reduce(0) {
             $0 << 8 | UInt64($1)
@@ -180,14 +180,16 @@ private struct BusReader {
     }
 
     private mutating func text(lengthBytes: Int) -> BusValue? {
-        guard let length = number(lengthBytes), let text = take(Int(length) + 1) else { return nil }
+        guard let length = number(lengthBytes), let text = readBytes(Int(length) + 1) else {
+            return nil
+        }
         return .text(String(decoding: text.dropLast(), as: UTF8.self))
     }
 }
 
 extension Substring {
     /// Removes one complete type from the start of a D-Bus signature, and returns it.
-    fileprivate mutating func takeType() -> String {
+    fileprivate mutating func removeFirstType() -> String {
         var type = ""
         var depth = 0
         while let letter = popFirst() {
