@@ -8,11 +8,11 @@ struct AbstentionTests {
         switch reason {
         case .damagedLog: peer.reconfigure(.storage(.damaged))
         case .unwritableDisk: peer.reconfigure(.storage(.unwritable))
-        case .unsavedRecord: peer = Scenario(disk: 999, under: .of(), restoring: .empty)
+        case .unsavedMembershipRecord: peer = Scenario(disk: 999, under: .of(), restoring: .empty)
         case .notMember: peer = Scenario(disk: 999, under: .of())
-        case .barred: peer.reconfigure(.barred(true))
+        case .quarantined: peer.reconfigure(.quarantined(true))
         case .forgottenPromises: peer.step(.promisesForgotten)
-        case .outdatedFile:
+        case .outdatedClusterFile:
             peer = Scenario()
             peer.doubtMembers()
         case .earlierPromise: peer.keepEarlierPromises(of: .seconds(60))
@@ -35,7 +35,7 @@ struct AbstentionTests {
 
     @Test(
         "enters no candidate's term if its disk is to blame",
-        arguments: [Abstention.damagedLog, .unwritableDisk, .unsavedRecord])
+        arguments: [Abstention.damagedLog, .unwritableDisk, .unsavedMembershipRecord])
     func savesNothing(_ reason: Abstention) {
         var peer = peer(that: reason)
         peer.now = peer.now + .seconds(1)

@@ -9,10 +9,12 @@ struct ClusterMemoryTests {
         arguments: [
             ([], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3], nil), ([1, 2, 3], [1, 2, 3, 4], nil),
             ([1, 2, 3, 4], [1, 2, 3], nil), ([1, 2], [1], nil),
-            ([1, 2, 3], [1, 2, 3, 4, 5], .settledByAll), ([1, 2, 3], [1, 2, 4], .settledByAll),
-            ([1, 2, 3, 4, 5], [1, 2, 3], .settledByAll), ([1, 2, 3, 4], [1, 2], .settledByAll),
-            ([1, 2, 3, 4, 5], [1, 2], .settledByLeader), ([1, 2, 3], [1], .settledByLeader),
-            ([1], [2], .settledByLeader),
+            ([1, 2, 3], [1, 2, 3, 4, 5], .resolvedByAllReplies),
+            ([1, 2, 3], [1, 2, 4], .resolvedByAllReplies),
+            ([1, 2, 3, 4, 5], [1, 2, 3], .resolvedByAllReplies),
+            ([1, 2, 3, 4], [1, 2], .resolvedByAllReplies),
+            ([1, 2, 3, 4, 5], [1, 2], .resolvedByLeader), ([1, 2, 3], [1], .resolvedByLeader),
+            ([1], [2], .resolvedByLeader),
         ] as [([UInt64], [UInt64], MembershipMismatch?)])
     func members(_ known: [UInt64], _ configured: [UInt64], _ doubt: MembershipMismatch?) {
         let memory = ClusterMemory(members: known.map { NodeID($0) })

@@ -80,7 +80,7 @@ struct DoubtTests {
     @Test("if a majority could exist elsewhere, replies from all other peers are not enough")
     func outvoted() {
         var peer = Scenario(restoring: .remembering(5))
-        peer.doubtMembers(.settledByLeader)
+        peer.doubtMembers(.resolvedByLeader)
         for other in peer.node.others { peer.receive(.told(5), from: other) }
         #expect(!peer.node.mayVote)
         peer.receive(.append(5, by: 1), from: 1)
@@ -90,7 +90,7 @@ struct DoubtTests {
     @Test("a cluster that shrank to one peer waits for the operator to vouch for it")
     func alone() {
         var peer = Scenario(peers: [0], restoring: .remembering(5))
-        peer.doubtMembers(.settledByLeader)
+        peer.doubtMembers(.resolvedByLeader)
         for _ in 0..<20 { #expect(peer.waitForDeadline() == .nothing) }
         peer.step(.firstRunVouched)
         #expect(

@@ -16,8 +16,8 @@ struct HungDiskTests {
     @Test("a leader keeps the entries of at most 256 unsaved changes")
     mutating func limit() throws {
         _ = try propose(600)
-        #expect(leader.node.unsaved.count == 256)
-        #expect(leader.node.unsaved.flatMap { $0.log?.entries ?? [] }.count == 255)
+        #expect(leader.node.unsavedChanges.count == 256)
+        #expect(leader.node.unsavedChanges.flatMap { $0.log?.entries ?? [] }.count == 255)
     }
 
     @Test("the changes beyond that limit count as saved only when the last of them is saved")
@@ -25,9 +25,9 @@ struct HungDiskTests {
         let changes = try propose(300)
         for (saved, persisted) in [(1, 1), (255, 255), (256, 255), (299, 255), (300, 300)] {
             leader.stepWithoutDisk(.persisted(changes[saved - 1]))
-            #expect(leader.node.persisted.number == persisted, "after change \(saved)")
+            #expect(leader.node.persistedIndex.number == persisted, "after change \(saved)")
         }
-        #expect(leader.node.unsaved == [])
+        #expect(leader.node.unsavedChanges == [])
     }
 
     @Test("a vote beyond that limit counts as soon as it is saved, and no sooner")
@@ -42,6 +42,6 @@ struct HungDiskTests {
         #expect(leader.node.isSavingVote)
         leader.stepWithoutDisk(.persisted(try #require(vote.saved)))
         #expect(!leader.node.isSavingVote)
-        #expect(leader.node.persisted == 0)
+        #expect(leader.node.persistedIndex == 0)
     }
 }

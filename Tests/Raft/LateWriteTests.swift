@@ -21,7 +21,7 @@ struct LateWriteTests {
         let append = Message.append(5, by: 1, after: .at(1, term: 5), LogEntry.of([5], after: 1))
         let own = follower.stepWithoutDisk(.received(append, from: 1, sequence: 4)).saved
         #expect(follower.stepWithoutDisk(.persisted(late)) == .nothing)
-        #expect(follower.node.persisted == 1)
+        #expect(follower.node.persistedIndex == 1)
         follower.stepWithoutDisk(.persisted(try #require(own)))
         #expect(follower.toldMatch == 2)
     }

@@ -126,7 +126,7 @@ struct LinkTests {
     @Test("a follower that lacks a few entries for longer than a transfer may take is catching up")
     func arrears() {
         var peer = Scenario(restoring: .remembering(1))
-        func hear(entries: UInt64, commit: UInt64, after duration: Duration) -> CatchUp? {
+        func hear(entries: UInt64, commit: UInt64, after duration: Duration) -> CatchUpProgress? {
             peer.now = peer.now + duration
             let request = AppendEntries(
                 term: 1, leader: 1, previous: .zero,

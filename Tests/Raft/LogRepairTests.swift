@@ -30,12 +30,14 @@ struct LogRepairTests {
 
         /// Expects these waits, or else that the peer votes only for logs that reach entry 9.
         func expect(
-            _ replies: [NodeID: Probe.Reply], waits: [NodeID: LogRepair.Wait] = [:],
+            _ replies: [NodeID: Probe.Reply], waits: [NodeID: LogRepair.WaitReason] = [:],
             at line: SourceLocation = #_sourceLocation
         ) {
             var peer = Scenario(under: record, restoring: state)
             peer.reconfigure(.storage(.damaged))
-            if let membershipHeader { peer.reconfigure(.met(2, disk: membershipHeader.disk)) }
+            if let membershipHeader {
+                peer.reconfigure(.diskObserved(2, disk: membershipHeader.disk))
+            }
             var node = peer.node
             var repair = LogRepair(at: peer.now)
             for question in repair.beginRound(of: node, at: peer.now) {
@@ -45,7 +47,7 @@ struct LogRepairTests {
                 repair.recordReply(reply, from: question.to, told, question.sequence)
             }
             let memory = ClusterMemory(members: members, lastReplies: [.init(1, in: 4)])
-            #expect(repair.waits(of: node, memory) == waits, sourceLocation: line)
+            #expect(repair.waitReasons(for: node, memory) == waits, sourceLocation: line)
             let rights = state.votingRights.map { _ in VotingRights(floor: 0, log: .at(9, term: 4))
             }
             let next = DurableState(term: state.term, vote: state.vote, votingRights: rights)
@@ -57,11 +59,11 @@ struct LogRepairTests {
 
     private func recorded(
         _ ids: [NodeID] = [0, 1, 2], _ phase: MembershipRecord.Phase = .settled,
-        _ parts: [Int: MembershipRecord.Member.Part] = [:]
+        _ parts: [Int: MembershipRecord.Member.Status] = [:]
     ) -> Damage {
         var record = MembershipRecord.of(ids)
         record.phase = phase
-        for (id, part) in parts { record.members[id].part = part }
+        for (id, status) in parts { record.members[id].status = status }
         return Damage(record: record)
     }
 
@@ -109,7 +111,7 @@ struct LogRepairTests {
     @Test("it keeps asking a member for which another disk has answered")
     func vacancy() {
         var peer = Scenario(under: .of())
-        peer.reconfigure(.met(2, disk: 999))
+        peer.reconfigure(.diskObserved(2, disk: 999))
         var repair = LogRepair(at: peer.now)
         #expect(repair.beginRound(of: peer.node, at: peer.now).map(\.to) == [1, 2])
     }
@@ -180,7 +182,7 @@ struct LogRepairTests {
         for question in repair.beginRound(of: peer.node, at: peer.now) {
             repair.recordReply(whole, from: question.to, nil, question.sequence + 1)
         }
-        #expect(repair.waits(of: peer.node, ClusterMemory()) == [1: .silent])
+        #expect(repair.waitReasons(for: peer.node, ClusterMemory()) == [1: .silent])
     }
 
     private var question: Message {
@@ -201,8 +203,8 @@ struct LogRepairTests {
     @Test(
         "another peer calls its log whole only if it has the log of its rights, and can write",
         arguments: [nil, VotingRights(floor: 0, log: .at(1, term: 4)), .unlimited],
-        [RaftNode.Storage.writable, .unwritable])
-    func wholeLog(_ rights: VotingRights?, _ storage: RaftNode.Storage) {
+        [RaftNode.StorageState.writable, .unwritable])
+    func wholeLog(_ rights: VotingRights?, _ storage: RaftNode.StorageState) {
         var peer = Scenario(restoring: DurableState(term: 4, vote: nil, votingRights: rights))
         peer.reconfigure(.storage(storage))
         let told = peer.receive(question, from: 2).messages(to: 2).compactMap {

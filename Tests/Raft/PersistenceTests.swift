@@ -92,9 +92,9 @@ struct PersistenceTests {
         node.stepWithoutDisk(vote(of: 2, for: node))
         node.stepWithoutDisk(.persisted(both.withoutLog))
         #expect(node.node.isLeader)
-        #expect(node.node.persisted == 0)
+        #expect(node.node.persistedIndex == 0)
         node.stepWithoutDisk(.persisted(both.logOnly))
-        #expect(node.node.persisted == 1)
+        #expect(node.node.persistedIndex == 1)
     }
 
     @Test("the leader's own copy counts toward a majority once it is on disk")

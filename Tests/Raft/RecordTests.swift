@@ -125,7 +125,7 @@ struct RecordTests {
     func newDisk() {
         var peer = Scenario(disk: 999, under: nil, restoring: .empty)
         peer.reconfigure(.adopt(first))
-        #expect(peer.node.abstention == .unsavedRecord)
+        #expect(peer.node.abstention == .unsavedMembershipRecord)
         #expect(peer.hear(.probe(5), from: 1) == .nothing)
         peer.reconfigure(.saved(first))
         #expect(peer.node.abstention == .notMember)
@@ -136,7 +136,7 @@ struct RecordTests {
     @Test("a newcomer that was stopped after its first record saves its term only when it starts")
     func stoppedNewcomer() {
         var peer = Scenario(disk: 999, under: first, restoring: .empty)
-        for order in [Reconfiguration.bootstrap(false), .barred(true), .storage(.damaged)] {
+        for order in [Reconfiguration.bootstrap(false), .quarantined(true), .storage(.damaged)] {
             #expect(peer.reconfigure(order) == .nothing)
             #expect(peer.node.awaitsRecordSave)
         }
@@ -192,7 +192,7 @@ struct RecordTests {
         peer.step(.proposed(command: [7]))
         peer.hear(reply(match: peer.node.log.last.index), from: 1)
         #expect(peer.node.hasCaughtUp(1, at: peer.now))
-        peer.reconfigure(.met(1, disk: 999))
+        peer.reconfigure(.diskObserved(1, disk: 999))
         #expect(!peer.node.hasCaughtUp(1, at: peer.now))
     }
 
@@ -261,7 +261,7 @@ struct RecordTests {
     func quorumsOverlap() {
         func quorums(of record: MembershipRecord) -> [Set<UInt64>] {
             (0..<32).compactMap { (mask: Int) -> Set<UInt64>? in
-                let members = record.members.filter { $0.votes && mask >> $0.id.number & 1 == 1 }
+                let members = record.members.filter { $0.isVoting && mask >> $0.id.number & 1 == 1 }
                 let isQuorum = record.membership().isQuorum { id in members.contains { $0.id == id }
                 }
                 return isQuorum ? Set(members.map(\.disk)) : nil
@@ -272,7 +272,7 @@ struct RecordTests {
         let wishes: [[NodeID]] = [[0], [2, 3], [0, 1, 2, 3, 4], [2, 3, 4]]
         for joint in wishes.map(first.changing) + [replacing] {
             for (old, new) in [(first, joint), (joint, joint.settled(keepingNew: true))] {
-                #expect(old.isNeighbour(of: new))
+                #expect(old.canBeFollowed(by: new))
                 #expect(!quorums(of: new).isEmpty)
                 for one in quorums(of: old) {
                     #expect(quorums(of: new).allSatisfy { !$0.isDisjoint(with: one) })
@@ -348,6 +348,7 @@ struct RecordTests {
     @Test("a leader steps down if its cluster may not be the only one")
     func barredLeader() {
         var peer = leader()
-        #expect(peer.reconfigure(.barred(true)).observations == [.leadershipLost(6, .lostQuorum)])
+        #expect(
+            peer.reconfigure(.quarantined(true)).observations == [.leadershipLost(6, .lostQuorum)])
     }
 }

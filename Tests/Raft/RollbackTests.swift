@@ -6,8 +6,8 @@ struct RollbackTests {
     private let peer = Scenario(under: .of())
 
     /// The memory of a peer that has started in term 5.
-    private var started: MemoryKeeper {
-        MemoryKeeper(ClusterMemory(), restoring: peer.disk, others: [1, 2], at: peer.now)
+    private var started: ClusterMemoryTracker {
+        ClusterMemoryTracker(ClusterMemory(), restoring: peer.disk, others: [1, 2], at: peer.now)
     }
 
     private func probe(remembering term: Term?) -> Message {
@@ -23,7 +23,7 @@ struct RollbackTests {
         var memory = started
         _ = memory.checkForRollback(
             .voted(true, 7), from: 1, disk: disk, 0, to: peer.node, at: peer.now)
-        #expect(memory.complete(.probe(9), to: 1, at: peer.now) == probe(remembering: remembered))
+        #expect(memory.annotate(.probe(9), to: 1, at: peer.now) == probe(remembering: remembered))
     }
 
     @Test(
@@ -32,29 +32,30 @@ struct RollbackTests {
             as [(Term, Term, Bool)])
     func proves(remembered: Term, answered: Term, isProof: Bool) {
         var memory = started
-        _ = memory.complete(.voted(false, answered), to: 1, at: peer.now)
+        _ = memory.annotate(.voted(false, answered), to: 1, at: peer.now)
         let rollback = memory.checkForRollback(
             probe(remembering: remembered), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
-        #expect(rollback == (isProof ? .own(5, 1, remembers: remembered) : nil))
-        #expect(memory.isUnsettled == isProof)
+        #expect(rollback == (isProof ? .ownDisk(5, 1, remembers: remembered) : nil))
+        #expect(memory.isRollbackPending == isProof)
     }
 
     @Test("an answer that is older than this process proves a rollback, whatever its term is now")
     func olderAnswer() {
         var memory = started
-        _ = memory.complete(.voted(false, 6), to: 1, at: peer.now)
+        _ = memory.annotate(.voted(false, 6), to: 1, at: peer.now)
         var reply = Probe.Reply(term: 6, isLeader: false, isEmpty: false, lastLog: .zero)
         reply.rememberedTerm = 6
         reply.rememberedSpan = .seconds(1)
         let rollback = memory.checkForRollback(
             .probeReply(reply), from: 1, disk: 101, 0, to: peer.node, at: peer.now)
-        #expect(rollback == .own(5, 1, remembers: 6))
+        #expect(rollback == .ownDisk(5, 1, remembers: 6))
     }
 
     @Test("a peer saves the ids of its cluster as soon as it follows a leader")
     func members() {
         var memory = started
-        #expect(memory.keep(peer.node, at: peer.now) == nil)
-        #expect(memory.keep(Scenario.following(1).node, at: peer.now)?.members == [0, 1, 2])
+        #expect(memory.update(from: peer.node, at: peer.now) == nil)
+        #expect(
+            memory.update(from: Scenario.following(1).node, at: peer.now)?.members == [0, 1, 2])
     }
 }

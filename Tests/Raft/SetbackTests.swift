@@ -44,7 +44,9 @@ struct SetbackTests {
 
     /// Cuts the slow follower off when it has acknowledged the first piece of a snapshot.
     private mutating func cutAfterFirstPiece() {
-        cluster.run(until: cluster.now + .seconds(1)) { [slow] in $0[slow].node?.incoming != nil }
+        cluster.run(until: cluster.now + .seconds(1)) { [slow] in
+            $0[slow].node?.incomingSnapshot != nil
+        }
         cluster.cut(slow, [leader])
     }
 
@@ -118,7 +120,7 @@ struct SetbackTests {
         let snapshot = compact(afterLosing: 5)
         cutAfterFirstPiece()
         cluster.run(for: .milliseconds(10))
-        #expect(cluster[slow].node?.incoming?.data.count == 462)
+        #expect(cluster[slow].node?.incomingSnapshot?.data.count == 462)
         cluster.cut = []
         cluster.run(for: .milliseconds(110))
         #expect(cluster[slow].node?.snapshot?.last == snapshot.last)

@@ -67,7 +67,7 @@ struct SnapshotTests {
         var follower = Scenario.following(1)
         #expect(received([0..<400], by: &follower) == [400])
         follower.receive(.append(6, by: 2), from: 2)
-        #expect(follower.node.incoming == nil)
+        #expect(follower.node.incomingSnapshot == nil)
     }
 
     @Test("a late piece from the middle of another snapshot does not restart the transfer")

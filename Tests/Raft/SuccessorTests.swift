@@ -26,7 +26,7 @@ struct SuccessorTests {
     }
 
     private var ready: [NodeID] {
-        [1, 2].filter { leader.node.hasReadySuccessor($0, at: leader.now) }
+        [1, 2].filter { leader.node.hasSuccessorThatKeepsUp($0, at: leader.now) }
     }
 
     private var preferred: NodeID? {
@@ -57,7 +57,7 @@ struct SuccessorTests {
         run(rounds: 1, saving: [2])
         run(rounds: 8, saving: [])
         #expect(leader.node.successors(at: leader.now) == [2, 1])
-        #expect(!leader.node.hasReadySuccessor(nil, at: leader.now))
+        #expect(!leader.node.hasSuccessorThatKeepsUp(nil, at: leader.now))
     }
 
     @Test("if all followers lag, the one that sets the pace is ready")

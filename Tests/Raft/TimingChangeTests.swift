@@ -6,23 +6,25 @@ struct TimingChangeTests {
     @Test("a peer refuses votes and keeps the longer span on its disk until that has passed")
     func shorterTimeout() {
         var peer = Scenario()
-        var saved = SavedPromise(.seconds(2))
+        var saved = SavedPromiseDuration(.seconds(2))
         peer.keepEarlierPromises(of: .seconds(2))
         peer.wait(.milliseconds(1_999))
         let refusal = peer.receive(.vote(6, for: 1), from: 1).observations.last
         #expect(refusal == .voteRefused(1, 6, .leaderIsAlive(nil)))
-        #expect(saved.update(for: peer.node) == nil)
+        #expect(saved.changeToSave(for: peer.node) == nil)
         peer.wait(.milliseconds(1))
         let present = peer.node.timing.electionTimeout.lowerBound
-        #expect(saved.update(for: peer.node)?.promiseDuration == present)
+        #expect(saved.changeToSave(for: peer.node)?.promiseDuration == present)
     }
 
     @Test("a peer saves a longer span at once, and only once")
     func longerTimeout() {
         let node = Scenario().node
-        var saved = SavedPromise(.milliseconds(1))
-        #expect(saved.update(for: node)?.promiseDuration == node.timing.electionTimeout.lowerBound)
-        #expect(saved.update(for: node) == nil)
+        var saved = SavedPromiseDuration(.milliseconds(1))
+        #expect(
+            saved.changeToSave(for: node)?.promiseDuration == node.timing.electionTimeout.lowerBound
+        )
+        #expect(saved.changeToSave(for: node) == nil)
     }
 
     @Test("without a saved span, a peer abstains until all others have answered")

@@ -103,7 +103,7 @@ extension ClusterClient {
     /// Returns whether any were added.
     package func follow(_ record: MembershipRecord) -> Bool {
         var wider = configuration
-        for member in record.members where member.votes && wider.peer(member.id) == nil {
+        for member in record.members where member.isVoting && wider.peer(member.id) == nil {
             guard let address = try? PeerAddress(member.address) else { continue }
             wider = wider.adding(member.id, at: address, priority: member.priority)
         }

@@ -71,6 +71,6 @@ extension ClusterConfiguration {
 extension MembershipRecord {
     /// Returns the addresses of all voting members except the given one.
     func addresses(besides id: NodeID) -> [PeerAddress] {
-        members.filter { $0.votes && $0.id != id }.compactMap { try? PeerAddress($0.address) }
+        members.filter { $0.isVoting && $0.id != id }.compactMap { try? PeerAddress($0.address) }
     }
 }

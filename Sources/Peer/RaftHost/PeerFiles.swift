@@ -111,7 +111,7 @@ package struct PeerFiles: ~Copyable {
             } _: { () throws(StorageError) in
                 try Storage.open(
                     directory, of: owner, in: LocalFiles(), keepingDamagedLog: true,
-                    newDisk: .random(in: MembershipRecord.numbers))
+                    newDisk: .random(in: MembershipRecord.idRange))
             }
         } catch {
             throw .storage(error)

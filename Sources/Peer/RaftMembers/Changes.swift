@@ -48,7 +48,7 @@ extension MembersPolicy {
         else { return false }
         var isSame = true
         for peer in peers {
-            guard let index = members.firstIndex(where: { $0.id == peer.id && $0.votes }) else {
+            guard let index = members.firstIndex(where: { $0.id == peer.id && $0.isVoting }) else {
                 return false
             }
             isSame =
@@ -67,7 +67,7 @@ extension MembersPolicy {
     func hasDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
             guard let header = contacts[peer]?.membershipHeader else { return false }
-            return header.clusterID == nil && node.hears(peer, at: now)
+            return header.clusterID == nil && node.isFollowerResponsive(peer, at: now)
         }
     }
 
@@ -102,7 +102,7 @@ extension MembershipPlanner {
         of peers: [ClusterFile.Peer], using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
         MembershipRecord(
-            clusterID: .random(in: MembershipRecord.numbers, using: &generator),
+            clusterID: .random(in: MembershipRecord.idRange, using: &generator),
             version: .init(node.durable.term, 1),
             members: peers.compactMap(member).sorted { $0.id < $1.id })
     }
@@ -184,7 +184,7 @@ extension MembershipPlanner {
         }
         let isAgreed = isMajority(context.digest.layout)
         var reason: String?
-        for (index, old) in record.members.enumerated() where old.votes {
+        for (index, old) in record.members.enumerated() where old.isVoting {
             guard let listed = file[old.id] else { continue }
             let hasMoved = listed.address != old.address
             if isAgreed {
@@ -271,6 +271,6 @@ extension MembershipPlanner {
     }
 
     private func isResponsive(_ peer: NodeID) -> Bool {
-        peer == node.id || node.hears(peer, at: now)
+        peer == node.id || node.isFollowerResponsive(peer, at: now)
     }
 }

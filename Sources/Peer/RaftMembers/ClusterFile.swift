@@ -78,6 +78,6 @@ package struct ClusterFile: Hashable, Sendable {
     }
 
     func keepsNoMember(of record: MembershipRecord?) -> Bool {
-        record.map { !$0.members.contains { $0.votes && lists($0.id) } } ?? false
+        record.map { !$0.members.contains { $0.isVoting && lists($0.id) } } ?? false
     }
 }

@@ -83,7 +83,7 @@ extension MembersPolicy {
         }
         if let known = contacts[peer], known.source != source,
             now < known.heard + node.contactTimeout,
-            node.record?.counts(peer, disk: known.membershipHeader?.disk) == true
+            node.record?.hasVoter(peer, disk: known.membershipHeader?.disk) == true
         {
             return .duplicate
         }
@@ -130,7 +130,7 @@ extension MembersPolicy {
     func isPresent(_ peer: NodeID, to node: RaftNode, at now: Instant) -> Bool {
         let isOwn = peer == node.id
         let disk = isOwn ? node.disk : contacts[peer]?.membershipHeader?.disk
-        guard node.record?.counts(peer, disk: disk) == true else { return false }
+        guard node.record?.hasVoter(peer, disk: disk) == true else { return false }
         return isOwn ? node.mayVote : wasHeard(peer, by: node, at: now)
     }
 }

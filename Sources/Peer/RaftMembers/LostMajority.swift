@@ -66,7 +66,7 @@ extension MembersPolicy {
         let planner = MembershipPlanner(self, node, context)
         if let reason = planner.removalBlocker(gone: gone, of: old) { return .refused(reason) }
         guard !canElect(node, at: context.now) else {
-            return old.isUnanimous ? .underWay : .refused("a majority is left")
+            return old.requiresUnanimity ? .underWay : .refused("a majority is left")
         }
         recoveryRequest = request
         return .begins(
@@ -95,7 +95,7 @@ extension MembersPolicy {
     package func complete(_ reply: inout Probe.Reply, of node: RaftNode, at now: Instant) {
         guard let record = node.record else { return }
         // During a recovery, a new disk becomes a member before it has received the log.
-        if record.isUnanimous, reply.hasWholeLog != nil { reply.hasWholeLog = false }
+        if record.requiresUnanimity, reply.hasWholeLog != nil { reply.hasWholeLog = false }
         guard reply.isLeaderless else { return }
         if !node.hasWholeLog { reply.hasWholeLog = false }
         let hearsMissingMember = livingMember(node, at: now) != nil
@@ -129,9 +129,9 @@ extension MembershipPlanner {
             !record.membership().isQuorum(where: isPresent)
         else { return nil }
         let isLossless =
-            !record.isUnanimous && file.ids.allSatisfy { policy.hasWholeLog($0, node) }
+            !record.requiresUnanimity && file.ids.allSatisfy { policy.hasWholeLog($0, node) }
             && [record.ids, record.nextIDs].allSatisfy { half in
-                half.count { !isKept($0) || record[$0]?.part == .replacing } <= half.count / 2
+                half.count { !isKept($0) || record[$0]?.status == .replacing } <= half.count / 2
             }
         // Behind NAT routers, each file has different addresses, so a move cannot be detected.
         let isBehindRouters = Set(file.ids.map { digest(of: $0)?.layout }).count == file.peers.count
@@ -150,7 +150,7 @@ extension MembershipPlanner {
     /// Returns the reason why the cluster cannot be recovered without the members in `gone`, or
     /// `nil` if it can.
     fileprivate func removalBlocker(gone: [NodeID]?, of record: MembershipRecord) -> String? {
-        let missing = record.members.filter { $0.votes && !file.lists($0.id) }.map(\.id)
+        let missing = record.members.filter { $0.isVoting && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
             return context.refusal.map { "it has refused its new file: \($0)" }
                 ?? "its file still has peer \(peer); write the new file, and reload"
@@ -211,7 +211,7 @@ extension MembershipPlanner {
     /// The amount includes the time of day, so that two survivors that recover separately, one
     /// after the other, get different fencing tokens.
     private var termJump: UInt64 {
-        min(MembershipRecord.leastTermJump + min(context.secondsSince2026, 1 << 32), 1 << 32)
+        min(MembershipRecord.minimumTermJump + min(context.secondsSince2026, 1 << 32), 1 << 32)
     }
 
     /// Returns the membership record that starts a recovery, with a new cluster id and the peers of
@@ -223,10 +223,10 @@ extension MembershipPlanner {
         let highest = policy.contacts.values.compactMap(\.probed?.reply.term)
             .reduce(node.durable.term, max)
         let term = Term(min(highest.number + (jumpsTerms ? termJump : 0), Term.last.number))
-        var lost = old.members.filter { !file.lists($0.id) }.sorted { $0.votes && !$1.votes }
-        for index in lost.indices { lost[index].part = .lost }
+        var lost = old.members.filter { !file.lists($0.id) }.sorted { $0.isVoting && !$1.isVoting }
+        for index in lost.indices { lost[index].status = .lost }
         var record = MembershipRecord(
-            clusterID: .random(in: MembershipRecord.numbers, using: &generator),
+            clusterID: .random(in: MembershipRecord.idRange, using: &generator),
             version: .init(term, old.version.number + 1),
             members: (file.peers.compactMap(member) + lost.prefix(Self.mostLost))
                 .sorted { $0.id < $1.id })

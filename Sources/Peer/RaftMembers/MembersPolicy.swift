@@ -116,7 +116,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// A newcomer is not a member either, so the result becomes true only after the peer has been
     /// without a leader for several election timeouts.
     package func isDismissed(_ node: RaftNode) -> Bool {
-        search?.isLong == true && node.record?.counts(node.id, disk: node.disk) == false
+        search?.isLong == true && node.record?.hasVoter(node.id, disk: node.disk) == false
     }
 
     /// Returns whether a backup of the node's log should be made before its new membership record
@@ -177,7 +177,7 @@ package struct MembersPolicy: Hashable, Sendable {
     {
         var requests: [Reconfiguration] = []
         let mustQuarantine = isBarred(node, at: now)
-        if mustQuarantine != node.isBarred { requests.append(.barred(mustQuarantine)) }
+        if mustQuarantine != node.isQuarantined { requests.append(.quarantined(mustQuarantine)) }
         if !file.mayBootstrap {
             // A peer for which the operator has vouched can be bootstrapping even without
             // permission.
@@ -200,7 +200,7 @@ package struct MembersPolicy: Hashable, Sendable {
     package func isAtRest(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
         -> Bool
     {
-        guard search == nil, wait == nil, deadline == nil, !node.isBarred else { return false }
+        guard search == nil, wait == nil, deadline == nil, !node.isQuarantined else { return false }
         guard node.isLeader else { return true }
         return Phase(of: node) == .member && isAsWished(node, file, digest)
     }
@@ -279,7 +279,7 @@ package struct MembersPolicy: Hashable, Sendable {
         func consider(_ instant: Instant?) {
             if let instant, instant > now { deadline = instant.orEarlier(deadline) }
         }
-        if node.isBarred { consider(endOfBar(at: now)) }
+        if node.isQuarantined { consider(endOfBar(at: now)) }
         guard let search else { return deadline }
         consider(search.since + node.contactTimeout * 3)
         let isListening = isSearching(node, file) || !hasListened(node, at: now)

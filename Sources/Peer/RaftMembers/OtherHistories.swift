@@ -62,7 +62,7 @@ extension MembersPolicy {
         guard let record = node.record else {
             return node.durable.isEmpty || now < state.confirmedUntil ? .elder : nil
         }
-        if node.isLeaderless(at: now), record.counts(id, disk: state.membershipHeader?.disk),
+        if node.isLeaderless(at: now), record.hasVoter(id, disk: state.membershipHeader?.disk),
             !isPresent(id, to: node, at: now)
         {
             return .member
@@ -104,7 +104,7 @@ extension MembersPolicy {
         guard let record = node.record, let clusterID = header.clusterID else { return false }
         guard clusterID == record.clusterID else { return record.ancestors.contains(clusterID) }
         let isOutdated = header.version.map { $0 < record.version } ?? true
-        return !record.counts(id, disk: header.disk) && isOutdated
+        return !record.hasVoter(id, disk: header.disk) && isOutdated
     }
 }
 
@@ -142,7 +142,7 @@ extension MembersPolicy {
         // bootstrapped separately.
         let mustYield =
             node.record.map { own in
-                guard let listed = theirs[node.id], listed.votes else { return false }
+                guard let listed = theirs[node.id], listed.isVoting else { return false }
                 let leadsUntil = contacts[peer]?.leadsUntil ?? .zero
                 return listed.address == own[node.id]?.address && now < leadsUntil
                     && own[peer] == nil

@@ -25,7 +25,7 @@ package enum Phase: Hashable, Sendable {
             self = node.durable.isEmpty ? .empty : .fixed
             return
         }
-        guard record.counts(node.id, disk: node.disk) else {
+        guard record.hasVoter(node.id, disk: node.disk) else {
             self = node.isRemoved ? .removed : .joining
             return
         }

@@ -55,7 +55,7 @@ extension MembersPolicy {
         if let error = file.validationError(against: known) ?? renumbering {
             return .refused(error, keepsNoMember: file.keepsNoMember(of: known))
         }
-        return node.accepts(file.membership) ? .applied : .postponed
+        return node.canApplyClusterFile(file.membership) ? .applied : .postponed
     }
 }
 
@@ -89,7 +89,7 @@ extension MembersPolicy {
     package func seeksNobody(_ node: RaftNode) -> Bool {
         search == nil && conflicts.isEmpty && node.learners.isEmpty
             && node.membership.vacancies.isEmpty
-            && node.record?.members.allSatisfy { $0.part != .lost } == true
+            && node.record?.members.allSatisfy { $0.status != .lost } == true
     }
 
     /// Returns the members that were given up in a recovery from a lost majority, and that may
@@ -99,7 +99,7 @@ extension MembersPolicy {
     package func lostPeers(_ node: RaftNode) -> [NodeID] {
         guard node.isLeader, let record = node.record else { return [] }
         return record.members.filter { member in
-            member.part == .lost
+            member.status == .lost
                 && contacts[member.id]?.membershipHeader?.clusterID != record.clusterID
         }.map(\.id)
     }

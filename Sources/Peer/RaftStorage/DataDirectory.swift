@@ -264,7 +264,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     private mutating func writeLog(_ change: DurableChange) throws(SystemError) -> SystemError? {
         let needsNewFile = logFile?.isOutgrown(by: change) ?? (change.log != nil)
         if needsNewFile {
-            return try replaceLog(with: change.snapshot ?? snapshot, log.saving(change))
+            return try replaceLog(with: change.snapshot ?? snapshot, log.applying(change))
         }
         guard let entries = change.log else { return nil }
         let directory = place.directory

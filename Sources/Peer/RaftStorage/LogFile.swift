@@ -144,7 +144,7 @@ struct LogFile<Handle: File> {
             return error
         }
         try handle.flush()
-        log.make(change)
+        log.apply(change)
         capacity = max(capacity, newFileSize)
         size = end
         return nil

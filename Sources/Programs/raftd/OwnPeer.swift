@@ -92,6 +92,6 @@ struct UnclearPeer: Error, CustomStringConvertible {
         return local.isEmpty
             ? "--id is missing, and no peer in \(file) has an address of this machine (yet)"
             : "--id is missing, and several peers in \(file) have an address of this machine: "
-                + ids.listed
+                + ids.commaSeparated
     }
 }

@@ -159,8 +159,9 @@ struct Preflight {
         else { return }
         checklist.add(
             .doubtful,
-            "\(run.path.printable) names peers \(membership.members.listed), but this peer last knew a "
-                + "leader of peers \(memory.members.listed): if the file is old, replace it")
+            "\(run.path.printable) names peers \(membership.members.commaSeparated), but this peer last knew a "
+                + "leader of peers \(memory.members.commaSeparated): if the file is old, replace it"
+        )
     }
 
     /// Warns if the leader's lease is too short to run a service.

@@ -44,7 +44,7 @@ struct Options {
         hasHiccups = arguments.has(.hiccups)
         hasDefects = arguments.has(.defects)
         timeout = try arguments.duration(
-            .electionTimeout, in: .milliseconds(200)...Timing.longestPromise, unit: .seconds)
+            .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         changes = try arguments.count(.changes, in: 1...100)
         showsTrace = arguments.has(.trace)
         showsDetails = arguments.has(.details)

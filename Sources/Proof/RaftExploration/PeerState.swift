@@ -59,7 +59,7 @@ struct Disk: Hashable {
     mutating func write(_ change: DurableChange) {
         state = change.state ?? state
         snapshot = change.snapshot ?? snapshot
-        log = log.saving(change)
+        log = log.applying(change)
     }
 }
 

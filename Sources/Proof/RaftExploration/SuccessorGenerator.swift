@@ -190,7 +190,7 @@ struct SuccessorGenerator {
         var state = start(id, Disk(state: voter, record: record), incarnation: incarnation)
         for peer in membership.members where peer != id {
             let diskID = Explorer.Replacement.disk(of: peer, incarnation: 0)
-            _ = give(.order(.met(peer, disk: diskID)), to: &state.node)
+            _ = give(.order(.diskObserved(peer, disk: diskID)), to: &state.node)
         }
         return state
     }
@@ -254,7 +254,7 @@ struct SuccessorGenerator {
     /// over, so both kinds of request are included.
     private func unsavedCandidacy(of state: PeerState) -> [InFlightMessage] {
         let node = state.node
-        guard !node.isLeader, node.mayVoteForItself,
+        guard !node.isLeader, node.mayStartElection,
             node.durable.term.number < UInt64(bounds.terms)
         else { return [] }
         return node.others.flatMap { peer in

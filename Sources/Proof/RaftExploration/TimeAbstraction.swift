@@ -46,12 +46,12 @@ struct TimeAbstraction {
 
     /// Returns a copy of the node in which every stored time is the same constant, so that nodes
     /// that differ only in their times are equal.
-    func undated(_ node: RaftNode) -> RaftNode { node.dated { _, _ in Self.now } }
+    func undated(_ node: RaftNode) -> RaftNode { node.mappingInstants { _, _ in Self.now } }
 
     /// Returns one copy of the node for each combination of times that the node can distinguish.
     func datings(of node: RaftNode) -> [RaftNode] {
         var uses: [InstantUse] = []
-        _ = node.dated { use, instant in
+        _ = node.mappingInstants { use, instant in
             uses.append(use)
             return instant
         }
@@ -62,7 +62,9 @@ struct TimeAbstraction {
         let choices = uses.indices.map { sourceIndices[$0] == $0 ? dates(uses[$0]) : [.zero] }
         return combinations(choices).map { dates in
             var remaining = sourceIndices[...]
-            return node.dated { _, instant in remaining.popFirst().map { dates[$0] } ?? instant }
+            return node.mappingInstants { _, instant in
+                remaining.popFirst().map { dates[$0] } ?? instant
+            }
         }
     }
 
@@ -74,7 +76,7 @@ struct TimeAbstraction {
     /// all be sent whenever one of them is due, because none of them has to arrive.
     private func isCommon(_ use: InstantUse) -> Bool {
         switch use {
-        case .stand, .repetition: !isThorough
+        case .electionStart, .resend: !isThorough
         case .deadline, .lastContact, .contact, .request: false
         }
     }
@@ -103,7 +105,7 @@ struct TimeAbstraction {
 
     private func dates(_ use: InstantUse) -> [Instant] {
         switch use {
-        case .deadline, .stand, .repetition: [Self.now, Self.ahead]
+        case .deadline, .electionStart, .resend: [Self.now, Self.ahead]
         case .lastContact: lastContact.map { Self.now - $0 }
         case .contact: contact.map { Self.now - $0 }
         case .request: [Self.now]

@@ -53,7 +53,7 @@ struct Options {
         bytes = try arguments.count(.bytes, in: 0...65_536, default: 100)
         busy = try arguments.count(.busy, in: 1...1_024, default: 0)
         let timeout = try arguments.duration(
-            .electionTimeout, in: .milliseconds(200)...Timing.longestPromise, unit: .seconds)
+            .electionTimeout, in: .milliseconds(200)...Timing.longestMinimumTimeout, unit: .seconds)
         timing = timeout.map(Timing.init(shortestTimeout:)) ?? Timing()
     }
 

@@ -82,28 +82,28 @@ extension RaftNode {
     /// Any higher term has been adopted before this call. The reply is held back until the term and
     /// the vote are on the disk (`Output` shows what would go wrong otherwise).
     mutating func handleRequestVote(_ request: RequestVote, from peer: NodeID, _ step: inout Step) {
-        let refusal = refusal(of: request, at: step.now)
+        let refusal = voteRefusal(of: request, at: step.now)
         if let refusal {
             step.observe(.voteRefused(peer, request.term, refusal))
-            respond(to: refusal, of: request, &step)
+            probeLeaderOrScheduleElection(after: refusal, of: request, &step)
         } else {
             grantVote(to: peer, &step)
         }
         let reply = RequestVote.Reply(
             term: durable.term, isGranted: refusal == nil,
-            lease: refusal == nil ? acknowledgedLease(at: step.now) : nil)
+            lease: refusal == nil ? remainingAcknowledgedLease(at: step.now) : nil)
         step.sendReply(.requestVoteReply(reply), to: peer)
     }
 
     /// Returns the reason to refuse a vote request, or `nil` if this peer grants its vote.
-    private func refusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
+    private func voteRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         // "1. Reply false if term < currentTerm (§5.1)"
         guard request.term >= durable.term else { return .staleTerm(durable.term) }
         if let refusal = refusalToProtectLeader(from: request, at: now) { return refusal }
         // "2. If votedFor is null or candidateId, ..."
         if hasAlreadyGranted(request) { return nil }
         if let vote = durable.vote { return .alreadyVoted(for: vote) }
-        return refusalByRight(of: request)
+        return refusalByRightsOrLog(of: request)
     }
 
     /// Returns a refusal if the candidate's log is out of date or this peer has no right to vote,
@@ -111,7 +111,7 @@ extension RaftNode {
     ///
     /// `LogPosition` defines "up-to-date" and gives an example. The voting rights add a restriction
     /// only in special cases, such as after the loss of a disk.
-    func refusalByRight(of request: RequestVote) -> VoteRefusal? {
+    func refusalByRightsOrLog(of request: RequestVote) -> VoteRefusal? {
         guard let rights = rightsToVote(in: request.term) else { return .noVotingRights }
         // "... and candidate's log is at least as up-to-date as receiver's log, ..."
         let needed = max(log.last, rights.log)
@@ -126,7 +126,7 @@ extension RaftNode {
         step.observe(.voteGranted(candidate, durable.term))
         durable.cast(voteFor: candidate)
         isVoteRepeatable = true
-        role.follower?.resetTimer(timing, &step)
-        role.follower?.lost.unheard = nil
+        role.follower?.resetElectionTimer(timing, &step)
+        role.follower?.formerLeaders.unheard = nil
     }
 }

@@ -5,20 +5,23 @@
 
 extension RaftNode {
     /// Adopts the term of an incoming message if it is higher than this peer's own term.
-    mutating func observe(_ message: Message, from peer: NodeID, _ step: inout Step) {
+    mutating func adoptHigherTerm(_ message: Message, from peer: NodeID, _ step: inout Step) {
         // "If RPC request or response contains term T > currentTerm: set currentTerm = T, convert
         // to follower (§5.1)"
         let term = message.term
         guard term > durable.term else { return }
         let deposed = leaderDeposed(by: message, from: peer, at: step.now)
         if let leader = role.leader {
-            step.observe(.leadershipLost(durable.term, leader.loss(to: peer, in: term)))
+            step.observe(
+                .leadershipLost(durable.term, leader.stepDownReason(causedBy: peer, in: term)))
         }
         step.observe(.termAdvanced(term, by: peer))
         advance(to: term)
         becomeFollower(&step)
-        if case .requestVote(let request) = message { shortenLease(request.lease, &step) }
-        if let deposed { stand(after: deposed, &step) }
+        if case .requestVote(let request) = message {
+            shortenAcknowledgedLease(request.lease, &step)
+        }
+        if let deposed { scheduleElection(replacing: deposed, &step) }
     }
 
     /// Makes this peer a follower that knows no leader yet.
@@ -29,11 +32,11 @@ extension RaftNode {
         if let timer = role.follower?.timer {
             follower.timer = ElectionTimer(deadline: timer.deadline, slot: timer.slot)
         } else {
-            follower.resetTimer(timing, &step)
+            follower.resetElectionTimer(timing, &step)
         }
         carryOverFailureDetection(to: &follower)
         // A leader's lease also relies on the leader itself, up to the moment that it steps down.
-        if isLeader { lastAcknowledged = step.now }
+        if isLeader { lastAcknowledgementTime = step.now }
         role = .follower(follower)
     }
 }
@@ -42,13 +45,13 @@ extension RaftNode {
 
 extension RaftNode {
     /// Tries to start an election if this follower's election timer has expired.
-    mutating func advanceFollower(_ follower: Follower, _ step: inout Step) {
+    mutating func handleFollowerTimers(_ follower: Follower, _ step: inout Step) {
         // "If election timeout elapses without receiving AppendEntries RPC from current leader or
         // granting vote to candidate: convert to candidate"
-        if step.now < follower.timer.standsAt {
+        if step.now < follower.timer.expiry {
             sendDueProbesAndPreVotes(follower, &step)
         } else if shouldPostponeElectionForDisk {
-            role.follower?.resetTimer(timing, &step)
+            role.follower?.resetElectionTimer(timing, &step)
         } else {
             // The pre-vote calls `startElection` once a majority says that this peer could win.
             startPreVote(&step)
@@ -79,7 +82,7 @@ extension RaftNode {
                 from: follower, cause: cause, transfer: transfer, at: step.now))
         // "Send RequestVote RPCs to all other servers"
         sendVoteRequests(&step)
-        settleElection(&step)
+        checkElectionResult(&step)
     }
 
     /// Sends a vote request to every peer that has not replied yet, and schedules a retry.
@@ -103,19 +106,19 @@ extension RaftNode {
         _ reply: RequestVote.Reply, from peer: NodeID, _ sendTime: Instant, _ step: inout Step
     ) {
         guard var candidate = role.candidate, reply.term == durable.term,
-            sendTime >= candidate.campaign.requests.started
+            sendTime >= candidate.campaign.requests.firstSendTime
         else { return }
         candidate.recordEarlierLease(from: reply, of: peer, at: step.now, timing)
-        candidate.campaign.count(reply.isGranted, from: peer, after: step.now - sendTime)
-        if !reply.isGranted { candidate.awaitOthers(failedElections, step.now) }
+        candidate.campaign.recordVote(reply.isGranted, from: peer, after: step.now - sendTime)
+        if !reply.isGranted { candidate.shortenElectionTimeout(failedElections, step.now) }
         role = .candidate(candidate)
-        settleElection(&step)
+        checkElectionResult(&step)
     }
 
     /// Ends the election if this candidate has won it or can no longer win it.
     ///
     /// A candidate that has a majority still waits until its own vote is on its disk.
-    mutating func settleElection(_ step: inout Step) {
+    mutating func checkElectionResult(_ step: inout Step) {
         guard let candidate = role.candidate else { return }
         // "If votes received from majority of servers: become leader"
         switch candidate.campaign.result(in: membership) {
@@ -129,9 +132,9 @@ extension RaftNode {
     // This rule is part of `handleAppendEntries`, in `Replication/RaftNode+AppendEntries.swift`.
 
     /// Repeats the unanswered vote requests, or gives up on an election that has timed out.
-    mutating func advanceCandidate(_ candidate: Candidate, _ step: inout Step) {
+    mutating func handleCandidateTimers(_ candidate: Candidate, _ step: inout Step) {
         if step.now < candidate.electionDeadline {
-            if step.now >= candidate.campaign.requests.next { sendVoteRequests(&step) }
+            if step.now >= candidate.campaign.requests.nextSendTime { sendVoteRequests(&step) }
         } else if candidate.campaign.result(in: membership) == .won {
             // The candidate has a majority, and is only waiting for its disk to save its own vote.
             role.candidate?.electionDeadline = step.now + timing.electionTimeout.upperBound
@@ -161,7 +164,7 @@ extension Campaign {
     /// full cluster" (§5.2). It has lost as soon as too few voters remain for a majority.
     func result(in membership: Membership) -> VoteResult {
         if membership.isQuorum(where: granted.contains) { return .won }
-        let suspect = silentSuspect
+        let suspect = silentSuspectedLeader
         return membership.isQuorum { !refused.contains($0) && $0 != suspect } ? .pending : .lost
     }
 }

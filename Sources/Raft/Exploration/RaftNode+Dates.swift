@@ -11,9 +11,9 @@ package enum InstantUse: Hashable, Sendable {
     ///
     /// The clock is compared only with the start time that the election timer derives from all
     /// three.
-    case stand
+    case electionStart
     /// The time at which a heartbeat or an unanswered request is sent again.
-    case repetition
+    case resend
     /// The time of a follower's last contact with its leader.
     ///
     /// It is compared with the clock minus the minimum election timeout, with the time of the next
@@ -31,7 +31,7 @@ package enum InstantUse: Hashable, Sendable {
 
 /// A function that returns the replacement for an instant in a node's state, given how that instant
 /// is used.
-package typealias Dating = (InstantUse, Instant) -> Instant
+package typealias InstantMapping = (InstantUse, Instant) -> Instant
 
 extension RaftNode {
     /// Returns a copy of the node in which every stored instant is replaced by the result of
@@ -45,19 +45,19 @@ extension RaftNode {
     ///
     /// The order of the calls to `mapping` does not depend on the values of the instants, only on
     /// the rest of the state.
-    package func dated(_ mapping: Dating) -> RaftNode {
+    package func mappingInstants(_ mapping: InstantMapping) -> RaftNode {
         var node = self
         node.failedElections = 0
-        node.lastAcknowledged = nil
-        if unsaved.isEmpty { node.changeCount = 0 }
+        node.lastAcknowledgementTime = nil
+        if unsavedChanges.isEmpty { node.changeCount = 0 }
         node.incarnation = Incarnation(epoch: 0)
-        for round in heartbeats.rounds { node.heartbeats.next[round].date(.repetition, mapping) }
-        node.role.follower?.date(mapping)
-        node.role.candidate?.date(mapping)
-        node.role.leader?.date(mapping)
-        node.recovery?.requests.date(mapping)
-        node.recovery?.awaited = []
-        node.recovery?.refusing = []
+        for round in heartbeats.rounds { node.heartbeats.next[round].replace(.resend, mapping) }
+        node.role.follower?.mapInstants(mapping)
+        node.role.candidate?.mapInstants(mapping)
+        node.role.leader?.mapInstants(mapping)
+        node.recovery?.requests.mapInstants(mapping)
+        node.recovery?.reportedMissingPeers = []
+        node.recovery?.refusingPeers = []
         node.roster?.forgetEarlierRecords(hasOwnRecord: hasOwnRecord)
         if durable.vote == nil { node.isVoteRepeatable = true }
         return node
@@ -69,92 +69,93 @@ extension Roster {
     ///
     /// Only a leader reads confirmations, and only those of its current membership record.
     fileprivate mutating func forgetEarlierRecords(hasOwnRecord: Bool) {
-        if !hasOwnRecord { written = nil }
-        for index in senders.indices where senders[index].confirmed != written?.version {
-            senders[index].confirmed = nil
+        if !hasOwnRecord { lastWritten = nil }
+        for index in senders.indices where senders[index].confirmedVersion != lastWritten?.version {
+            senders[index].confirmedVersion = nil
         }
     }
 }
 
 extension Instant {
-    fileprivate mutating func date(_ use: InstantUse, _ mapping: Dating) {
+    fileprivate mutating func replace(_ use: InstantUse, _ mapping: InstantMapping) {
         self = mapping(use, self)
     }
 }
 
 extension Follower {
-    fileprivate mutating func date(_ mapping: Dating) {
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         roundTrip = nil
         jitter = .zero
         following?.cause = nil
-        following?.commit = .zero
-        following?.arrears = nil
-        following?.gap?.due.date(.deadline, mapping)
-        lastContact?.date(.lastContact, mapping)
-        timer.deadline.date(.stand, mapping)
-        failureDetector.date(mapping)
-        timer.slot?.date(.stand, mapping)
-        timer.yieldedUntil?.date(.stand, mapping)
-        preVote?.date(mapping)
-        restartQuery?.requests.date(mapping)
+        following?.leaderCommit = .zero
+        following?.missingCommittedEntry = nil
+        following?.gap?.deadline.replace(.deadline, mapping)
+        lastContact?.replace(.lastContact, mapping)
+        timer.deadline.replace(.electionStart, mapping)
+        failureDetector.mapInstants(mapping)
+        timer.slot?.replace(.electionStart, mapping)
+        timer.yieldedUntil?.replace(.electionStart, mapping)
+        preVote?.mapInstants(mapping)
+        restartQuery?.requests.mapInstants(mapping)
     }
 }
 
 extension Candidate {
-    fileprivate mutating func date(_ mapping: Dating) {
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         leaseFreeFrom = .zero
         roundTrip = .zero
-        campaign.date(mapping)
-        electionDeadline.date(.deadline, mapping)
+        campaign.mapInstants(mapping)
+        electionDeadline.replace(.deadline, mapping)
     }
 }
 
 extension Leader {
-    fileprivate mutating func date(_ mapping: Dating) {
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         cause = .timeout
         lateRounds = 0
-        since.date(.contact, mapping)
-        leaseFreeFrom.date(.deadline, mapping)
-        for follower in followers.map(\.peer) { self[follower]?.date(mapping) }
-        failureDetector.date(mapping)
-        transfer?.date(mapping)
+        electionTime.replace(.contact, mapping)
+        leaseFreeFrom.replace(.deadline, mapping)
+        for follower in followers.map(\.peer) { self[follower]?.mapInstants(mapping) }
+        failureDetector.mapInstants(mapping)
+        transfer?.mapInstants(mapping)
     }
 }
 
 extension LeadershipTransfer {
-    fileprivate mutating func date(_ mapping: Dating) {
-        since.date(.deadline, mapping)
-        limit.date(.deadline, mapping)
-        nextRequest.date(.deadline, mapping)
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
+        firstRequestTime.replace(.deadline, mapping)
+        giveUpTime.replace(.deadline, mapping)
+        nextRequestTime.replace(.deadline, mapping)
     }
 }
 
 extension Campaign {
-    fileprivate mutating func date(_ mapping: Dating) {
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         slowestReply = .zero
-        unanswered = 0
-        requests.date(mapping)
+        unansweredCampaigns = 0
+        requests.mapInstants(mapping)
     }
 }
 
 extension RequestSchedule {
-    fileprivate mutating func date(_ mapping: Dating) {
-        started.date(.request, mapping)
-        next.date(.repetition, mapping)
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
+        firstSendTime.replace(.request, mapping)
+        nextSendTime.replace(.resend, mapping)
         backoff = RequestSchedule.initialBackoff
     }
 }
 
 extension FailureDetector {
-    fileprivate mutating func date(_ mapping: Dating) {
+    fileprivate mutating func mapInstants(_ mapping: InstantMapping) {
         switch self {
         case .off, .suspecting: break
         case .trusting(let until): self = .trusting(until: mapping(.deadline, until))
         case .probing(let sent, let next):
             self = .probing(sent: sent, next: mapping(.deadline, next))
-        case .refused(let votesFrom, let standsFrom):
-            self = .refused(
-                votesFrom: mapping(.deadline, votesFrom), standsFrom: mapping(.deadline, standsFrom)
+        case .connectionRefused(let votesFrom, let standsFrom):
+            self = .connectionRefused(
+                votesFrom: mapping(.deadline, votesFrom),
+                campaignsFrom: mapping(.deadline, standsFrom)
             )
         }
     }

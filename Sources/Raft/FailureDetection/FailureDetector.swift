@@ -23,7 +23,7 @@ enum FailureDetector: Hashable, Sendable {
     ///
     /// This peer may vote for another candidate from `votesFrom` onward, and may start an election
     /// itself from `campaignsFrom` onward.
-    case refused(votesFrom: Instant, standsFrom: Instant)
+    case connectionRefused(votesFrom: Instant, campaignsFrom: Instant)
     /// The leader is assumed to have failed, for the given reason.
     case suspecting(ElectionCause)
 
@@ -33,7 +33,7 @@ enum FailureDetector: Hashable, Sendable {
         case .off, .suspecting: nil
         case .trusting(let until): until
         case .probing(_, let next): next
-        case .refused(_, let campaignsFrom): campaignsFrom
+        case .connectionRefused(_, let campaignsFrom): campaignsFrom
         }
     }
 
@@ -41,17 +41,17 @@ enum FailureDetector: Hashable, Sendable {
     var suspicion: ElectionCause? {
         switch self {
         case .off, .trusting, .probing: nil
-        case .refused: .refused
+        case .connectionRefused: .refused
         case .suspecting(let cause): cause
         }
     }
 
     /// Returns whether the leader is suspected and has had time to prove that it is alive, so that
     /// this peer may vote for another candidate.
-    func isCertain(at now: Instant) -> Bool {
+    func isSuspicionConfirmed(at now: Instant) -> Bool {
         switch self {
         case .off, .trusting, .probing: false
-        case .refused(let votesFrom, _): now >= votesFrom
+        case .connectionRefused(let votesFrom, _): now >= votesFrom
         case .suspecting: true
         }
     }
@@ -60,12 +60,16 @@ enum FailureDetector: Hashable, Sendable {
     /// connection.
     ///
     /// This peer does not start an election during that time.
-    func awaitsContradiction(at now: Instant) -> Bool {
-        if case .refused(_, let campaignsFrom) = self { now < campaignsFrom } else { false }
+    func isInGracePeriod(at now: Instant) -> Bool {
+        if case .connectionRefused(_, let campaignsFrom) = self {
+            now < campaignsFrom
+        } else {
+            false
+        }
     }
 
     /// The number of consecutive unanswered probes after which the leader is suspected.
-    static let probes = 4
+    static let maxProbes = 4
 
     /// The shortest interval between two probes of a leader.
     static let minProbeInterval = Duration.milliseconds(20)
@@ -77,22 +81,22 @@ enum FailureDetector: Hashable, Sendable {
 
     /// The margin that is added to the measured jitter when a follower decides whether a heartbeat
     /// is late.
-    static let margin = Duration.milliseconds(4)
+    static let jitterMargin = Duration.milliseconds(4)
 
     /// The most jitter that a follower allows for.
     ///
     /// The limit can be low, because an unnecessary probe costs little.
-    static let greatestJitter = Duration.milliseconds(50)
+    static let maxJitter = Duration.milliseconds(50)
 
     /// How long a leader has to prove that it is alive after a refused connection, if the
     /// round-trip time is not known yet.
-    static let unmeasured = Duration.milliseconds(100)
+    static let defaultGracePeriod = Duration.milliseconds(100)
 }
 
 extension Follower {
     /// How late a heartbeat may be before the follower probes the leader.
-    var allowance: Duration {
-        max(FailureDetector.minHeartbeatTolerance, jitter + FailureDetector.margin)
+    var heartbeatTolerance: Duration {
+        max(FailureDetector.minHeartbeatTolerance, jitter + FailureDetector.jitterMargin)
     }
 
     /// How long to wait for the reply to a probe.
@@ -117,13 +121,13 @@ extension Follower {
     /// were late. This peer waits for that jitter too before it starts an election, but for no more
     /// than one further round trip. On a local network, late heartbeats are caused by a busy
     /// machine and not by distance.
-    func refusal(at now: Instant) -> FailureDetector {
+    func detectorAfterConnectionRefused(at now: Instant) -> FailureDetector {
         guard let roundTrip else {
-            let end = now + FailureDetector.unmeasured
-            return .refused(votesFrom: end, standsFrom: end)
+            let end = now + FailureDetector.defaultGracePeriod
+            return .connectionRefused(votesFrom: end, campaignsFrom: end)
         }
         let end = now + paddedRoundTrip + .milliseconds(1)
-        return .refused(votesFrom: end, standsFrom: end + min(jitter, roundTrip))
+        return .connectionRefused(votesFrom: end, campaignsFrom: end + min(jitter, roundTrip))
     }
 
     /// The round-trip time to the leader, plus a margin of one eighth.
@@ -133,31 +137,34 @@ extension Follower {
     /// from which it expects no vote.
     ///
     /// It is `nil` if no leader is suspected.
-    var suspect: NodeID? { failureDetector.suspicion == nil ? lost.suspected : leader }
+    var suspectedLeader: NodeID? {
+        failureDetector.suspicion == nil ? formerLeaders.suspected : leader
+    }
 
     /// Records that the leader is alive, and trusts the leader until its next heartbeat is late.
-    mutating func hear(at now: Instant, _ timing: Timing) {
-        if let lastContact { learnJitter(from: now - lastContact, timing.heartbeatPeriod) }
+    mutating func recordLeaderContact(at now: Instant, _ timing: Timing) {
+        if let lastContact { updateJitter(from: now - lastContact, timing.heartbeatPeriod) }
         lastContact = now
         restartQuery = nil
-        isNeeded = false
-        failureDetector = timing.isProbing ? .trusting(until: dueAt(timing, after: now)) : .off
+        isNeededAsCandidate = false
+        failureDetector =
+            timing.isProbing ? .trusting(until: heartbeatDeadline(timing, after: now)) : .off
     }
 
     /// Returns the time at which the heartbeat that follows `lastContact` counts as late.
-    func dueAt(_ timing: Timing, after lastContact: Instant) -> Instant {
-        lastContact + timing.heartbeatPeriod + allowance
+    func heartbeatDeadline(_ timing: Timing, after lastContact: Instant) -> Instant {
+        lastContact + timing.heartbeatPeriod + heartbeatTolerance
     }
 
     /// Updates `jitter` from the time between two heartbeats.
     ///
     /// The estimate is the longest recent delay, and decays by one sixteenth with every heartbeat.
-    private mutating func learnJitter(from gap: Duration, _ period: Duration) {
+    private mutating func updateJitter(from gap: Duration, _ period: Duration) {
         // This runs for every request, so it uses a shift instead of a slow division.
         let faded = jitter - Duration(attoseconds: jitter.attoseconds >> 4)
         let lateness = gap - period
         // A delay of half a period or more means that a heartbeat was lost, which is not jitter.
         let isLate = lateness + lateness < period
-        jitter = isLate ? max(faded, min(lateness, FailureDetector.greatestJitter)) : faded
+        jitter = isLate ? max(faded, min(lateness, FailureDetector.maxJitter)) : faded
     }
 }

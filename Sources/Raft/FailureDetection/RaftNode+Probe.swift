@@ -7,11 +7,13 @@ extension RaftNode {
             isLeaderless: isLeaderless(at: step.now))
         if probe.isLogDamaged { reply.hasWholeLog = hasWholeLog && storage == .writable }
         step.sendReply(.probeReply(reply), to: peer)
-        if recovery?.shouldProbeInReturn(peer, at: step.now) ?? false { self.probe(peer, &step) }
+        if recovery?.shouldProbeInReturn(peer, at: step.now) ?? false {
+            self.sendProbe(peer, &step)
+        }
         if probe.isLeaderLate, probe.term == durable.term { verifyLeader(&step) }
     }
 
-    mutating func probe(_ peer: NodeID, isLeaderLate: Bool = false, _ step: inout Step) {
+    mutating func sendProbe(_ peer: NodeID, isLeaderLate: Bool = false, _ step: inout Step) {
         let probe = Probe(term: durable.term, isLeaderLate: isLeaderLate)
         step.send(.probe(probe), to: peer)
     }
@@ -34,27 +36,27 @@ extension RaftNode {
         }
         // The former leader confirms that it has stepped down. This peer learned of the later term
         // from another peer, which may be a witness that will never start an election.
-        if !reply.isLeader, follower.lost.unheard == peer, follower.timer.slot == nil {
-            return stand(after: peer, &step)
+        if !reply.isLeader, follower.formerLeaders.unheard == peer, follower.timer.slot == nil {
+            return scheduleElection(replacing: peer, &step)
         }
-        hearReply(of: peer, isLeader: reply.isLeader, asked: sendTime, &step)
+        handleLeaderStatus(from: peer, isLeader: reply.isLeader, requestSendTime: sendTime, &step)
     }
 
     /// Trusts or suspects the leader, depending on whether its reply to a probe or a pre-vote says
     /// that it still leads.
     ///
     /// The reply is ignored if the request was sent before the last contact with the leader.
-    mutating func hearReply(
-        of peer: NodeID, isLeader: Bool, asked sendTime: Instant, _ step: inout Step
+    mutating func handleLeaderStatus(
+        from peer: NodeID, isLeader: Bool, requestSendTime sendTime: Instant, _ step: inout Step
     ) {
         guard let follower = role.follower, follower.leader == peer,
             let lastContact = follower.lastContact, sendTime >= lastContact
         else { return }
-        guard isLeader else { return suspect(.deposed, &step) }
-        if case .refused = follower.failureDetector {
+        guard isLeader else { return suspectLeader(.deposed, &step) }
+        if case .connectionRefused = follower.failureDetector {
             role.follower?.following?.ignoresConnectionRefusals = true
         }
-        hearLeader(&step)
+        recordLeaderContact(&step)
     }
 
     /// Sends the next probe to a leader whose heartbeat is late, or suspects the leader if several
@@ -66,7 +68,7 @@ extension RaftNode {
         guard let follower = role.follower, let leader = follower.leader,
             let lastContact = follower.lastContact
         else { return }
-        let due = follower.dueAt(timing, after: lastContact)
+        let due = follower.heartbeatDeadline(timing, after: lastContact)
         // If the round-trip time is unknown, the replies may still be on their way, so also wait
         // until a heartbeat is late.
         let lastInterval = max(
@@ -75,17 +77,17 @@ extension RaftNode {
             at: step.now, interval: follower.probeInterval, lastInterval: lastInterval)
         if probing == nil, case let end = lastContact + timing.toleratedSilence, step.now < end {
             let next = min(step.now + timing.heartbeatPeriod, end)
-            probing = .probing(sent: FailureDetector.probes, next: next)
+            probing = .probing(sent: FailureDetector.maxProbes, next: next)
         }
-        guard let probing else { return suspect(.silent, &step) }
+        guard let probing else { return suspectLeader(.silent, &step) }
         let isLate = step.now >= due
         if follower.failureDetector.probesSent == 0, isLate {
             step.observe(.heartbeatLate(leader: leader))
             // Ask the other followers to probe too, because only a majority can replace the leader.
-            for peer in others where peer != leader { probe(peer, isLeaderLate: true, &step) }
+            for peer in others where peer != leader { sendProbe(peer, isLeaderLate: true, &step) }
         }
         role.follower?.failureDetector = probing
-        probe(leader, &step)
+        sendProbe(leader, &step)
     }
 
     /// Probes a trusted leader at once, because another peer has missed its heartbeat or has asked
@@ -101,27 +103,28 @@ extension RaftNode {
     /// neither votes nor starts an election.
     mutating func handleConnectionRefused(by peer: NodeID, _ step: inout Step) {
         resetDeafnessDetector(&step)
-        handleRefusedOrder(by: peer, &step)
+        handleRefusedTransfer(by: peer, &step)
         excludeVoter(peer, &step)
-        recovery?.refusing.insert(peer)
+        recovery?.refusingPeers.insert(peer)
         handleRestartReply(from: peer, isLeaderless: true, sentAt: step.now, &step)
         guard timing.isProbing, let follower = role.follower, follower.leader == peer,
             follower.failureDetector.suspicion == nil,
             follower.following?.ignoresConnectionRefusals == false
         else { return }
-        suspect(.refused, &step)
-        probe(peer, &step)
+        suspectLeader(.refused, &step)
+        sendProbe(peer, &step)
     }
 
     /// Marks the leader as suspected, and schedules a pre-vote for this peer's election slot.
-    private mutating func suspect(_ cause: ElectionCause, _ step: inout Step) {
+    private mutating func suspectLeader(_ cause: ElectionCause, _ step: inout Step) {
         guard timing.isProbing, let follower = role.follower,
             let leader = follower.leader, follower.failureDetector.suspicion == nil
         else { return }
         let slot = electionSlot(after: leader, &step)
         role.follower?.timer.slot = slot
         role.follower?.failureDetector =
-            cause == .refused ? follower.refusal(at: step.now) : .suspecting(cause)
+            cause == .refused
+            ? follower.detectorAfterConnectionRefused(at: step.now) : .suspecting(cause)
         step.observe(.leaderSuspected(leader, cause))
     }
 }
@@ -133,14 +136,14 @@ extension FailureDetector {
         -> FailureDetector?
     {
         let sent = probesSent + 1
-        guard sent <= Self.probes else { return nil }
-        return .probing(sent: sent, next: now + (sent == Self.probes ? lastInterval : interval))
+        guard sent <= Self.maxProbes else { return nil }
+        return .probing(sent: sent, next: now + (sent == Self.maxProbes ? lastInterval : interval))
     }
 
     var probesSent: Int {
         switch self {
         case .probing(let sent, _): sent
-        case .off, .trusting, .refused, .suspecting: 0
+        case .off, .trusting, .connectionRefused, .suspecting: 0
         }
     }
 }
@@ -152,7 +155,7 @@ extension RaftNode {
     ///
     /// The detector is off if probing is turned off, or if the other peers are too few to elect a
     /// new leader.
-    func trust(from now: Instant) -> FailureDetector {
+    func makeDeafnessDetector(at now: Instant) -> FailureDetector {
         guard timing.isProbing, membership.isQuorum(where: { $0 != id }) else { return .off }
         return .trusting(until: now + timing.leaseDuration)
     }
@@ -160,7 +163,7 @@ extension RaftNode {
     /// Restarts a leader's failure detector, because a message or a refused connection shows that
     /// the leader can still receive.
     mutating func resetDeafnessDetector(_ step: inout Step) {
-        let detector = trust(from: step.now)
+        let detector = makeDeafnessDetector(at: step.now)
         role.leader?.failureDetector = detector
     }
 
@@ -172,7 +175,7 @@ extension RaftNode {
     /// leader, because suspended followers cause exactly the same silence.
     mutating func probeFollowers(_ step: inout Step) {
         guard let leader = role.leader else { return }
-        let live = liveFollowers(of: leader, leader.lastHeard)
+        let live = liveFollowers(of: leader, leader.lastContactTime)
         let slowest = live.compactMap(\.roundTrip).max() ?? .zero
         let probing = leader.failureDetector.afterNextProbe(
             at: step.now, interval: FailureDetector.minProbeInterval,
@@ -180,7 +183,7 @@ extension RaftNode {
         let isReplaceable = membership.isQuorum { voter in live.contains { $0.peer == voter } }
         role.leader?.failureDetector = probing ?? (isReplaceable ? .suspecting(.silent) : .off)
         guard probing != nil else { return }
-        for peer in others { probe(peer, &step) }
+        for peer in others { sendProbe(peer, &step) }
     }
 }
 
@@ -191,11 +194,13 @@ extension Leader {
 
     /// The send time of the newest request that any follower has answered, or the time of the
     /// election if no follower has answered yet.
-    var lastHeard: Instant { followers.compactMap(\.answered).max() ?? since }
+    var lastContactTime: Instant {
+        followers.compactMap(\.lastAnsweredSendTime).max() ?? electionTime
+    }
 
     /// Returns the time as of which this leader judges whether its followers are alive.
     ///
     /// That is normally `now`. A leader that can no longer receive uses the time of its last
     /// contact instead, because all followers would otherwise look dead.
-    func present(at now: Instant) -> Instant { isDeaf ? lastHeard : now }
+    func livenessReferenceTime(at now: Instant) -> Instant { isDeaf ? lastContactTime : now }
 }

@@ -10,7 +10,7 @@ extension Invariants {
         expect(new.commitIndex >= old.commitIndex, "the commit index never goes down (§5.3)")
         expect(
             !isSameTerm || old.durable.vote == nil || new.durable.vote == old.durable.vote
-                || new.durable.isBarredFromTerm,
+                || new.durable.lacksRightToVoteInTerm,
             "a vote is never changed within a term (§5.2)")
         // A vote from an earlier step may be for a peer that has since left the cluster, so only a
         // new vote is checked.
@@ -20,7 +20,7 @@ extension Invariants {
             "a vote is cast for a member (§5.2)")
         expect(
             old.durable.votingRights == nil
-                || old.durable.votingRights?.include(new.durable.votingRights) == true,
+                || old.durable.votingRights?.allowAllVotes(of: new.durable.votingRights) == true,
             "voting rights never grow")
         if !isSameTerm { checkTerm(from: old, to: new, by: event) }
         checkRole(from: old, to: new, by: event, isSameTerm)
@@ -77,7 +77,7 @@ extension Invariants {
         var hasCampaigned = !isSameTerm && new.durable.vote == new.id
         // A peer that is asked for a pre-vote by a less fit peer starts its own pre-vote instead.
         if case .received(.requestVote(let request), _, _) = event, request.isPreVote,
-            new.claim.rank < request.fitness.rank
+            new.advertisedFitness.rank < request.fitness.rank
         {
             hasCampaigned = hasCampaigned || after.preVote != nil
         }
@@ -97,7 +97,7 @@ extension Invariants {
                 follower.timer.deadline <= longest,
                 "no follower waits for longer than the longest election timeout (§5.2)")
             expect(
-                follower.timer.standsAt <= longest,
+                follower.timer.expiry <= longest,
                 "no follower yields for longer than the longest election timeout")
             let lastContact = follower.lastContact ?? now
             expect(lastContact <= now, "nobody has heard a leader in the future")
@@ -111,7 +111,7 @@ extension Invariants {
                     <= now + node.timing.heartbeatPeriod + HeartbeatSchedule.longestDrift,
                 "a leader's next heartbeat is never more than a period away")
             expect(
-                leader.followers.compactMap(\.answered).allSatisfy { $0 <= now },
+                leader.followers.compactMap(\.lastAnsweredSendTime).allSatisfy { $0 <= now },
                 "no follower has answered a request of the future")
         }
     }
@@ -119,14 +119,14 @@ extension Invariants {
 
 extension DurableState {
     /// Whether the peer's voting rights do not allow it to vote in its current term.
-    fileprivate var isBarredFromTerm: Bool { votingRights.map { term <= $0.floor } ?? true }
+    fileprivate var lacksRightToVoteInTerm: Bool { votingRights.map { term <= $0.floor } ?? true }
 }
 
 extension VotingRights {
     /// Returns whether these rights allow every vote that `other` allows.
     ///
     /// A value of `nil` for `other` allows no votes at all.
-    fileprivate func include(_ other: VotingRights?) -> Bool {
+    fileprivate func allowAllVotes(of other: VotingRights?) -> Bool {
         other.map { $0.floor >= floor && $0.log >= log } ?? true
     }
 }

@@ -52,9 +52,9 @@ extension Invariants {
         guard let preVote = follower.preVote else { return }
         expect(preVote.granted.contains(node.id), "a pre-vote begins with the peer's own")
         expect(
-            preVote.result(in: node.membership) != .won || follower.awaitsContradiction,
+            preVote.result(in: node.membership) != .won || follower.isVerifyingRefusal,
             "a pre-vote that is won is an election, unless the leader may yet contradict")
-        expect(node.mayVoteForItself, "only a peer that may vote asks for votes")
+        expect(node.mayStartElection, "only a peer that may vote asks for votes")
     }
 
     private mutating func check(_ candidate: Candidate, of node: RaftNode) {
@@ -82,11 +82,13 @@ extension Invariants {
             expect(follower.match <= last, "no follower has more of the log than its leader (§5.3)")
             expect(follower.next <= last.next, "nextIndex is in the log, or one beyond (Figure 2)")
         }
-        expect(node.persisted <= last, "no more of a log is saved than exists")
-        expect(leader.leaseFreeFrom >= leader.since, "a lease begins with the leadership or later")
+        expect(node.persistedIndex <= last, "no more of a log is saved than exists")
+        expect(
+            leader.leaseFreeFrom >= leader.electionTime,
+            "a lease begins with the leadership or later")
         guard let transfer = leader.transfer else { return }
         expect(node.others.contains(transfer.target), "a leader hands over to another member")
-        expect(transfer.order.term == node.durable.term, "a transfer is of the current term")
+        expect(transfer.request.term == node.durable.term, "a transfer is of the current term")
     }
 }
 
@@ -98,7 +100,7 @@ extension Invariants {
         switch envelope.message.kind {
         case .reply:
             expect(envelope.message.term == state.term, "a reply carries the sender's term (§5.1)")
-        case .order:
+        case .leaderRequest:
             expect(
                 node.isLeader && envelope.message.term == state.term,
                 "only the leader of a term appends entries in it, or hands it over (§5.3)")
@@ -145,7 +147,7 @@ extension Invariants {
 extension Follower {
     /// Whether the leader's machine has refused a connection, and this follower is waiting briefly
     /// in case the leader is still alive.
-    fileprivate var awaitsContradiction: Bool {
-        if case .refused = failureDetector { true } else { false }
+    fileprivate var isVerifyingRefusal: Bool {
+        if case .connectionRefused = failureDetector { true } else { false }
     }
 }

@@ -58,14 +58,14 @@ package struct Fitness: Hashable, Sendable {
     /// An older failure sorts before a newer failure.
     package enum Rank: Hashable, Sendable, Comparable {
         /// The service has no known failure on this peer.
-        case sound(Readiness)
+        case healthy(Readiness)
         /// The service failed in the given term, and only running it again can show whether it
         /// works now.
         case failed(Term)
         /// The service's health check has been failing since the given term.
         case failing(Term)
         /// The peer should lead only if no other peer can.
-        case last
+        case lastResort
     }
 
     package var readiness: Readiness
@@ -91,11 +91,11 @@ package struct Fitness: Hashable, Sendable {
     package var reason: Reason? { failure?.reason }
 
     package var rank: Rank {
-        guard let failure else { return .sound(readiness) }
+        guard let failure else { return .healthy(readiness) }
         return switch failure.reason {
         case .run, .start: .failed(failure.term)
         case .check: .failing(failure.term)
-        case .stuck, .noService, .network, .drained: .last
+        case .stuck, .noService, .network, .drained: .lastResort
         }
     }
 }

@@ -19,7 +19,7 @@ extension RaftNode {
     package func warmSuccessor(at now: Instant, orCold: Bool = false) -> NodeID? {
         guard fitness.readiness == .warming, let leader = role.leader,
             leader.cause != .leadershipTransfer
-                || now >= leader.since + Self.minFitnessHandOverInterval
+                || now >= leader.electionTime + Self.minFitnessHandOverInterval
         else { return nil }
         return fittestSuccessor(at: now) { _, fitness in
             switch fitness.readiness {
@@ -39,7 +39,7 @@ extension RaftNode {
         -> NodeID?
     {
         successors(at: now)
-            .filter { isSuitable($0, fitness(of: $0)) && hasReadySuccessor($0, at: now) }
+            .filter { isSuitable($0, fitness(of: $0)) && hasSuccessorThatKeepsUp($0, at: now) }
             .filter { fitness(of: $0).failure == nil || !awaitsFirstReplies(at: now) }
             .min { fitness(of: $0).rank < fitness(of: $1).rank }
     }
@@ -48,8 +48,8 @@ extension RaftNode {
     /// time to reply yet.
     package func awaitsFirstReplies(at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
-        return now < leader.since + timing.heartbeatInterval * 3
-            && leader.followers.contains { $0.answered == nil }
+        return now < leader.electionTime + timing.heartbeatInterval * 3
+            && leader.followers.contains { $0.lastAnsweredSendTime == nil }
     }
 
     /// Returns the fitness that a follower last reported to this leader, or the default fitness if
@@ -59,7 +59,8 @@ extension RaftNode {
     /// The extra delay that moves this peer's election slot behind all others while its service is
     /// warming up or failing.
     var electionSlotDelay: Duration {
-        fitness.rank > .sound(.cold) ? Timing.stagger * membership.members.count : .zero
+        fitness.rank > .healthy(.cold)
+            ? Timing.electionSlotInterval * membership.members.count : .zero
     }
 
     /// The fitness that this peer reports in its pre-vote requests, which decides who goes first
@@ -68,10 +69,10 @@ extension RaftNode {
     /// After a lost election, the peer reports the default fitness, so that only the order of the
     /// election slots counts. Peers that run an earlier release do not yield to a fitter candidate,
     /// and the vote would otherwise be split again.
-    var claim: Fitness {
+    var advertisedFitness: Fitness {
         guard failedElections == 0 else { return Fitness() }
         guard !isLastResort else { return Fitness(failure: .init(.drained)) }
-        return Fitness(fitness.rank == .sound(.ready) ? .ready : .cold, failure: fitness.failure)
+        return Fitness(fitness.rank == .healthy(.ready) ? .ready : .cold, failure: fitness.failure)
     }
 
     /// Returns whether this peer should start its own pre-vote at once, instead of answering a
@@ -79,13 +80,15 @@ extension RaftNode {
     ///
     /// Doing so uses up this peer's election slot, so the candidate's next request does get a
     /// reply.
-    func goesFirst(before request: RequestVote, at now: Instant) -> Bool {
-        guard claim.rank < request.fitness.rank, let follower = role.follower else { return false }
+    func shouldCampaign(before request: RequestVote, at now: Instant) -> Bool {
+        guard advertisedFitness.rank < request.fitness.rank, let follower = role.follower else {
+            return false
+        }
         // Without probing, a follower usually has no slot and only waits for its election timeout.
         let isWaitingForTimeout = !timing.isProbing && follower.preVote == nil
         let hasSlot = follower.timer.slot != nil || isWaitingForTimeout
         return hasSlot && follower.timer.yieldedUntil == nil && request.lastLog == log.last
-            && isWilling(at: now)
+            && isWillingToLead(at: now)
     }
 
     /// Shortens the wait for a dead leader's lease when that leader's guard process reports that

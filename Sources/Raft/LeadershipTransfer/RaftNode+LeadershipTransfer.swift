@@ -20,8 +20,9 @@ extension RaftNode {
         var request = TimeoutNow(term: durable.term, leader: id, lease: nil)
         request.isLeaderDeaf = leader.isDeaf
         role.leader?.transfer = LeadershipTransfer(
-            target: successor, isOwnChoice: target == nil, since: step.now,
-            limit: step.now + timing.transferLimit, nextRequest: step.now, order: request)
+            target: successor, isTargetChosenByLeader: target == nil, firstRequestTime: step.now,
+            giveUpTime: step.now + timing.transferTimeout, nextRequestTime: step.now,
+            request: request)
         step.observe(.transferStarted(to: successor, durable.term))
         continueTransfer(&step)
     }
@@ -33,7 +34,7 @@ extension RaftNode {
         guard let leader = role.leader else { return .notLeader(self.leader) }
         if let transfer = leader.transfer { return .underWay(to: transfer.target) }
         guard successor(of: leader, target, now) == nil else { return nil }
-        let referenceTime = leader.present(at: now)
+        let referenceTime = leader.livenessReferenceTime(at: now)
         let responsive = leader.followers.filter { $0.isResponsive(at: referenceTime, timing) }
         let live = responsive.map(\.peer)
         let isHeard = target.map(live.contains) ?? !live.isEmpty
@@ -65,7 +66,8 @@ extension RaftNode {
     package func successorsAfterDeath(at now: Instant) -> [NodeID] {
         let current = successors(at: now)
         guard current.isEmpty, let leader = role.leader else { return current }
-        let heard = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(\.answered)
+        let heard = liveFollowers(of: leader, now).filter(\.isWilling).compactMap(
+            \.lastAnsweredSendTime)
         return heard.lazy.map(successors(at:)).first { !$0.isEmpty } ?? []
     }
 
@@ -76,28 +78,30 @@ extension RaftNode {
     ///
     /// Under a load that no disk keeps up with, the follower that sets the pace also qualifies.
     /// That follower has all committed entries and is still saving new ones.
-    package func hasReadySuccessor(_ target: NodeID?, at now: Instant) -> Bool {
+    package func hasSuccessorThatKeepsUp(_ target: NodeID?, at now: Instant) -> Bool {
         guard let leader = role.leader else { return false }
-        let referenceTime = leader.present(at: now)
+        let referenceTime = leader.livenessReferenceTime(at: now)
         return successors(at: now).contains { peer in
             guard target == nil || target == peer, let follower = leader[peer] else { return false }
-            let isSaving = follower.backlog?.grown.map { referenceTime < $0 + timing.transferLimit }
+            let isSaving = follower.lagTracker?.lastGrowthTime.map {
+                referenceTime < $0 + timing.transferTimeout
+            }
             let setsPace = isSaving == true && follower.match >= commitIndex
             return follower.keepsUp(at: referenceTime, timing) || setsPace
         }
     }
 
     private func successors(of leader: Leader, _ now: Instant) -> [NodeID] {
-        let referenceTime = leader.present(at: now)
+        let referenceTime = leader.livenessReferenceTime(at: now)
         // A follower that did not answer one of the last two rounds may have died.
-        let recent = referenceTime - timing.lastTwoRounds
+        let recent = referenceTime - timing.twoRoundsWindow
         var ranks: [(UInt64, Int, Int, Fitness.Rank, Int, peer: NodeID)] = []
         ranks.reserveCapacity(leader.followers.count)
         for follower in leader.followers
         where follower.isWilling && follower.isResponsive(at: referenceTime, timing) {
             let priority = membership.priority(of: follower.peer)
             guard priority > 0 else { continue }
-            let lastAnswered = follower.answered ?? .zero
+            let lastAnswered = follower.lastAnsweredSendTime ?? .zero
             let keepsUp = follower.keepsUp(at: referenceTime, timing)
             let missingEntries = keepsUp ? 0 : log.last.index.number - follower.match.number
             let logRank = follower.isUpToDate(with: log) ? 0 : 1
@@ -128,21 +132,23 @@ extension RaftNode {
     mutating func continueTransfer(_ step: inout Step) {
         replaceLaggingTarget(&step)
         guard let leader = role.leader, let transfer = leader.transfer else { return }
-        guard step.now < transfer.limit else { return abandonTransfer(to: transfer.target, &step) }
+        guard step.now < transfer.giveUpTime else {
+            return abandonTransfer(to: transfer.target, &step)
+        }
         // "The prior leader fully updates the target's log to match its own" (§3.10).
         guard leader[transfer.target]?.match == log.last.index || transfer.hasSentRequest else {
-            role.leader?.transfer?.since = step.now
-            role.leader?.transfer?.nextRequest = step.now + Timing.transferRetryInterval
+            role.leader?.transfer?.firstRequestTime = step.now
+            role.leader?.transfer?.nextRequestTime = step.now + Timing.transferRetryInterval
             return
         }
         role.leader?.transfer?.hasSentRequest = true
         // A leader that cannot receive would not notice that its first target has started an
         // election, so it stays with that target.
-        let end = transfer.since + takeoverTimeout(for: transfer.target, of: leader)
-        if !leader.isDeaf, step.now >= end { passOver(&step) }
-        role.leader?.transfer?.nextRequest = step.now + Timing.transferRetryInterval
+        let end = transfer.firstRequestTime + takeoverTimeout(for: transfer.target, of: leader)
+        if !leader.isDeaf, step.now >= end { switchToNextSuccessor(&step) }
+        role.leader?.transfer?.nextRequestTime = step.now + Timing.transferRetryInterval
         guard let target = role.leader?.transfer?.target else { return }
-        step.send(.timeoutNow(order(of: transfer, at: step.now)), to: target)
+        step.send(.timeoutNow(timeoutNowRequest(for: transfer, at: step.now)), to: target)
     }
 
     /// Switches the transfer to a follower that has the whole log, if the current target has become
@@ -152,15 +158,16 @@ extension RaftNode {
     /// also unsuitable if it falls behind.
     private mutating func replaceLaggingTarget(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer,
-            !transfer.hasSentRequest, step.now < transfer.limit,
+            !transfer.hasSentRequest, step.now < transfer.giveUpTime,
             let target = leader[transfer.target]
         else { return }
-        let isChosenAndLagging = transfer.isOwnChoice && !target.keepsUp(at: step.now, timing)
+        let isChosenAndLagging =
+            transfer.isTargetChosenByLeader && !target.keepsUp(at: step.now, timing)
         guard isChosenAndLagging || !target.isResponsive(at: step.now, timing),
             let best = successors(of: leader, step.now).first, leader[best]?.match == log.last.index
         else { return }
         role.leader?.transfer?.target = best
-        role.leader?.transfer?.since = step.now
+        role.leader?.transfer?.firstRequestTime = step.now
         step.observe(.transferStarted(to: best, durable.term))
     }
 
@@ -181,7 +188,7 @@ extension RaftNode {
     /// Two followers may then both have received `TimeoutNow`. That is safe, because at most one of
     /// them can win the next term, and the leader gave up its lease before it sent the first
     /// request.
-    private mutating func passOver(_ step: inout Step) {
+    private mutating func switchToNextSuccessor(_ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer else { return }
         let candidates = successors(of: leader, step.now)
         let untried = candidates.first { !transfer.hasTried($0) }
@@ -196,12 +203,12 @@ extension RaftNode {
     ///
     /// If every successor has already been tried, the leader waits instead. It would otherwise send
     /// requests as fast as the followers refuse them.
-    mutating func handleRefusedOrder(by peer: NodeID, _ step: inout Step) {
+    mutating func handleRefusedTransfer(by peer: NodeID, _ step: inout Step) {
         guard let leader = role.leader, let transfer = leader.transfer, transfer.target == peer,
-            step.now < transfer.limit,
+            step.now < transfer.giveUpTime,
             successors(of: leader, step.now).contains(where: { !transfer.hasTried($0) })
         else { return }
-        passOver(&step)
+        switchToNextSuccessor(&step)
         continueTransfer(&step)
     }
 
@@ -212,15 +219,15 @@ extension RaftNode {
         _ reply: TimeoutNow.Reply, from peer: NodeID, _ step: inout Step
     ) {
         guard let leader = role.leader, let transfer = leader.transfer,
-            transfer.target == peer, reply.term == transfer.order.term,
-            let sendTime = step.requestSendTime, sendTime >= leader.since
+            transfer.target == peer, reply.term == transfer.request.term,
+            let sendTime = step.requestSendTime, sendTime >= leader.electionTime
         else { return }
-        handleRefusedOrder(by: peer, &step)
+        handleRefusedTransfer(by: peer, &step)
         guard role.leader?.transfer?.target == peer else { return }
         abandonTransfer(to: peer, &step)
         // The followers were drained after their last replies. If this peer had known that, it
         // would still be the leader, so it runs for election again at once.
-        if isLastResort { stand(after: id, &step) }
+        if isLastResort { scheduleElection(replacing: id, &step) }
     }
 
     /// Steps down after a failed transfer, and schedules a new election for this peer.
@@ -230,16 +237,16 @@ extension RaftNode {
     /// schedule an election, which gives the other peers a full election timeout to go first.
     private mutating func abandonTransfer(to target: NodeID, _ step: inout Step) {
         stepDown(.transferFailed(to: target), &step)
-        if !isLastResort { stand(after: id, &step) }
+        if !isLastResort { scheduleElection(replacing: id, &step) }
     }
 
     /// Starts an election at once if the request comes from the leader of this peer's current term,
     /// and replies with the resulting term.
     mutating func handleTimeoutNow(_ request: TimeoutNow, from peer: NodeID, _ step: inout Step) {
         if request.term == durable.term, let follower = role.follower,
-            follower.leader == nil || follower.leader == peer, mayVoteForItself
+            follower.leader == nil || follower.leader == peer, mayStartElection
         {
-            shortenLease(request.lease, &step)
+            shortenAcknowledgedLease(request.lease, &step)
             startElection(request.cause, obeying: request, &step)
         }
         shortenLeaseWait(request, &step)
@@ -256,12 +263,12 @@ extension Progress {
     /// must not stop the service in order to hand over to such a follower.
     func isResponsive(at now: Instant, _ timing: Timing) -> Bool {
         let window = timing.heartbeatInterval * 3 + (roundTrip ?? .zero)
-        return isLive(at: now, timing) && now < (answered ?? .zero) + window
+        return isLive(at: now, timing) && now < (lastAnsweredSendTime ?? .zero) + window
     }
 
     /// Returns whether the follower has the whole log, apart from entries that are in flight.
     func isUpToDate(with log: Log) -> Bool {
-        if case .replicate = flow { true } else { match == log.last.index }
+        if case .replicate = mode { true } else { match == log.last.index }
     }
 }
 
@@ -269,23 +276,23 @@ extension Leader {
     /// Returns the reason to report when this leader steps down because `peer` is in a later term.
     ///
     /// During a transfer, the later term most likely means that the target has taken over.
-    func loss(to peer: NodeID, in term: Term) -> StepDownReason {
+    func stepDownReason(causedBy peer: NodeID, in term: Term) -> StepDownReason {
         guard let transfer else { return .higherTerm(term, peer) }
-        return .transferred(to: transfer.passedOver.contains(peer) ? peer : transfer.target)
+        return .transferred(to: transfer.earlierTargets.contains(peer) ? peer : transfer.target)
     }
 }
 
 extension LeadershipTransfer {
     /// The time at which the leader must repeat `TimeoutNow` or give up on the transfer.
-    var deadline: Instant { min(nextRequest, limit) }
+    var deadline: Instant { min(nextRequestTime, giveUpTime) }
 
     /// Returns whether `peer` is the current target of this transfer or was an earlier one.
-    func hasTried(_ peer: NodeID) -> Bool { peer == target || passedOver.contains(peer) }
+    func hasTried(_ peer: NodeID) -> Bool { peer == target || earlierTargets.contains(peer) }
 
     /// Makes `next` the target of the transfer, because the current target did not take over.
     mutating func changeTarget(to next: NodeID, at now: Instant) {
-        if !passedOver.contains(target) { passedOver.append(target) }
+        if !earlierTargets.contains(target) { earlierTargets.append(target) }
         target = next
-        since = now
+        firstRequestTime = now
     }
 }

@@ -7,15 +7,15 @@ extension RaftNode {
     ///
     /// The window can be short, because a leader that is waiting for a successor checks again after
     /// every reply.
-    private static let recentProgress = Duration.milliseconds(10)
+    private static let recentProgressWindow = Duration.milliseconds(10)
 
     /// Returns whether this peer would accept the leadership now.
     ///
     /// The peer must be allowed to start an election. It must also not be in an election cooldown,
     /// unless it has entries that a candidate lacks.
-    package func isWilling(at now: Instant) -> Bool {
-        guard mayVoteForItself else { return false }
-        return now >= cooldownUntil || role.follower?.isNeeded == true
+    package func isWillingToLead(at now: Instant) -> Bool {
+        guard mayStartElection else { return false }
+        return now >= cooldownUntil || role.follower?.isNeededAsCandidate == true
     }
 
     /// Returns whether this peer is the leader or may soon become the leader.
@@ -25,7 +25,7 @@ extension RaftNode {
     package func mayLeadSoon(at now: Instant) -> Bool {
         guard let follower = role.follower else { return true }
         let isRefused = follower.preVote?.refused.isEmpty == false
-        return follower.leader == nil && !isRefused && isWilling(at: now)
+        return follower.leader == nil && !isRefused && isWillingToLead(at: now)
     }
 
     /// Whether this drained peer may still run for election, because it was the leader of the
@@ -34,11 +34,11 @@ extension RaftNode {
     /// If the peer wins the very next term, no other peer can have led in between, so the drain has
     /// not succeeded yet and the service may continue here. In any later term, the peer could not
     /// be sure of that.
-    var isLastResort: Bool { reclaimedTerm.map { durable.term < $0 && isEligible } ?? false }
+    var isLastResort: Bool { reservedTerm.map { durable.term < $0 && isEligibleToLead } ?? false }
 
     /// Whether this peer was drained while it was the leader, and has reserved the following term
     /// in case no other peer takes over.
-    package var hasReservedTerm: Bool { reclaimedTerm != nil }
+    package var hasReservedTerm: Bool { reservedTerm != nil }
 
     /// Sets whether this peer is drained, which means that it avoids leading.
     ///
@@ -54,7 +54,7 @@ extension RaftNode {
     /// the reservation otherwise.
     mutating func reserveNextTerm() {
         let serves = isDrained && role.leader?.isCaretaker == false && durable.term < .last
-        reclaimedTerm = serves ? durable.term.next : nil
+        reservedTerm = serves ? durable.term.next : nil
     }
 
     /// Returns the follower that this leader should hand over to, and the reason.
@@ -118,11 +118,11 @@ extension RaftNode {
     /// filled up at entry 30 of 40. Its first reply to a new leader still raises its match index
     /// from 0 to 30.
     private func isCatchingUp(_ follower: Progress, at now: Instant) -> Bool {
-        guard let backlog = follower.backlog, let progress = follower.lastProgress,
-            now < progress + Self.recentProgress
+        guard let lagTracker = follower.lagTracker, let progress = follower.lastProgressTime,
+            now < progress + Self.recentProgressWindow
         else { return false }
-        if case .snapshot = follower.flow { return false }
-        if backlog.isMeasured, backlog.lag(at: now) < timing.transferLimit { return true }
+        if case .snapshot = follower.mode { return false }
+        if lagTracker.isMeasured, lagTracker.lag(at: now) < timing.transferTimeout { return true }
         // Under a load that no disk keeps up with, the follower that sets the pace is good enough.
         return leadsWithAllCommitted && follower.match >= commitIndex
     }

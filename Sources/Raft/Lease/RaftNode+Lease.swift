@@ -11,22 +11,22 @@ package enum LeaseUse: Hashable, Sendable {
 extension RaftNode {
     /// Returns the `TimeoutNow` request for a transfer, which says how long this leader's lease or
     /// an earlier one may still be in use.
-    func order(of transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
+    func timeoutNowRequest(for transfer: LeadershipTransfer, at now: Instant) -> TimeoutNow {
         let lease: Duration? =
             switch leaseUse {
             case .until(let end): max(now, end, leaseFreeFrom ?? now) - now
             case .unbounded: nil
             }
-        var request = TimeoutNow(term: transfer.order.term, leader: id, lease: lease)
-        request.isLeaderDeaf = transfer.order.isLeaderDeaf
+        var request = TimeoutNow(term: transfer.request.term, leader: id, lease: lease)
+        request.isLeaderDeaf = transfer.request.isLeaderDeaf
         return request
     }
 
     /// Returns how much longer a leader's lease may rely on this peer's last acknowledgement (see
     /// <doc:Safety>).
-    func acknowledgedLease(at now: Instant) -> Duration {
-        guard let lastAcknowledged else { return .zero }
-        return max(.zero, lastAcknowledged + timing.electionTimeout.lowerBound - now)
+    func remainingAcknowledgedLease(at now: Instant) -> Duration {
+        guard let lastAcknowledgementTime else { return .zero }
+        return max(.zero, lastAcknowledgementTime + timing.electionTimeout.lowerBound - now)
     }
 
     /// Limits the lease that this peer reports in its votes to the remaining time that the leader
@@ -34,10 +34,11 @@ extension RaftNode {
     ///
     /// This peer is only now entering the successor's term, so the announcement covers every leader
     /// that this peer has acknowledged. If `lease` is `nil`, nothing changes.
-    mutating func shortenLease(_ lease: Duration?, _ step: inout Step) {
-        guard let lease, let lastAcknowledged else { return }
+    mutating func shortenAcknowledgedLease(_ lease: Duration?, _ step: inout Step) {
+        guard let lease, let lastAcknowledgementTime else { return }
         let end = step.now + timing.leaseWait(after: lease)
-        self.lastAcknowledged = min(lastAcknowledged, end - timing.electionTimeout.lowerBound)
+        self.lastAcknowledgementTime = min(
+            lastAcknowledgementTime, end - timing.electionTimeout.lowerBound)
     }
 
     /// Returns the time from which a candidate that wins at `now` may claim a lease.
@@ -57,19 +58,20 @@ extension RaftNode {
 
     /// The number of consecutive late lease renewals after which the leader warns that the network
     /// is too slow for its timing.
-    package static let lateRounds = 10
+    package static let lateRoundsBeforeWarning = 10
 
     /// Counts the heartbeat rounds that a majority answers too late to renew the lease, and warns
     /// if that keeps happening.
     ///
     /// `before` is the send time of the previous round that a majority answered.
-    mutating func watchDistance(since before: Instant?, _ step: inout Step) {
-        guard let leader = role.leader, let sent = answeredByMajority(leader, at: step.now),
+    mutating func checkForLateLeaseRenewal(since before: Instant?, _ step: inout Step) {
+        guard let leader = role.leader,
+            let sent = lastRoundAnsweredByMajority(leader, at: step.now),
             sent != before
         else { return }
         let isLate = step.now - (before ?? sent) > timing.leaseDuration - timing.leaseNotice
         role.leader?.lateRounds = isLate ? leader.lateRounds + 1 : 0
-        guard role.leader?.lateRounds == Self.lateRounds else { return }
+        guard role.leader?.lateRounds == Self.lateRoundsBeforeWarning else { return }
         step.observe(
             .leaseOutOfReach(
                 roundTrip: step.now - sent,
@@ -95,7 +97,7 @@ extension RaftNode {
     public func lease(at now: Instant) -> Duration? {
         guard let leader = role.leader, leader.transfer == nil,
             now >= leader.leaseFreeFrom, !leader.isCaretaker || wantsToLead,
-            let sent = answeredByMajority(leader, at: now)
+            let sent = lastRoundAnsweredByMajority(leader, at: now)
         else { return nil }
         let end = sent + timing.leaseDuration
         return now < end ? end - now : nil
@@ -126,7 +128,7 @@ extension RaftNode {
             log.last == .zero || log.term(at: commitIndex) == durable.term
         else { return false }
         if lease(at: now) != nil { return true }
-        guard let roundSendTime = answeredByMajority(leader, at: now) else { return false }
+        guard let roundSendTime = lastRoundAnsweredByMajority(leader, at: now) else { return false }
         return roundSendTime >= arrival
     }
 }

@@ -12,9 +12,9 @@ extension MembershipRecord {
     /// The new disk votes only among the new members. Among the old members, this member counts as
     /// not responding.
     package mutating func replaceDisk(of id: NodeID, by disk: UInt64) {
-        guard let index = members.firstIndex(where: { $0.id == id && $0.votes }) else { return }
+        guard let index = members.firstIndex(where: { $0.id == id && $0.isVoting }) else { return }
         members[index].disk = disk
-        members[index].part = .replacing
+        members[index].status = .replacing
         phase = .joint
     }
 
@@ -31,18 +31,18 @@ extension MembershipRecord {
     /// candidate can win.
     package mutating func replaceMembers(keeping staying: [NodeID], adding newcomers: [Member]) {
         members.removeAll { former in
-            if former.part == .removed { return true }
-            return !former.votes && newcomers.contains { $0.id == former.id }
+            if former.status == .removed { return true }
+            return !former.isVoting && newcomers.contains { $0.id == former.id }
         }
-        for index in members.indices where members[index].votes {
-            if !staying.contains(members[index].id) { members[index].part = .leaving }
+        for index in members.indices where members[index].isVoting {
+            if !staying.contains(members[index].id) { members[index].status = .leaving }
         }
         for var newcomer in newcomers {
-            newcomer.part = .joining
+            newcomer.status = .joining
             members.append(newcomer)
         }
         members.sort { $0.id < $1.id }
-        if hasTwoHalves { phase = .joint }
+        if hasMembersInTransition { phase = .joint }
     }
 
     /// Returns the record that completes a joint consensus or a recovery from a lost majority.
@@ -51,11 +51,11 @@ extension MembershipRecord {
     /// is safe once the joint record is committed, because a majority of the old members and a
     /// majority of the new members then both have every committed entry.
     package func settled(keepingNew: Bool) -> MembershipRecord {
-        let dropped: Member.Part = keepingNew ? .leaving : .joining
+        let dropped: Member.Status = keepingNew ? .leaving : .joining
         var next = self
         next.phase = .settled
-        for index in members.indices where members[index].votes {
-            next.members[index].part = members[index].part == dropped ? .removed : .voter
+        for index in members.indices where members[index].isVoting {
+            next.members[index].status = members[index].status == dropped ? .removed : .voter
         }
         return next
     }
@@ -65,15 +65,15 @@ extension MembershipRecord {
     /// Every majority of a record must overlap every majority of the next record. So when the
     /// voters change, one of the two records must be joint. Addresses and priorities do not affect
     /// majorities, and can change without a joint record.
-    package func isNeighbour(of next: MembershipRecord) -> Bool {
+    package func canBeFollowed(by next: MembershipRecord) -> Bool {
         guard next.clusterID == clusterID, next.ancestors == ancestors, next.isWellFormed else {
             return false
         }
         guard phase == .settled else {
             return next == settled(keepingNew: true) || next == settled(keepingNew: false)
         }
-        return !next.isUnanimous && next.ids == ids
-            && ids.allSatisfy { next[$0]?.disk == self[$0]?.disk || next[$0]?.part == .replacing }
+        return !next.requiresUnanimity && next.ids == ids
+            && ids.allSatisfy { next[$0]?.disk == self[$0]?.disk || next[$0]?.status == .replacing }
     }
 
     /// Whether the record is internally consistent.
@@ -82,9 +82,11 @@ extension MembershipRecord {
     /// the old and new members must differ exactly when the record is joint.
     package var isWellFormed: Bool {
         zip(members, members.dropFirst()).allSatisfy { $0.id < $1.id } && !ids.isEmpty
-            && !nextIDs.isEmpty && hasTwoHalves == (phase == .joint)
+            && !nextIDs.isEmpty && hasMembersInTransition == (phase == .joint)
     }
 
     /// Whether any member is joining, leaving or having its disk replaced.
-    private var hasTwoHalves: Bool { members.contains { $0.votes && $0.part != .voter } }
+    private var hasMembersInTransition: Bool {
+        members.contains { $0.isVoting && $0.status != .voter }
+    }
 }

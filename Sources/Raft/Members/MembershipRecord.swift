@@ -58,7 +58,7 @@ package struct MembershipRecord: Hashable, Sendable {
     package struct Member: Hashable, Sendable {
         /// Whether a member is a regular voter, is affected by a change in progress, or has left
         /// the cluster.
-        package enum Part: String, Hashable, Sendable {
+        package enum Status: String, Hashable, Sendable {
             /// A regular member, which no change in progress affects.
             case voter
             /// A peer that belongs only to the new members of a joint consensus.
@@ -88,7 +88,7 @@ package struct MembershipRecord: Hashable, Sendable {
         package var formerAddress: String?
 
         package var priority: Int
-        package var part = Part.voter
+        package var status = Status.voter
 
         package init(_ id: NodeID, disk: UInt64, address: String, priority: Int) {
             self.id = id
@@ -98,18 +98,18 @@ package struct MembershipRecord: Hashable, Sendable {
         }
 
         /// Whether this is a current member, as opposed to a removed or lost one.
-        package var votes: Bool { part != .removed && part != .lost }
+        package var isVoting: Bool { status != .removed && status != .lost }
     }
 
     /// The range from which disk ids and cluster ids are drawn.
     ///
     /// The numbers are short enough to fit into the datagram of the largest AppendEntries request.
-    package static let numbers: ClosedRange<UInt64> = 1...(1 << 46)
+    package static let idRange: ClosedRange<UInt64> = 1...(1 << 46)
 
     /// The minimum amount by which the term is raised when a cluster recovers from a lost majority.
     ///
     /// The jump applies if the recovery leaves an unresponsive member behind, or may lose entries.
-    package static let leastTermJump: UInt64 = 1_000_000
+    package static let minimumTermJump: UInt64 = 1_000_000
 
     /// A random number that identifies the cluster.
     ///
@@ -136,24 +136,26 @@ package struct MembershipRecord: Hashable, Sendable {
     package subscript(id: NodeID) -> Member? { members.first { $0.id == id } }
 
     /// The ids of the current members, which during a joint consensus are the old members.
-    package var ids: [NodeID] { members.filter { $0.votes && $0.part != .joining }.map(\.id) }
+    package var ids: [NodeID] { members.filter { $0.isVoting && $0.status != .joining }.map(\.id) }
 
     /// The ids of the peers that will be the members once any joint consensus has completed.
-    package var nextIDs: [NodeID] { members.filter { $0.votes && $0.part != .leaving }.map(\.id) }
+    package var nextIDs: [NodeID] {
+        members.filter { $0.isVoting && $0.status != .leaving }.map(\.id)
+    }
 
     /// Whether a joint consensus or a recovery from a lost majority is in progress.
     package var isChanging: Bool { phase != .settled }
 
     /// Whether the cluster is recovering from a lost majority, so that every decision needs all
     /// remaining members.
-    package var isUnanimous: Bool { phase == .regrouping || phase == .recovering }
+    package var requiresUnanimity: Bool { phase == .regrouping || phase == .recovering }
 
     /// Returns whether `id` is a voting member and `disk` is the disk that is recorded for it.
-    package func counts(_ id: NodeID, disk: UInt64?) -> Bool {
+    package func hasVoter(_ id: NodeID, disk: UInt64?) -> Bool {
         guard let index = members.indices.first(where: { members[$0].id == id }) else {
             return false
         }
-        return members[index].votes && members[index].disk == disk
+        return members[index].isVoting && members[index].disk == disk
     }
 
     /// Returns the voters and quorum sizes that this record defines.
@@ -169,9 +171,11 @@ package struct MembershipRecord: Hashable, Sendable {
     ) -> Membership {
         let old = ids
         let new = nextIDs
-        let kept = old.filter { self[$0]?.part != .replacing }
-        var halves = [Membership.Half(kept, quorum: isUnanimous ? old.count : old.count / 2 + 1)]
-        if phase == .joint { halves.append(Membership.Half(new, quorum: new.count / 2 + 1)) }
-        return Membership(halves: halves, vacancies: vacancies, priorities: priorities)
+        let kept = old.filter { self[$0]?.status != .replacing }
+        var halves = [
+            Membership.VoterSet(kept, quorum: requiresUnanimity ? old.count : old.count / 2 + 1)
+        ]
+        if phase == .joint { halves.append(Membership.VoterSet(new, quorum: new.count / 2 + 1)) }
+        return Membership(voterSets: halves, vacancies: vacancies, priorities: priorities)
     }
 }

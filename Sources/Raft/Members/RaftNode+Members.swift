@@ -17,13 +17,13 @@ package enum Reconfiguration: Hashable, Sendable {
     /// Reports which disk is replying under a peer's id.
     ///
     /// The disk is `nil` if the peer runs an earlier release, which has no disk id.
-    case met(NodeID, disk: UInt64?)
+    case diskObserved(NodeID, disk: UInt64?)
 
     /// Reports the peers and priorities that the cluster file now lists.
     case file(Membership)
 
     /// Reports whether this peer's disk is writable, unwritable or damaged.
-    case storage(RaftNode.Storage)
+    case storage(RaftNode.StorageState)
     /// Sets whether a follower probes a leader whose heartbeat is late.
     case probing(Bool)
 
@@ -32,7 +32,7 @@ package enum Reconfiguration: Hashable, Sendable {
 
     /// Sets whether this peer is quarantined, which keeps it from voting and leading because a
     /// second cluster may exist.
-    case barred(Bool)
+    case quarantined(Bool)
 
     /// Sets whether this peer may be the leader during a joint consensus that removes it.
     case leadsWhileLeaving(Bool)
@@ -50,10 +50,11 @@ package enum Reconfiguration: Hashable, Sendable {
     ///
     /// The other requests cause no writes before the first message arrives, so the server can make
     /// them immediately at startup.
-    fileprivate var concernsDisk: Bool {
+    fileprivate var mayCauseWrite: Bool {
         switch self {
         case .write, .adopt, .saved, .storage: true
-        case .met, .file, .probing, .bootstrap, .barred, .leadsWhileLeaving, .commitWholeLog,
+        case .diskObserved, .file, .probing, .bootstrap, .quarantined, .leadsWhileLeaving,
+            .commitWholeLog,
             .skipAhead:
             false
         }
@@ -88,7 +89,7 @@ extension RaftNode {
         // first record.
         roster?.awaitsRecordSave = durable.isEmpty
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: 0))
-        recount(&step)
+        updateQuorums(&step)
     }
 
     /// Applies a reconfiguration request as one step of the node, and returns the resulting output
@@ -100,39 +101,39 @@ extension RaftNode {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         let before = durable
         switch request {
-        case .write(let record): write(record, &step)
+        case .write(let record): writeRecord(record, &step)
         case .adopt(let record): adoptRecord(record, &step)
         case .saved(let record):
             roster?.savedClusterID = record.clusterID
             roster?.savedVersion = record.version
-        case .met(let peer, let disk): meet(peer, disk: disk, &step)
-        case .file(let file): use(file, &step)
+        case .diskObserved(let peer, let disk): recordDisk(of: peer, disk: disk, &step)
+        case .file(let file): applyClusterFile(file, &step)
         case .storage(let storage):
             self.storage = storage
             if storage != .writable { role.follower?.preVote = nil }
         case .probing(let isProbing): setProbing(isProbing, &step)
-        case .bootstrap(let isAllowed): allowBootstrap(isAllowed, &step)
-        case .barred(let mustQuarantine):
+        case .bootstrap(let isAllowed): setBootstrapAllowed(isAllowed, &step)
+        case .quarantined(let mustQuarantine):
             // A sole member has no leader to wait for, but its election timer may have just been
             // reset. Schedule the election now.
-            if isBarred, !mustQuarantine, others.isEmpty {
+            if isQuarantined, !mustQuarantine, others.isEmpty {
                 let slot = electionSlot(after: nil, &step)
                 role.follower?.timer.slot = slot
             }
-            isBarred = mustQuarantine
-            if mustQuarantine { withdraw(&step) }
+            isQuarantined = mustQuarantine
+            if mustQuarantine { stopLeadingOrCampaigning(&step) }
         case .leadsWhileLeaving(let leads):
             roster?.leadsWhileLeaving = leads
-            recount(&step)
+            updateQuorums(&step)
         case .commitWholeLog:
             if leadsRecovery, log.last.index > commitIndex { commit(upTo: log.last.index, &step) }
         case .skipAhead(let snapshot):
             guard leadsRecovery, snapshot.last > log.last else { break }
-            install(snapshot, &step)
-            restartProgress { _ in true }
+            installSnapshot(snapshot, &step)
+            resetProgress { _ in true }
         }
-        if request.concernsDisk { followRecord(&step) }
-        return finish(&step, since: before)
+        if request.mayCauseWrite { alignStateWithRecord(&step) }
+        return finishStep(&step, since: before)
     }
 
     private var leadsRecovery: Bool { isLeader && record?.phase == .recovering }
@@ -141,27 +142,29 @@ extension RaftNode {
     ///
     /// Majorities of two different files need not overlap. So a peer without a membership record
     /// keeps its list of ids once it has entered a term.
-    package func accepts(_ file: Membership) -> Bool {
+    package func canApplyClusterFile(_ file: Membership) -> Bool {
         if record != nil || file.members == membership.members { return true }
         return durable.isEmpty && file.contains(id)
     }
 
-    private mutating func use(_ file: Membership, _ step: inout Step) {
-        guard accepts(file) else { return }
+    private mutating func applyClusterFile(_ file: Membership, _ step: inout Step) {
+        guard canApplyClusterFile(file) else { return }
         roster?.file = file
-        if roster == nil { adopt(file, [], &step) } else { recount(&step) }
+        if roster == nil { setMembership(file, [], &step) } else { updateQuorums(&step) }
     }
 
     /// Recomputes the voters and the learners from the membership record, the cluster file and the
     /// disks that are replying.
-    mutating func recount(_ step: inout Step) {
-        guard let (next, learners) = roster?.quorums(of: id) else { return }
-        if next != membership || learners != self.learners { adopt(next, learners, &step) }
+    mutating func updateQuorums(_ step: inout Step) {
+        guard let (next, learners) = roster?.votersAndLearners(for: id) else { return }
+        if next != membership || learners != self.learners { setMembership(next, learners, &step) }
     }
 
     /// Switches to a new set of voters and learners, and updates any election or leadership in
     /// progress to match.
-    private mutating func adopt(_ next: Membership, _ learners: [NodeID], _ step: inout Step) {
+    private mutating func setMembership(
+        _ next: Membership, _ learners: [NodeID], _ step: inout Step
+    ) {
         let hasSameQuorums = membership.hasSameQuorums(as: next)
         let previousPeers = others + self.learners
         let wantedToLead = wantsToLead
@@ -169,22 +172,22 @@ extension RaftNode {
         self.learners = learners
         others = next.members.filter { $0 != id }
         let all = others + learners
-        heartbeats.adapt(followers: all.count, timing)
-        if !all.starts(with: previousPeers) { heartbeats.align() }
+        heartbeats.updateRoundCount(followers: all.count, timing)
+        if !all.starts(with: previousPeers) { heartbeats.alignRounds() }
         if !hasSameQuorums {
             restartCampaign(&step)
             role.follower?.restartQuery?.missing = others
             earlierPromise?.query?.missing = others
             if durable.isEmpty {
-                recovery = Recovery(at: step.now)
+                recovery = VotingRightsRecovery(at: step.now)
                 isBootstrapping = false
             }
         }
-        if !mayVoteForItself { role.follower?.preVote = nil }
+        if !mayStartElection { role.follower?.preVote = nil }
         if wantedToLead, !wantsToLead { loseElection(&step) }
         guard var leader = role.leader else { return }
         leader.followers = all.map { leader[$0] ?? newProgress(of: $0) }
-        if !hasSameQuorums { leader.failureDetector = trust(from: step.now) }
+        if !hasSameQuorums { leader.failureDetector = makeDeafnessDetector(at: step.now) }
         role = .leader(leader)
         let hasLostTransferTarget = leader.transfer.map { !others.contains($0.target) } ?? false
         guard next.contains(id), !hasLostTransferTarget else {
@@ -194,7 +197,7 @@ extension RaftNode {
     }
 
     /// Makes the leader forget what it knows about the logs of the selected followers.
-    mutating func restartProgress(of isSelected: (NodeID) -> Bool) {
+    mutating func resetProgress(where isSelected: (NodeID) -> Bool) {
         guard let followers = role.leader?.followers else { return }
         let restarted = followers.map { isSelected($0.peer) ? newProgress(of: $0.peer) : $0 }
         role.leader?.followers = restarted
@@ -212,13 +215,13 @@ extension RaftNode {
 
     private mutating func setProbing(_ isProbing: Bool, _ step: inout Step) {
         timing.isProbing = isProbing
-        heartbeats.adapt(followers: others.count + learners.count, timing)
+        heartbeats.updateRoundCount(followers: others.count + learners.count, timing)
         if !isProbing { role.follower?.failureDetector = .off }
         resetDeafnessDetector(&step)
     }
 
     /// Steps down if this peer is the leader, and abandons any election that it has started.
-    mutating func withdraw(_ step: inout Step) {
+    mutating func stopLeadingOrCampaigning(_ step: inout Step) {
         if isLeader { stepDown(.lostQuorum, &step) }
         abandonCampaign(&step)
     }
@@ -228,15 +231,17 @@ extension RaftNode {
 extension RaftNode {
     /// Returns whether this peer is the leader and `peer` has replied to it within the minimum
     /// election timeout.
-    package func hears(_ peer: NodeID, at now: Instant) -> Bool {
+    package func isFollowerResponsive(_ peer: NodeID, at now: Instant) -> Bool {
         role.leader?[peer]?.isLive(at: now, timing) ?? false
     }
 
     /// Returns whether a follower is responsive, and either has every committed entry or lacks only
     /// entries that are in flight.
     package func hasCaughtUp(_ peer: NodeID, at now: Instant) -> Bool {
-        guard let follower = role.leader?[peer], hears(peer, at: now) else { return false }
+        guard let follower = role.leader?[peer], isFollowerResponsive(peer, at: now) else {
+            return false
+        }
         if follower.match >= commitIndex { return true }
-        return follower.backlog?.isMeasured == true && follower.keepsUp(at: now, timing)
+        return follower.lagTracker?.isMeasured == true && follower.keepsUp(at: now, timing)
     }
 }

@@ -1,17 +1,17 @@
 /// The result of comparing this peer's membership record with the record of another peer.
-package enum Precedence: Hashable, Sendable {
+package enum RecordPrecedence: Hashable, Sendable {
     /// This peer should adopt the other peer's record.
-    case theirs
+    case adoptTheirs
     /// The other peer should adopt this peer's record.
-    case own
+    case sendOwn
     /// This peer is the leader, and should write its own record again so that the record has the
     /// later term.
-    case ownAgain
+    case rewriteOwn
     /// Nothing needs to be done, because the records are equal or the other record does not matter.
     case neither
     /// The records belong to two different clusters, and neither cluster was recovered from the
     /// other.
-    case apart
+    case differentClusters
 }
 
 // When a membership record may take effect. The rule numbers refer to "A change of the members" in
@@ -25,7 +25,7 @@ extension RaftNode {
     /// A leader may replace only a record from its own term, so a new leader first writes its
     /// predecessor's record again (rule 2 in <doc:Safety>).
     package var hasOwnRecord: Bool {
-        guard isLeader, let version = roster?.written?.version else { return false }
+        guard isLeader, let version = roster?.lastWritten?.version else { return false }
         return version == record?.version && version.term == durable.term
     }
 
@@ -41,62 +41,70 @@ extension RaftNode {
     /// itself was saved, peers 4 and 5 could elect a leader that lacks entry 10. So the leader
     /// waits until two of peers 3, 4 and 5 have that entry.
     package func mayReplaceRecord(at now: Instant) -> Bool {
-        guard hasOwnRecord, let roster, let written = roster.written, let leader = role.leader
+        guard hasOwnRecord, let roster, let lastWritten = roster.lastWritten,
+            let leader = role.leader
         else { return false }
         // Rule 2: a majority must have saved the record in the term in which it was written.
         let isSaved = membership.isQuorum { peer in
-            peer == id ? roster.isSaved : roster.sender(peer)?.confirmed == written.version
+            peer == id
+                ? roster.isRecordSaved
+                : roster.sender(peer)?.confirmedVersion == lastWritten.version
         }
         // Rule 3: a majority must have every entry that the log had when the record was written.
-        let hasLog = replicatedByMajority(leader) >= written.index
+        let hasLog = lastIndexSavedByMajority(leader) >= lastWritten.index
         // Rule 4: a majority must have answered a later round of heartbeats, and the leases of
         // earlier leaders must have expired.
-        let hasAnswered = answeredByMajority(leader, at: now).map { $0 >= written.since } ?? false
+        let hasAnswered =
+            lastRoundAnsweredByMajority(leader, at: now).map { $0 >= lastWritten.quorumChangeTime }
+            ?? false
         return isSaved && hasLog && hasAnswered && now >= leader.leaseFreeFrom
             && leader.transfer == nil
     }
 
     /// Makes `next` the membership record and gives it a version in this leader's term, unless a
     /// safety rule forbids the change.
-    mutating func write(_ next: MembershipRecord, _ step: inout Step) {
-        guard isLeader, storage == .writable, mayWrite(next, at: step.now) else { return }
+    mutating func writeRecord(_ next: MembershipRecord, _ step: inout Step) {
+        guard isLeader, storage == .writable, mayWriteRecord(next, at: step.now) else { return }
         var next = next
         let isChange = next != record
         next.version = .init(durable.term, (record?.version.number ?? 0) + (isChange ? 1 : 0))
-        roster?.written = .init(
+        roster?.lastWritten = .init(
             version: next.version, index: log.last.index,
-            since: next.phase == .settled ? .zero : step.now)
-        use(next, &step)
+            quorumChangeTime: next.phase == .settled ? .zero : step.now)
+        switchToRecord(next, &step)
     }
 
-    private func mayWrite(_ next: MembershipRecord, at now: Instant) -> Bool {
+    private func mayWriteRecord(_ next: MembershipRecord, at now: Instant) -> Bool {
         guard let record else {
             // The first record must not change the members. It only adds their disk ids.
             return next.phase == .settled && next.isWellFormed && next.ids == membership.members
-                && next.counts(id, disk: disk)
+                && next.hasVoter(id, disk: disk)
         }
         if next == record { return true }
-        return record.isNeighbour(of: next) && mayReplaceRecord(at: now)
+        return record.canBeFollowed(by: next) && mayReplaceRecord(at: now)
     }
 
     // MARK: Records from other peers
 
     /// Compares the membership record of `peer` with this peer's own record, and returns which one
     /// should prevail.
-    package func precedence(of theirs: MembershipRecord, at peer: NodeID) -> Precedence {
+    package func precedence(of adoptTheirs: MembershipRecord, at peer: NodeID) -> RecordPrecedence {
         guard let own = record else {
             // A peer with log entries never joins a cluster whose record does not list its disk.
-            return theirs[id]?.disk == disk || !hasEntries ? .theirs : .apart
+            return adoptTheirs[id]?.disk == disk || !hasEntries ? .adoptTheirs : .differentClusters
         }
-        if own.clusterID == theirs.clusterID, isLeader, theirs.version.term < durable.term {
-            guard theirs.version > own.version else { return .neither }
+        if own.clusterID == adoptTheirs.clusterID, isLeader, adoptTheirs.version.term < durable.term
+        {
+            guard adoptTheirs.version > own.version else { return .neither }
             // A leader's own record prevails, just as its log does. The exception is a leader that
             // has missed a committed record, which is possible only if its disk was rolled back.
-            return theirs.version.number > own.version.number + 1 ? .theirs : .ownAgain
+            return adoptTheirs.version.number > own.version.number + 1 ? .adoptTheirs : .rewriteOwn
         }
-        if theirs.supersedes(own, at: id, disk: disk) { return .theirs }
-        if own.supersedes(theirs, at: peer, disk: roster?.sender(peer)?.disk) { return .own }
-        return own.clusterID == theirs.clusterID ? .neither : .apart
+        if adoptTheirs.supersedes(own, at: id, disk: disk) { return .adoptTheirs }
+        if own.supersedes(adoptTheirs, at: peer, disk: roster?.sender(peer)?.disk) {
+            return .sendOwn
+        }
+        return own.clusterID == adoptTheirs.clusterID ? .neither : .differentClusters
     }
 
     /// Whether this peer's log has entries, or may have had some before it was damaged.
@@ -108,7 +116,7 @@ extension RaftNode {
     /// The new quorums apply without waiting for any write, so this works even while the disk is
     /// failing.
     mutating func adoptRecord(_ next: MembershipRecord, _ step: inout Step) {
-        guard roster != nil, precedence(of: next, at: id) == .theirs else { return }
+        guard roster != nil, precedence(of: next, at: id) == .adoptTheirs else { return }
         // Rule 5: a peer repeats a vote only if it cast that vote under its current record.
         isVoteRepeatable = false
         // Rule 6: an election takes place under a single record, so a new record ends it.
@@ -117,22 +125,22 @@ extension RaftNode {
         // would count its old match indexes towards the new quorum.
         if isLeader {
             stepDown(.lostQuorum, &step)
-            stand(after: id, &step)
+            scheduleElection(replacing: id, &step)
         }
-        use(next, &step)
+        switchToRecord(next, &step)
     }
 
     /// Switches to a membership record immediately, before the record is saved or committed.
     ///
     /// "Once a given server adds the new configuration entry to its log, it uses that configuration
     /// for all future decisions" (§6).
-    private mutating func use(_ next: MembershipRecord, _ step: inout Step) {
+    private mutating func switchToRecord(_ next: MembershipRecord, _ step: inout Step) {
         let old = record
         roster?.record = next
         roster?.forgetFormerSenders()
         if next.clusterID != old?.clusterID { enterCluster(of: next, after: old, &step) }
-        recount(&step)
-        if mayHaveOutdatedMembers { trustOwnDisk() }
+        updateQuorums(&step)
+        if mayHaveOutdatedMembers { grantRightsToOwnDisk() }
     }
 
     /// Handles a record that changes this peer's cluster id, which happens with its first record
@@ -140,41 +148,44 @@ extension RaftNode {
     private mutating func enterCluster(
         of next: MembershipRecord, after old: MembershipRecord?, _ step: inout Step
     ) {
-        for index in roster?.senders.indices ?? 0..<0 { roster?.senders[index].confirmed = nil }
+        for index in roster?.senders.indices ?? 0..<0 {
+            roster?.senders[index].confirmedVersion = nil
+        }
         if old != nil, !next.ancestors.isEmpty, storage == .writable {
             enterFirstTermOfCluster(in: next.version.term, &step)
         }
         // A disk that is new to this cluster stays silent until the record is saved. Otherwise,
         // after a restart, the peer would treat this cluster's entries as entries of its
         // previous cluster.
-        guard !next.counts(id, disk: disk), old == nil || log.last != .zero else { return }
+        guard !next.hasVoter(id, disk: disk), old == nil || log.last != .zero else { return }
         roster?.awaitsRecordSave = true
-        withdraw(&step)
+        stopLeadingOrCampaigning(&step)
     }
 
     // MARK: State that a record requires
 
     /// Brings the term and the voting rights in line with the membership record, provided that the
     /// disk is writable.
-    mutating func followRecord(_ step: inout Step) {
+    mutating func alignStateWithRecord(_ step: inout Step) {
         guard let record, storage == .writable else { return }
         if awaitsRecordSave {
             guard roster?.savedClusterID == record.clusterID else { return }
             roster?.awaitsRecordSave = false
-            trustOwnDisk()
+            grantRightsToOwnDisk()
             // Stop following any leader from a cluster that this peer bootstrapped before it joined
             // this one.
             enterFirstTermOfCluster(in: record.version.term, &step)
         }
         // Rule 1: a peer that receives a record enters the record's term.
-        if record.version.term > durable.term { enter(record.version.term, &step) }
+        if record.version.term > durable.term { becomeFollowerInTerm(record.version.term, &step) }
         guard record.phase == .recovering else { return }
         // In a recovery, lift the restrictions on voting. The log that this peer has been waiting
         // for may be lost for good, and the record's term is above any term in which the peer made
         // a promise. But if the peer lost its voting rights in a term after the record's, it has
         // also forgotten its vote in that term, so that floor stays.
         let floor = durable.votingRights?.floor ?? durable.term
-        let rights = floor > recordTerm ? VotingRights(floor: floor, log: .zero) : .unlimited
+        let rights =
+            floor > membershipRecordTerm ? VotingRights(floor: floor, log: .zero) : .unlimited
         guard durable.votingRights != rights else { return }
         recovery = nil
         durable.narrowVotingRights(to: rights)
@@ -184,14 +195,14 @@ extension RaftNode {
     /// voters by their disks.
     ///
     /// An empty disk has a new id, so no earlier vote can be attributed to it.
-    private mutating func trustOwnDisk() {
+    private mutating func grantRightsToOwnDisk() {
         recovery = nil
         isBootstrapping = false
         if durable.votingRights == nil { durable.grantVotingRights(.unlimited) }
     }
 
-    private mutating func enter(_ term: Term, _ step: inout Step) {
-        withdraw(&step)
+    private mutating func becomeFollowerInTerm(_ term: Term, _ step: inout Step) {
+        stopLeadingOrCampaigning(&step)
         if term > durable.term { advance(to: term) }
         becomeFollower(&step)
     }
@@ -201,8 +212,8 @@ extension RaftNode {
     /// The peer acts as if it had just acknowledged a heartbeat, so the winner of the election
     /// waits until any lease from the previous cluster has expired.
     private mutating func enterFirstTermOfCluster(in term: Term, _ step: inout Step) {
-        enter(term, &step)
-        lastAcknowledged = step.now
+        becomeFollowerInTerm(term, &step)
+        lastAcknowledgementTime = step.now
         failedElections = 0
         let slot = electionSlot(after: nil, &step)
         role.follower?.timer.slot = slot
@@ -215,12 +226,12 @@ extension MembershipRecord {
     fileprivate func supersedes(_ other: MembershipRecord, at id: NodeID, disk: UInt64?) -> Bool {
         if clusterID == other.clusterID { return version > other.version }
         if ancestors.contains(other.clusterID) { return true }
-        guard ancestors == other.ancestors, counts(id, disk: disk) else { return false }
+        guard ancestors == other.ancestors, hasVoter(id, disk: disk) else { return false }
         // Two leaders of the same fixed cluster have each written a first record. The later one
         // wins.
         if ancestors.isEmpty { return other.version.number == 1 && version > other.version }
         // Two peers have started the same recovery, and neither can win an election without the
         // other. The higher cluster id breaks the tie.
-        return isUnanimous && other.isUnanimous && clusterID > other.clusterID
+        return requiresUnanimity && other.requiresUnanimity && clusterID > other.clusterID
     }
 }

@@ -11,7 +11,7 @@ extension RaftNode {
         step.sequence = sequence
         let before = durable
         receive(message, from: peer, header, &step)
-        return finish(&step, since: before)
+        return finishStep(&step, since: before)
     }
 
     /// Checks the sender's membership header, and handles the message if it is acceptable.
@@ -20,10 +20,10 @@ extension RaftNode {
     mutating func receive(
         _ message: Message, from peer: NodeID, _ header: MembershipHeader?, _ step: inout Step
     ) {
-        meet(peer, disk: header?.disk, &step)
+        recordDisk(of: peer, disk: header?.disk, &step)
         guard admits(message, from: peer, header), storageAllowsHandling(message) else { return }
         if let header { confirmSavedVersion(header, of: peer, in: message.term) }
-        receive(message, from: peer, &step)
+        dispatch(message, from: peer, &step)
     }
 
     /// Returns whether a message comes from this peer's own cluster.
@@ -56,7 +56,7 @@ extension RaftNode {
     ///
     /// That is safe only if at least one of the two peers has a membership record. If both took
     /// their members from their files, their majorities might not overlap.
-    package func admitsOtherIDs(from header: MembershipHeader?) -> Bool {
+    package func admitsDifferentPeerList(from header: MembershipHeader?) -> Bool {
         guard disk != nil else { return false }
         return hasRecord || header?.clusterID != nil
     }
@@ -67,7 +67,7 @@ extension RaftNode {
         guard let record, header.clusterID == nil else {
             return header.clusterID == record?.clusterID
         }
-        return record.ancestors.isEmpty && record.counts(peer, disk: header.disk)
+        return record.ancestors.isEmpty && record.hasVoter(peer, disk: header.disk)
     }
 
     /// Returns whether the state of this peer's disk allows it to handle a message.
@@ -89,18 +89,18 @@ extension RaftNode {
     ///
     /// A vote belongs to a disk (rule 5 in <doc:Safety>), and so does a match index. When the disk
     /// changes, everything that the previous disk reported stops counting.
-    mutating func meet(_ peer: NodeID, disk: UInt64?, _ step: inout Step) {
+    mutating func recordDisk(of peer: NodeID, disk: UInt64?, _ step: inout Step) {
         guard self.disk != nil else { return }
         let known = roster?.sender(peer)
         guard known == nil || known?.disk != disk else { return }
         roster?.senders.removeAll { $0.id == peer }
         roster?.senders.append(.init(id: peer, disk: disk))
         if known != nil, record != nil {
-            restartProgress { $0 == peer }
+            resetProgress { $0 == peer }
             recovery?.replies[peer] = nil
             if membership.contains(peer) { restartCampaign(&step) }
         }
-        recount(&step)
+        updateQuorums(&step)
     }
 
     /// Records on the leader which version of the membership record a peer has saved.
@@ -113,8 +113,8 @@ extension RaftNode {
         guard isLeader, let version = header.version, !header.isUnsaved, term <= version.term,
             header.clusterID == roster?.record?.clusterID,
             let index = roster?.senders.firstIndex(where: { $0.id == peer }),
-            roster?.senders[index].confirmed.map({ $0 < version }) ?? true
+            roster?.senders[index].confirmedVersion.map({ $0 < version }) ?? true
         else { return }
-        roster?.senders[index].confirmed = version
+        roster?.senders[index].confirmedVersion = version
     }
 }

@@ -37,7 +37,7 @@ struct Roster: Hashable, Sendable {
 
     /// The last membership record that this peer wrote as the leader, or `nil` if it has written
     /// none.
-    var written: Written?
+    var lastWritten: WrittenRecord?
 
     struct Sender: Hashable {
         let id: NodeID
@@ -51,18 +51,18 @@ struct Roster: Hashable, Sendable {
         /// that version's own term or earlier.
         ///
         /// The value is `nil` if the disk has confirmed no version.
-        var confirmed: MembershipRecord.Version?
+        var confirmedVersion: MembershipRecord.Version?
     }
 
     /// The facts that a leader needs in order to tell when a record that it wrote is committed.
-    struct Written: Hashable {
+    struct WrittenRecord: Hashable {
         let version: MembershipRecord.Version
 
         /// The index of the leader's last entry when the record was written.
         let index: LogIndex
 
         /// When the record was written, or zero if the record did not change the quorums.
-        let since: Instant
+        let quorumChangeTime: Instant
     }
 
     init(of id: NodeID, disk: UInt64, file: Membership, saved record: MembershipRecord?) {
@@ -75,7 +75,9 @@ struct Roster: Hashable, Sendable {
     }
 
     /// Whether the current membership record is the one on disk.
-    var isSaved: Bool { savedClusterID == record?.clusterID && savedVersion == record?.version }
+    var isRecordSaved: Bool {
+        savedClusterID == record?.clusterID && savedVersion == record?.version
+    }
 
     func sender(_ id: NodeID) -> Sender? { senders.first { $0.id == id } }
 
@@ -90,17 +92,17 @@ struct Roster: Hashable, Sendable {
     ///
     /// The record lists a disk id for each member, and only replies from that disk count. A member
     /// for which a different disk is replying is treated as a learner.
-    func quorums(of own: NodeID) -> (membership: Membership, learners: [NodeID]) {
+    func votersAndLearners(for own: NodeID) -> (membership: Membership, learners: [NodeID]) {
         guard let record else { return (file, []) }
         var vacancies: [NodeID] = []
         var priorities: [NodeID: Int] = [:]
-        for member in record.members where member.votes {
+        for member in record.members where member.isVoting {
             let isOwn = member.id == own
             let replying = isOwn ? Sender(id: own, disk: disk) : sender(member.id)
             if let replying, replying.disk != member.disk { vacancies.append(member.id) }
             let priority = file.contains(member.id) ? file.priority(of: member.id) : member.priority
             let keepsLeading = isOwn && leadsWhileLeaving
-            let mustNotLead = member.part == .leaving && !keepsLeading
+            let mustNotLead = member.status == .leaving && !keepsLeading
             priorities[member.id] = mustNotLead ? 0 : priority
         }
         // A cluster file that adds new peers may give every current member priority 0. One of them
@@ -130,7 +132,7 @@ extension RaftNode {
     package var disk: UInt64? { roster?.disk }
 
     /// Whether the current membership record is on disk, which is trivially true if there is none.
-    package var isRecordSaved: Bool { roster?.isSaved ?? true }
+    package var isRecordSaved: Bool { roster?.isRecordSaved ?? true }
 
     /// Whether this peer has just joined a cluster, and must stay silent until it has saved that
     /// cluster's membership record.
@@ -146,16 +148,18 @@ extension RaftNode {
     package var isMember: Bool {
         guard let record else { return true }
         return record.members.contains {
-            let isEstablished = $0.part == .voter || $0.part == .leaving
+            let isEstablished = $0.status == .voter || $0.status == .leaving
             return $0.id == id && $0.disk == disk && isEstablished
         }
     }
 
     /// Whether a joint consensus that is in progress removes this peer.
-    package var isLeaving: Bool { record?[id]?.part == .leaving }
+    package var isLeaving: Bool { record?[id]?.status == .leaving }
 
     /// Whether the membership record lists this peer as a former member.
-    package var isRemoved: Bool { record?.members.contains { $0.id == id && !$0.votes } ?? false }
+    package var isRemoved: Bool {
+        record?.members.contains { $0.id == id && !$0.isVoting } ?? false
+    }
 
     /// The other members whose latest message came from a different disk than the one in the
     /// membership record.

@@ -32,7 +32,7 @@ public enum Message: Hashable, Sendable {
         /// A request that only the leader of a term sends.
         ///
         /// The leader must have saved that term first.
-        case order
+        case leaderRequest
         /// A reply, which may be sent only after all of the sender's state has been saved (Figure
         /// 2, "before responding to RPCs").
         case reply
@@ -41,7 +41,7 @@ public enum Message: Hashable, Sendable {
     package var kind: Kind {
         switch self {
         case .requestVote, .probe: .request
-        case .appendEntries, .timeoutNow: .order
+        case .appendEntries, .timeoutNow: .leaderRequest
         case .requestVoteReply, .appendEntriesReply, .probeReply, .timeoutNowReply: .reply
         }
     }

@@ -80,7 +80,7 @@ public struct DurableChange: Hashable, Sendable {
     /// log.
     ///
     /// It is `nil` if the change writes no log entries and deletes none.
-    var firstIndex: LogIndex? { log.map { snapshot == nil ? $0.start : LogIndex(1) } }
+    var firstRewrittenIndex: LogIndex? { log.map { snapshot == nil ? $0.start : LogIndex(1) } }
 }
 
 /// A copy of the state machine's state, which replaces the log up to a certain entry (§7).
@@ -118,7 +118,7 @@ public struct LogChange: Hashable, Sendable {
 
 extension Log {
     /// Returns the log that a disk holds after it has saved `change` on top of this log.
-    package func saving(_ change: DurableChange) -> Log {
+    package func applying(_ change: DurableChange) -> Log {
         var log = self
         if let base = change.snapshot?.last {
             // The entries that the change replaces may have a lower term than the snapshot's last
@@ -126,12 +126,12 @@ extension Log {
             let end = change.log?.start ?? last.index.next
             log = Log(Array(suffix(after: base.index).prefix { $0.index < end }), after: base)
         }
-        if let change = change.log { log.make(change) }
+        if let change = change.log { log.apply(change) }
         return log
     }
 
     /// Replaces the end of the log with the entries of `change`.
-    package mutating func make(_ change: LogChange) {
+    package mutating func apply(_ change: LogChange) {
         precondition(change.start > base.index, "a log has no gaps")
         precondition(change.start <= last.index.next, "a log has no gaps")
         removeAll(from: change.start)
@@ -170,7 +170,7 @@ extension DurableChange {
     /// The entries are appended in place, because the merged change grows with every step while a
     /// disk hangs.
     package consuming func followed(by next: DurableChange) -> DurableChange {
-        if let last = next.snapshot?.last { log = log?.cut(after: last.index) }
+        if let last = next.snapshot?.last { log = log?.droppingEntries(through: last.index) }
         if let later = next.log { log = log.take()?.followed(by: later) ?? later }
         state = next.state ?? state
         snapshot = next.snapshot ?? snapshot
@@ -183,8 +183,8 @@ extension DurableChange {
 
     /// Returns a change without entries that only records the first log index that `changes`
     /// rewrite.
-    static func outline(of changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
-        let start = changes.compactMap(\.firstIndex).min()
+    static func placeholder(for changes: ArraySlice<DurableChange>, numbered number: Int?) -> Self {
+        let start = changes.compactMap(\.firstRewrittenIndex).min()
         var outline = DurableChange(
             state: nil, log: start.map { LogChange(start: $0, entries: []) })
         outline.number = number
@@ -194,7 +194,7 @@ extension DurableChange {
 
 extension LogChange {
     /// Returns the part of this change that is not covered by a snapshot that ends at `index`.
-    fileprivate func cut(after index: LogIndex) -> LogChange {
+    fileprivate func droppingEntries(through index: LogIndex) -> LogChange {
         guard start <= index else { return self }
         return LogChange(start: index.next, entries: Array(entries.drop { $0.index <= index }))
     }

@@ -30,7 +30,7 @@ public struct LogField: Hashable, Sendable {
 
     package static func term(_ term: Term) -> LogField { .number("term", term.number) }
     package static func leader(_ id: NodeID) -> LogField { .number("leader", id.number) }
-    package static func other(_ id: NodeID) -> LogField { .number("other", id.number) }
+    package static func otherPeer(_ id: NodeID) -> LogField { .number("other", id.number) }
 
     package static func reason(_ word: String) -> LogField { .text("reason", word) }
 

@@ -70,11 +70,11 @@ extension Observation {
     /// The parts of the log line that describes an observation.
     ///
     /// The message and the fields are computed only when they are needed.
-    private struct Account {
+    private struct LogDescription {
         let kind: Kind
         let level: LogLevel
         let fields: () -> [LogField]
-        let words: () -> String
+        let message: () -> String
 
         init(
             _ level: LogLevel, _ kind: Kind, _ message: @autoclosure @escaping () -> String,
@@ -82,115 +82,117 @@ extension Observation {
         ) {
             self.kind = kind
             self.level = level
-            self.words = message
+            self.message = message
             self.fields = fields
         }
     }
 
-    private var account: Account {
+    private var logDescription: LogDescription {
         switch self {
-        case .bootstrapped: Account(.info, .bootstrapped, "the cluster is new; may vote")
+        case .bootstrapped: LogDescription(.info, .bootstrapped, "the cluster is new; may vote")
         case .votingRightsRecovered(let term):
-            Account(
+            LogDescription(
                 .info, .votingRightsRecovered,
                 "heard from every other peer; may now vote in terms above \(term)", [.term(term)])
         case .votingRightsAwaited(let peers):
-            Account(
+            LogDescription(
                 .warning, .votingRightsAwaited,
-                "cannot vote: waits for peer\(peers.count == 1 ? "" : "s") \(peers.listed)",
-                [.text("others", peers.listed)])
+                "cannot vote: waits for peer\(peers.count == 1 ? "" : "s") \(peers.commaSeparated)",
+                [.text("others", peers.commaSeparated)])
         case .votingRightsVouched:
-            Account(
+            LogDescription(
                 .info, .votingRightsVouched, "may vote, because the operator vouches for this peer")
         case .heartbeatLate(let leader):
-            Account(
+            LogDescription(
                 .debug, .heartbeatLate, "no heartbeat from leader \(leader) in time; probes it",
                 [.leader(leader)])
         case .suspicionLifted(let leader):
-            Account(.info, .suspicionLifted, "leader \(leader) is heard again", [.leader(leader)])
+            LogDescription(
+                .info, .suspicionLifted, "leader \(leader) is heard again", [.leader(leader)])
         case .leaderSuspected(let leader, let cause):
-            Account(
+            LogDescription(
                 .info, .leaderSuspected, "suspects leader \(leader): \(cause)",
                 [.leader(leader), .reason(cause.rawValue)])
         case .preVoteStarted(let term, let cause):
-            Account(
+            LogDescription(
                 .debug, .preVoteStarted, "asks if it could win term \(term), because \(cause)",
                 [.term(term), .reason(cause.rawValue)])
         case .preVoteRefused(let peer, let term, let refusal):
-            Account(
+            LogDescription(
                 .debug, .preVoteRefused,
                 "refuses peer \(peer) a pre-vote for term \(term): \(refusal)",
-                [.term(term), .other(peer), .reason(refusal.kind.rawValue)])
+                [.term(term), .otherPeer(peer), .reason(refusal.kind.rawValue)])
         case .electionStarted(let term, let cause):
-            Account(
+            LogDescription(
                 .info, .electionStarted, "stands for election in term \(term), because \(cause)",
                 [.term(term), .reason(cause.rawValue)])
         case .voteGranted(let peer, let term):
-            Account(
+            LogDescription(
                 .info, .voteGranted, "votes for peer \(peer) in term \(term)",
-                [.term(term), .other(peer)])
+                [.term(term), .otherPeer(peer)])
         case .voteRefused(let peer, let term, let refusal):
-            Account(
+            LogDescription(
                 .info, .voteRefused, "refuses peer \(peer) its vote in term \(term): \(refusal)",
-                [.term(term), .other(peer), .reason(refusal.kind.rawValue)])
+                [.term(term), .otherPeer(peer), .reason(refusal.kind.rawValue)])
         case .electionLost(let term):
-            Account(.info, .electionLost, "lost the election for term \(term)", [.term(term)])
+            LogDescription(
+                .info, .electionLost, "lost the election for term \(term)", [.term(term)])
         case .leadershipWon(let term, let votes, let peers, let cause):
-            Account(
+            LogDescription(
                 .info, .leadershipWon,
                 "leads term \(term) with \(votes) of \(peers) votes, because \(cause)",
                 [.term(term), .number("votes", UInt64(votes)), .reason(cause.rawValue)])
         case .leadershipLost(let term, let reason):
-            Account(
+            LogDescription(
                 .info, .leadershipLost, "no longer leads term \(term): \(reason)",
                 [.term(term), .reason(reason.kind.rawValue)])
         case .following(let leader, let term, let cause):
-            Account(
+            LogDescription(
                 .info, .following,
                 "follows peer \(leader), the leader of term \(term)"
                     + (cause.map { ", elected because \($0)" } ?? ""),
                 [.term(term), .leader(leader)] + (cause.map { [.reason($0.rawValue)] } ?? []))
         case .termAdvanced(let term, let peer):
-            Account(
+            LogDescription(
                 .debug, .termAdvanced, "learns of term \(term) from peer \(peer)",
-                [.term(term), .other(peer)])
+                [.term(term), .otherPeer(peer)])
         case .transferStarted(let peer, let term):
-            Account(
+            LogDescription(
                 .info, .transferStarted, "hands term \(term) over to peer \(peer)",
-                [.term(term), .other(peer)])
+                [.term(term), .otherPeer(peer)])
         case .transferRefused(let refusal):
-            Account(
+            LogDescription(
                 .info, .transferRefused, "cannot hand over: \(refusal)",
                 [.reason(refusal.kind.rawValue)])
         case .leaseOutOfReach(let roundTrip, let timeout):
-            Account(
+            LogDescription(
                 .warning, .leaseOutOfReach,
                 "cannot renew its lease in time: a majority takes "
                     + "\(roundTrip.milliseconds) ms to answer; \(Self.advice(timeout))",
                 [.duration("roundTrip", roundTrip)]
                     + (timeout.map { [.duration("electionTimeout", $0.lowerBound)] } ?? []))
         case .committed(let index):
-            Account(
+            LogDescription(
                 .debug, .committed, "entries up to \(index) are committed",
                 [.number("index", index.number)])
         case .contradicted(let peer, let term):
-            Account(
+            LogDescription(
                 .warning, .contradicted,
                 "ignores peer \(peer), which contradicts what was decided in term \(term): "
                     + "a data directory was rolled back to a snapshot or a backup, two processes run "
                     + "under one id, or somebody forges datagrams",
-                [.term(term), .other(peer)])
+                [.term(term), .otherPeer(peer)])
         }
     }
 
     /// The kind of this observation, without its associated values.
-    public var kind: Kind { account.kind }
+    public var kind: Kind { logDescription.kind }
 
     /// The name of this observation in logs, recordings and JSON output.
     public var name: String { kind.rawValue }
 
     /// The severity at which this observation is logged.
-    public var level: LogLevel { account.level }
+    public var level: LogLevel { logDescription.level }
 
     /// Whether this observation is logged only at the debug level.
     public var isDetail: Bool { level == .debug }
@@ -205,13 +207,13 @@ extension Observation {
     }
 
     /// A stage of an election in which this peer is the candidate, as counted in the metrics.
-    package enum ElectionOutcome: String, Hashable, Sendable, CaseIterable {
+    package enum ElectionStage: String, Hashable, Sendable, CaseIterable {
         case started, won, lost
     }
 
     /// The stage of this peer's own election that the observation reports, or `nil` if it reports
     /// something else.
-    package var election: ElectionOutcome? {
+    package var electionStage: ElectionStage? {
         switch self {
         case .electionStarted: .started
         case .leadershipWon: .won
@@ -221,10 +223,10 @@ extension Observation {
     }
 
     /// The machine-readable fields of this observation's log line.
-    public var fields: [LogField] { account.fields() }
+    public var fields: [LogField] { logDescription.fields() }
 
     /// The human-readable message of this observation's log line.
-    public var description: String { account.words() }
+    public var description: String { logDescription.message() }
 
     /// Returns advice for an operator whose network is too slow for the configured election
     /// timeout.

@@ -1,43 +1,47 @@
 extension RaftNode {
     /// Does all the work whose deadline has passed, such as sending heartbeats, repeating requests
     /// or starting an election.
-    mutating func advanceClock(_ step: inout Step) {
+    mutating func handleTimers(_ step: inout Step) {
         probeForVotingRights(&step)
         probeAfterRestart(&step)
-        watchEarlierPromise(&step)
-        reportGap(&step)
+        checkEarlierPromise(&step)
+        reportGapIfOverdue(&step)
         switch role {
-        case .follower(let follower): advanceFollower(follower, &step)
-        case .candidate(let candidate): advanceCandidate(candidate, &step)
-        case .leader(let leader): advanceLeader(leader, &step)
+        case .follower(let follower): handleFollowerTimers(follower, &step)
+        case .candidate(let candidate): handleCandidateTimers(candidate, &step)
+        case .leader(let leader): handleLeaderTimers(leader, &step)
         }
     }
 
     /// Sends the probes and repeats the pre-vote requests that are due before this follower's
     /// election timer expires.
     mutating func sendDueProbesAndPreVotes(_ follower: Follower, _ step: inout Step) {
-        if let due = follower.failureDetector.deadline, step.now >= due { watchLeader(&step) }
+        if let due = follower.failureDetector.deadline, step.now >= due {
+            advanceFailureDetector(&step)
+        }
         // Advancing the failure detector may have won the pre-vote, so the role is read again.
-        if let preVote = role.follower?.preVote, step.now >= preVote.requests.next {
+        if let preVote = role.follower?.preVote, step.now >= preVote.requests.nextSendTime {
             sendPreVoteRequests(&step)
         }
     }
 
     /// Probes the leader, or confirms the suspicion if the grace period after a refused connection
     /// has ended.
-    private mutating func watchLeader(_ step: inout Step) {
-        guard case .refused = role.follower?.failureDetector else { return probeLeader(&step) }
+    private mutating func advanceFailureDetector(_ step: inout Step) {
+        guard case .connectionRefused = role.follower?.failureDetector else {
+            return probeLeader(&step)
+        }
         // The leader did not reply during the grace period.
         role.follower?.failureDetector = .suspecting(.refused)
-        settlePreVote(&step)
+        startElectionIfPreVoteWon(&step)
     }
 
     /// Sends the leader's heartbeats, probes and retries that are due.
     ///
     /// The leader steps down instead if no majority has replied for the maximum election timeout
     /// (dissertation §6.2).
-    private mutating func advanceLeader(_ leader: Leader, _ step: inout Step) {
-        let contact = quorumContact(of: leader, at: step.now)
+    private mutating func handleLeaderTimers(_ leader: Leader, _ step: inout Step) {
+        let contact = lastQuorumContact(of: leader, at: step.now)
         guard step.now < contact + timing.electionTimeout.upperBound else {
             return stepDown(.lostQuorum, &step)
         }
@@ -48,7 +52,7 @@ extension RaftNode {
         // longer request would share a sequence number, and the reply of an earlier release to the
         // heartbeat would count for both.
         let unanswered = leader.followers.filter { $0.resendAt.map { $0 <= step.now } ?? false }
-        for follower in unanswered { role.leader?[follower.peer]?.goBack() }
+        for follower in unanswered { role.leader?[follower.peer]?.rewindForResend() }
         sendHeartbeats(&step)
         for follower in unanswered { replicate(to: follower.peer, &step) }
     }

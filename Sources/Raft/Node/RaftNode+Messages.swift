@@ -4,7 +4,7 @@ extension RaftNode {
     ///
     /// The message is ignored if its sender is neither a member nor a learner, or if the message
     /// names another peer as its candidate or leader.
-    mutating func receive(_ message: Message, from peer: NodeID, _ step: inout Step) {
+    mutating func dispatch(_ message: Message, from peer: NodeID, _ step: inout Step) {
         guard others.contains(peer) || learners.contains(peer) else { return }
         if let claimedSender = message.claimedSender, claimedSender != peer { return }
         resetDeafnessDetector(&step)
@@ -16,7 +16,7 @@ extension RaftNode {
             handleRecoveryReply(reply, from: peer, &step)
             recordSameTiming(of: peer, &step)
         }
-        if isBindingTerm(of: message, step.now) { observe(message, from: peer, &step) }
+        if mustAdoptTerm(of: message, step.now) { adoptHigherTerm(message, from: peer, &step) }
         switch message {
         case .requestVote(let request) where request.isPreVote:
             handlePreVote(request, from: peer, &step)
@@ -48,8 +48,8 @@ extension RaftNode {
     /// There are two exceptions. A pre-vote request and its grant belong to an election that has
     /// not started, so no peer has to enter its term. A vote request has no effect while this peer
     /// protects a live leader.
-    private func isBindingTerm(of message: Message, _ now: Instant) -> Bool {
+    private func mustAdoptTerm(of message: Message, _ now: Instant) -> Bool {
         guard case .requestVote(let request) = message else { return !message.grantsPreVote }
-        return !request.isPreVote && !isProtected(from: request, at: now)
+        return !request.isPreVote && !protectsLeader(from: request, at: now)
     }
 }

@@ -48,7 +48,7 @@ public struct RaftNode: Hashable, Sendable {
 
     /// Whether this peer neither votes nor leads, because a second cluster with the same name may
     /// exist.
-    package internal(set) var isBarred = false
+    package internal(set) var isQuarantined = false
 
     /// The membership record, and the id of the disk that each member uses.
     ///
@@ -56,7 +56,7 @@ public struct RaftNode: Hashable, Sendable {
     var roster: Roster?
 
     /// Whether this peer's disk is writable, unwritable or damaged.
-    package internal(set) var storage = Storage.writable
+    package internal(set) var storage = StorageState.writable
 
     /// Whether this peer may grant its vote again when the candidate that it voted for repeats the
     /// request.
@@ -71,7 +71,7 @@ public struct RaftNode: Hashable, Sendable {
     ///
     /// It is the term after the one that the peer led. It is `nil` unless the peer was drained
     /// while it was the leader.
-    var reclaimedTerm: Term?
+    var reservedTerm: Term?
 
     /// The current term and vote, which are part of the "Persistent state on all servers" in Figure
     /// 2.
@@ -88,11 +88,11 @@ public struct RaftNode: Hashable, Sendable {
     ///
     /// It is discarded when the term changes, because another leader may serialize the same state
     /// into different bytes.
-    var incoming: IncomingSnapshot?
+    var incomingSnapshot: IncomingSnapshot?
 
     /// The changes that this peer has asked the caller to save and that may not be on the disk yet,
     /// oldest first.
-    var unsaved: [DurableChange] = []
+    var unsavedChanges: [DurableChange] = []
 
     /// The number of changes that this peer has asked the caller to save, which is also the serial
     /// number of the latest change.
@@ -112,7 +112,7 @@ public struct RaftNode: Hashable, Sendable {
     /// after its disk was wiped.
     ///
     /// It is `nil` once the peer needs no more replies.
-    var recovery: Recovery?
+    var recovery: VotingRightsRecovery?
 
     /// Whether this peer has learned that the cluster is new, and has not entered a term since.
     package internal(set) var isBootstrapping = false
@@ -138,7 +138,7 @@ public struct RaftNode: Hashable, Sendable {
     /// It starts out as the time of startup, because the previous process may have sent an
     /// acknowledgement just before it stopped. It is `nil` if the cluster is new and the peer has
     /// acknowledged nothing.
-    var lastAcknowledged: Instant?
+    var lastAcknowledgementTime: Instant?
 
     /// A waiting period after a restart, during which this peer does not vote.
     ///
@@ -170,7 +170,7 @@ public struct RaftNode: Hashable, Sendable {
     ///
     /// The limit makes the leader stop sending entries, as it does for a slow disk. The caller
     /// keeps this value up to date.
-    package var lastAcceptable: LogIndex?
+    package var lastAcceptableIndex: LogIndex?
 
     /// Whether the disk flush that is in progress has taken longer than a heartbeat interval.
     ///
@@ -180,7 +180,7 @@ public struct RaftNode: Hashable, Sendable {
     /// The number of consecutive elections that this peer has lost, which determines its backoff.
     var failedElections = 0
 
-    private let inPlace = InPlace()
+    private let passByAddress = PassByAddressMarker()
 
     /// Creates a follower from the state that the peer saved before it last stopped.
     ///
@@ -222,8 +222,8 @@ public struct RaftNode: Hashable, Sendable {
                 requests: RequestSchedule(at: now), missing: others)
         }
         role = .follower(follower)
-        lastAcknowledged = now
-        recovery = durable.votingRights == nil ? Recovery(at: now) : nil
+        lastAcknowledgementTime = now
+        recovery = durable.votingRights == nil ? VotingRightsRecovery(at: now) : nil
         incarnation = Incarnation(epoch: random.next())
     }
 
@@ -241,7 +241,7 @@ public struct RaftNode: Hashable, Sendable {
             case .candidate(let candidate): candidate.deadline
             case .leader(let leader): leader.deadline(heartbeat: heartbeats.deadline)
             }
-        return next.orEarlier(recovery?.requests.next).orEarlier(earlierPromise?.deadline)
+        return next.orEarlier(recovery?.requests.nextSendTime).orEarlier(earlierPromise?.deadline)
     }
 
     /// The leader of the current term, which may be this peer itself.
@@ -280,7 +280,7 @@ public struct RaftNode: Hashable, Sendable {
         var step = Step(at: now, in: incarnation, timing, SplitMix64(seed: generator.next()))
         let before = durable
         switch event {
-        case .clockAdvanced: advanceClock(&step)
+        case .clockAdvanced: handleTimers(&step)
         case .received(let message, let peer, let sequence):
             step.sequence = sequence
             receive(message, from: peer, nil, &step)
@@ -292,25 +292,26 @@ public struct RaftNode: Hashable, Sendable {
         case .willingness(let isWilling): setDrained(!isWilling, &step)
         case .firstRunVouched: grantVouchedVotingRights(&step)
         case .promisesForgotten:
-            forgetPromises(&step)
-            followRecord(&step)
+            resetVotingRightsAfterRollback(&step)
+            alignStateWithRecord(&step)
         case .persisted(let change): handlePersisted(change, &step)
         case .proposed(let command): propose([command], &step)
         case .proposedTogether(let commands): propose(commands, &step)
         case .snapshotTaken(let snapshot): compactLog(snapshot, &step)
         }
-        return finish(&step, since: before)
+        return finishStep(&step, since: before)
     }
 
     /// Returns the output of `step`, including a request to save everything that the step has
     /// changed.
     ///
     /// `before` is the term and vote from the beginning of the step.
-    mutating func finish(_ step: inout Step, since before: DurableState) -> Output {
-        if durable != before || step.log != nil || step.snapshot != nil {
+    mutating func finishStep(_ step: inout Step, since before: DurableState) -> Output {
+        if durable != before || step.logChange != nil || step.snapshot != nil {
             step.output.durableChange = beginSaving(
                 DurableChange(
-                    state: durable == before ? nil : durable, snapshot: step.snapshot, log: step.log
+                    state: durable == before ? nil : durable, snapshot: step.snapshot,
+                    log: step.logChange
                 ))
         }
         return step.output

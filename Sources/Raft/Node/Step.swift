@@ -15,24 +15,24 @@ struct Step {
     /// How long the request that this step answers has been waiting, for example for the disk.
     ///
     /// It is zero if the request has just arrived.
-    private(set) var held = Duration.zero
+    private(set) var holdTime = Duration.zero
 
     var output = Output()
 
     /// The change to the log that this step must save, if any.
-    private(set) var log: LogChange?
+    private(set) var logChange: LogChange?
     /// The snapshot that this step must save, if any.
     private(set) var snapshot: Snapshot?
 
     private let incarnation: Incarnation
-    private let oldestRequest: Instant
+    private let oldestValidSendTime: Instant
     private var generator: SplitMix64
 
     init(at now: Instant, in incarnation: Incarnation, _ timing: Timing, _ generator: SplitMix64) {
         self.now = now
         self.incarnation = incarnation
         self.generator = generator
-        oldestRequest = now - timing.maxRequestAge
+        oldestValidSendTime = now - timing.maxRequestAge
     }
 
     /// The time at which this peer sent the request that the current message replies to.
@@ -41,7 +41,7 @@ struct Step {
     /// the process, appears to lie in the future, or is too old to matter.
     var requestSendTime: Instant? {
         let instant = incarnation.instant(of: sequence)
-        return oldestRequest <= instant && instant <= now ? instant : nil
+        return oldestValidSendTime <= instant && instant <= now ? instant : nil
     }
 
     /// Adds a request to the output, with a sequence number that encodes the current time.
@@ -53,7 +53,7 @@ struct Step {
     /// Prepares this step to reply to a request that arrived in an earlier step.
     mutating func resume(_ request: HeldRequest) {
         sequence = request.sequence
-        held = now - request.arrival
+        holdTime = now - request.arrival
     }
 
     /// Adds a reply to the output.
@@ -67,8 +67,8 @@ struct Step {
     mutating func observe(_ observation: Observation) { output.observations.append(observation) }
 
     mutating func save(_ change: LogChange) {
-        precondition(log == nil, "a step changes the log once")
-        log = change
+        precondition(logChange == nil, "a step changes the log once")
+        logChange = change
     }
 
     mutating func save(_ snapshot: Snapshot) { self.snapshot = snapshot }

@@ -53,7 +53,7 @@ extension ClusterMemory {
         let removed = members.count { !membership.contains($0) }
         let added = membership.members.count - (members.count - removed)
         guard removed + added > 1 else { return nil }
-        return removed > members.count / 2 ? .settledByLeader : .settledByAll
+        return removed > members.count / 2 ? .resolvedByLeader : .resolvedByAllReplies
     }
 
     /// Remembers the members among which this peer now leads or follows, and forgets the replies of
@@ -91,7 +91,7 @@ extension ClusterMemory {
             leadership = new
             return nil
         }
-        guard old.term == new.term, !new.continues(old) else { return nil }
+        guard old.term == new.term, !new.mayBeSameProcess(as: old) else { return nil }
         leadership = new
         return old
     }
@@ -123,17 +123,17 @@ extension ClusterMemory {
         ///
         /// In about one case in 30, a different process chooses an offset within this range and
         /// goes undetected.
-        private static let longest: UInt64 = 10 * 365 * 86_400 * 1_000_000
+        private static let maximumDistance: UInt64 = 10 * 365 * 86_400 * 1_000_000
 
         /// How long a heartbeat may be delayed relative to later heartbeats, which is one hour in
         /// microseconds.
-        private static let latest: UInt64 = 3_600 * 1_000_000
+        private static let maximumDelay: UInt64 = 3_600 * 1_000_000
 
         /// Returns whether this heartbeat and the one recorded in `earlier` can have come from the
         /// same process.
-        fileprivate func continues(_ earlier: ObservedLeadership) -> Bool {
-            let distance = (sequence &- earlier.sequence &+ Self.latest) & (1 << 53 - 1)
-            return leader == earlier.leader && distance < Self.longest
+        fileprivate func mayBeSameProcess(as earlier: ObservedLeadership) -> Bool {
+            let distance = (sequence &- earlier.sequence &+ Self.maximumDelay) & (1 << 53 - 1)
+            return leader == earlier.leader && distance < Self.maximumDistance
         }
     }
 }

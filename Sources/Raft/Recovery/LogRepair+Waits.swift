@@ -2,7 +2,7 @@
 // <doc:Safety>).
 extension LogRepair {
     /// The reason why a peer with a damaged log is still waiting for another peer.
-    package enum Wait: String, Hashable, Sendable, CaseIterable {
+    package enum WaitReason: String, Hashable, Sendable, CaseIterable {
         case silent = "no answer; down, or damaged too"
         case empty = "an empty data directory"
         case incomplete = "still getting its log back, or unable to save it"
@@ -15,15 +15,18 @@ extension LogRepair {
     /// Returns the peers that the damaged peer must still wait for, each with the reason.
     ///
     /// The result is empty when the damaged log can safely be discarded.
-    package func waits(of node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
+    package func waitReasons(for node: RaftNode, _ memory: ClusterMemory) -> [NodeID: WaitReason] {
         // A peer that has never entered a term has no entries, so it has nothing to lose.
         guard !node.durable.isEmpty else { return [:] }
-        return node.record.map { waits(of: node, under: $0) } ?? waits(ofFixed: node, memory)
+        return node.record.map { waitReasons(for: node, under: $0) }
+            ?? waitReasonsWithoutRecord(for: node, memory)
     }
 
     // MARK: With a membership record
 
-    private func waits(of node: RaftNode, under record: MembershipRecord) -> [NodeID: Wait] {
+    private func waitReasons(for node: RaftNode, under record: MembershipRecord) -> [NodeID:
+        WaitReason]
+    {
         let replies = validReplies(for: node)
         // It is enough that one member has every entry committed up to the damaged peer's term.
         guard
@@ -32,12 +35,12 @@ extension LogRepair {
         // An entry can exist on this disk alone only during a recovery, or if this peer is the only
         // old or the only new member.
         let mayHaveLastCopy =
-            record.isUnanimous || record.ids == [node.id] || record.nextIDs == [node.id]
+            record.requiresUnanimity || record.ids == [node.id] || record.nextIDs == [node.id]
         // Otherwise every other member must reply with the same record, and must have its whole
         // log.
-        var waits: [NodeID: Wait] = [:]
-        for member in record.members where member.votes && member.id != node.id {
-            if member.part == .replacing || node.membership.vacancies.contains(member.id) {
+        var waits: [NodeID: WaitReason] = [:]
+        for member in record.members where member.isVoting && member.id != node.id {
+            if member.status == .replacing || node.membership.vacancies.contains(member.id) {
                 waits[member.id] = .replaced
             } else if let reply = replies[member.id] {
                 let isChanging =
@@ -60,13 +63,17 @@ extension LogRepair {
     /// Returns the peers to wait for in a cluster that has no membership record.
     ///
     /// Every other peer must reply that it has its whole log, even if there is a leader.
-    private func waits(ofFixed node: RaftNode, _ memory: ClusterMemory) -> [NodeID: Wait] {
+    private func waitReasonsWithoutRecord(for node: RaftNode, _ memory: ClusterMemory) -> [NodeID:
+        WaitReason]
+    {
         let replies = validReplies(for: node).mapValues(\.message)
         // A leader of this peer's term or a later term has every entry that this peer helped to
         // commit.
         let hasLeader = replies.values.contains { $0.isLeader && $0.term >= node.durable.term }
-        var waits: [NodeID: Wait] = [:]
-        for peer in node.others { waits[peer] = wait(for: replies[peer], isLed: hasLeader) }
+        var waits: [NodeID: WaitReason] = [:]
+        for peer in node.others {
+            waits[peer] = waitReason(for: replies[peer], hasLeader: hasLeader)
+        }
         guard waits.isEmpty else { return waits }
         let hasSamePeers = memory.members.isEmpty || memory.members == node.membership.members
         // A peer without voting rights acknowledges nothing, so the other peers may have no reason
@@ -84,14 +91,14 @@ extension LogRepair {
         return waits
     }
 
-    private func wait(for reply: Probe.Reply?, isLed: Bool) -> Wait? {
+    private func waitReason(for reply: Probe.Reply?, hasLeader: Bool) -> WaitReason? {
         guard let reply else { return .silent }
         guard !reply.isEmpty else { return .empty }
         if let hasWholeLog = reply.hasWholeLog { return hasWholeLog ? nil : .incomplete }
         // An earlier release does not say whether its log is whole, so compare its log with the
         // leader's.
-        guard isLed, let leadersLog else { return .leaderless }
-        return reply.lastLog >= leadersLog ? nil : .incomplete
+        guard hasLeader, let leaderLastEntry else { return .leaderless }
+        return reply.lastLog >= leaderLastEntry ? nil : .incomplete
     }
 }
 

@@ -17,23 +17,23 @@
 /// replace the log with `RaftNode.replaceDamagedLog(after:_:)`.
 package struct LogRepair: Hashable, Sendable {
     /// The rounds of probes that are recent enough for their replies to count.
-    private var rounds: [Round] = []
+    private var rounds: [ProbeRound] = []
     private var replies: [NodeID: Reply] = [:]
 
     /// The last entry in the leader's log when the leader first replied, or `nil` if no leader has
     /// replied.
-    private(set) var leadersLog: LogPosition?
+    private(set) var leaderLastEntry: LogPosition?
 
     /// The reasons for waiting that were last reported to the operator.
-    private var reported: [NodeID: Wait] = [:]
+    private var reported: [NodeID: WaitReason] = [:]
 
     /// The time before which no reasons are reported, so that the other peers have time to
     /// reply first.
     private let firstReportTime: Instant
 
-    fileprivate struct Round: Hashable {
+    fileprivate struct ProbeRound: Hashable {
         let sequence: UInt64
-        let at: Instant
+        let sendTime: Instant
     }
 
     struct Reply: Hashable {
@@ -44,7 +44,7 @@ package struct LogRepair: Hashable, Sendable {
         /// The value is `nil` if the sender has no disk id.
         let membershipHeader: MembershipHeader?
 
-        fileprivate let round: Round
+        fileprivate let round: ProbeRound
     }
 
     /// The interval between two rounds of probes.
@@ -63,9 +63,9 @@ package struct LogRepair: Hashable, Sendable {
     /// Discards expired replies, starts a new round, and returns the probes to send.
     package mutating func beginRound(of node: RaftNode, at now: Instant) -> [Envelope] {
         let lifetime = max(Self.minimumReplyLifetime, node.timing.electionTimeout.upperBound)
-        rounds.removeAll { now - $0.at > lifetime }
-        replies = replies.filter { now - $0.value.round.at <= lifetime }
-        let round = Round(sequence: node.sequence(at: now), at: now)
+        rounds.removeAll { now - $0.sendTime > lifetime }
+        replies = replies.filter { now - $0.value.round.sendTime <= lifetime }
+        let round = ProbeRound(sequence: node.sequence(at: now), sendTime: now)
         rounds.append(round)
         var probe = Probe(term: node.durable.term)
         probe.isLogDamaged = true
@@ -80,9 +80,9 @@ package struct LogRepair: Hashable, Sendable {
         _ reply: Probe.Reply, from peer: NodeID, _ header: MembershipHeader?, _ sequence: UInt64
     ) {
         guard let round = rounds.first(where: { $0.sequence == sequence }) else { return }
-        if let previous = replies[peer], round.at < previous.round.at { return }
+        if let previous = replies[peer], round.sendTime < previous.round.sendTime { return }
         replies[peer] = Reply(message: reply, membershipHeader: header, round: round)
-        if reply.isLeader { leadersLog = min(leadersLog ?? reply.lastLog, reply.lastLog) }
+        if reply.isLeader { leaderLastEntry = min(leaderLastEntry ?? reply.lastLog, reply.lastLog) }
     }
 
     /// Returns the recent replies that may be used to decide whether the log can be discarded.
@@ -93,7 +93,7 @@ package struct LogRepair: Hashable, Sendable {
         replies.filter { peer, reply in
             guard let record = node.record else { return node.others.contains(peer) }
             return reply.membershipHeader?.clusterID == record.clusterID
-                && record.counts(peer, disk: reply.membershipHeader?.disk)
+                && record.hasVoter(peer, disk: reply.membershipHeader?.disk)
         }
     }
 
@@ -101,10 +101,12 @@ package struct LogRepair: Hashable, Sendable {
     /// since the last report.
     ///
     /// The result is `nil` if there is nothing new to log.
-    package mutating func report(of node: RaftNode, _ memory: ClusterMemory, at now: Instant)
-        -> [NodeID: Wait]?
+    package mutating func waitReasonsToReport(
+        of node: RaftNode, _ memory: ClusterMemory, at now: Instant
+    )
+        -> [NodeID: WaitReason]?
     {
-        let waits = waits(of: node, memory)
+        let waits = waitReasons(for: node, memory)
         guard now >= firstReportTime, waits != reported else { return nil }
         reported = waits
         return waits

@@ -7,7 +7,9 @@ extension RaftNode {
     /// The value is false while the peer is still fetching a log that it lost.
     package var hasWholeLog: Bool {
         guard let votingRights else { return false }
-        let saved = log.term(at: persisted).map { LogPosition(term: $0, index: persisted) }
+        let saved = log.term(at: persistedIndex).map {
+            LogPosition(term: $0, index: persistedIndex)
+        }
         let lastSaved = saved ?? .zero
         return lastSaved >= votingRights.log
     }
@@ -38,7 +40,7 @@ extension RaftNode {
         -> (change: DurableChange, newest: LogPosition)?
     {
         precondition(log.last == .zero, "a peer that has lost its log has no entries")
-        guard repair.waits(of: self, memory).isEmpty else { return nil }
+        guard repair.waitReasons(for: self, memory).isEmpty else { return nil }
         let newest = repair.validReplies(for: self).map(\.value.message.lastLog).max() ?? .zero
         let narrowed = durable.votingRights.map {
             VotingRights(floor: $0.floor, log: max($0.log, newest))

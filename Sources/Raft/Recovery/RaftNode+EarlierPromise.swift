@@ -22,7 +22,7 @@ struct EarlierPromise: Hashable, Sendable {
     /// timeout was saved.
     var query: RestartQuery?
 
-    var deadline: Instant { end.orEarlier(query?.requests.next) }
+    var deadline: Instant { end.orEarlier(query?.requests.nextSendTime) }
 }
 
 extension RaftNode {
@@ -36,8 +36,8 @@ extension RaftNode {
     ///
     /// Call this once at startup. Afterwards, never pass the node a message from a peer with a
     /// different timing.
-    package mutating func keepEarlierPromises(of saved: Duration?, at now: Instant) {
-        let duration = saved ?? Timing.longestPromise
+    package mutating func restoreEarlierPromise(savedTimeout saved: Duration?, at now: Instant) {
+        let duration = saved ?? Timing.longestMinimumTimeout
         guard duration > timing.electionTimeout.lowerBound else { return }
         guard saved == nil else {
             earlierPromise = EarlierPromise(end: now + duration)
@@ -55,7 +55,7 @@ extension RaftNode {
 
     /// Whether this peer neither votes nor starts elections, because it may have had a longer
     /// election timeout before its restart.
-    package var keepsEarlierPromise: Bool { abstains(because: .earlierPromise) }
+    package var isBoundByEarlierPromise: Bool { abstains(because: .earlierPromise) }
 
     /// Whether this peer knows from its disk that it had a longer election timeout, on which a
     /// lease may still depend.
@@ -66,13 +66,13 @@ extension RaftNode {
 
     /// Lets this peer vote again if its promise from before the restart has expired, and otherwise
     /// repeats any probes that are due.
-    mutating func watchEarlierPromise(_ step: inout Step) {
+    mutating func checkEarlierPromise(_ step: inout Step) {
         guard let promise = earlierPromise else { return }
         guard step.now < promise.end else { return endEarlierPromise(&step) }
-        guard let query = promise.query, step.now >= query.requests.next else { return }
+        guard let query = promise.query, step.now >= query.requests.nextSendTime else { return }
         earlierPromise?.query?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
-        for peer in query.missing { probe(peer, &step) }
+        for peer in query.missing { sendProbe(peer, &step) }
     }
 
     /// Records that `peer` has replied to a probe, which proves that it uses the same timing as
@@ -83,7 +83,7 @@ extension RaftNode {
     /// to probes from before the restart do not count.
     mutating func recordSameTiming(of peer: NodeID, _ step: inout Step) {
         guard let query = earlierPromise?.query, let sendTime = step.requestSendTime,
-            sendTime >= query.requests.started
+            sendTime >= query.requests.firstSendTime
         else { return }
         earlierPromise?.query?.missing.removeAll { $0 == peer }
         if query.missing == [peer] { endEarlierPromise(&step) }

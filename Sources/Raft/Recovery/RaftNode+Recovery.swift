@@ -17,7 +17,7 @@
 ///
 /// The same probing is used after a disk was rolled back, and when the cluster file may be outdated
 /// (see `MembershipMismatch`).
-struct Recovery: Hashable, Sendable {
+struct VotingRightsRecovery: Hashable, Sendable {
     /// The schedule for repeating the probes.
     var requests: RequestSchedule
 
@@ -28,10 +28,10 @@ struct Recovery: Hashable, Sendable {
     private var probedInReturn: Set<NodeID> = []
 
     /// The peers whose machines have refused a probe, because no process was listening.
-    var refusing: Set<NodeID> = []
+    var refusingPeers: Set<NodeID> = []
 
     /// The peers that were last reported in the log as not having replied.
-    var awaited: [NodeID] = []
+    var reportedMissingPeers: [NodeID] = []
 
     /// The difference between the configured and the remembered members that keeps this peer from
     /// voting.
@@ -52,7 +52,7 @@ struct Recovery: Hashable, Sendable {
         self.mismatch = mismatch
     }
 
-    func lacks(_ peer: NodeID) -> Bool { replies[peer] == nil }
+    func lacksReply(from peer: NodeID) -> Bool { replies[peer] == nil }
 
     /// Returns whether to answer a probe from `peer` with an immediate probe in return, and records
     /// that decision.
@@ -61,8 +61,9 @@ struct Recovery: Hashable, Sendable {
     /// at most once per round, or two distant peers could keep probing each other forever.
     mutating func shouldProbeInReturn(_ peer: NodeID, at now: Instant) -> Bool {
         let mayBeLost =
-            refusing.contains(peer) || now >= requests.started + RequestSchedule.initialBackoff
-        return lacks(peer) && mayBeLost && probedInReturn.insert(peer).inserted
+            refusingPeers.contains(peer)
+            || now >= requests.firstSendTime + RequestSchedule.initialBackoff
+        return lacksReply(from: peer) && mayBeLost && probedInReturn.insert(peer).inserted
     }
 
     mutating func scheduleNextRound(at now: Instant) {
@@ -95,11 +96,11 @@ struct Recovery: Hashable, Sendable {
         let log = node.log
         if clusterAppearsNew(to: node), !node.mayBootstrap { return nil }
         if clusterAppearsNew(to: node),
-            node.membership.isQuorum(where: { $0 == node.id || !lacks($0) })
+            node.membership.isQuorum(where: { $0 == node.id || !lacksReply(from: $0) })
         {
             return .unlimited
         }
-        guard !node.others.contains(where: lacks) else { return nil }
+        guard !node.others.contains(where: lacksReply) else { return nil }
         return VotingRights(
             floor: replies.values.map(\.term).reduce(state.term, max),
             log: replies.values.map(\.lastLog).reduce(log.last, max))
@@ -110,26 +111,30 @@ extension RaftNode {
     /// Probes the peers whose replies are still needed for the voting rights, if the next round is
     /// due.
     mutating func probeForVotingRights(_ step: inout Step) {
-        guard let recovery, step.now >= recovery.requests.next else { return }
+        guard let recovery, step.now >= recovery.requests.nextSendTime else { return }
         reportAwaitedPeers(&step)
         self.recovery?.scheduleNextRound(at: step.now)
         // A peer that may not bootstrap keeps probing all peers, in order to learn when they have
         // created a cluster.
         let probesAll = !mayBootstrap && recovery.clusterAppearsNew(to: self)
-        for peer in others where probesAll || recovery.lacks(peer) { probe(peer, &step) }
-        settleRecovery(&step)
+        for peer in others where probesAll || recovery.lacksReply(from: peer) {
+            sendProbe(peer, &step)
+        }
+        evaluateRecoveryReplies(&step)
     }
 
     /// The peers whose replies this peer needs before it may vote.
     ///
     /// The list is empty if this peer already has the right to vote.
     public var awaitedPeers: [NodeID] {
-        mayVote ? [] : others.filter { recovery?.lacks($0) ?? false }
+        mayVote ? [] : others.filter { recovery?.lacksReply(from: $0) ?? false }
     }
 
     /// Returns whether the node is waiting for `peer` to reply to a probe, which the node repeats
     /// on its own.
-    package func awaitsProbeReply(from peer: NodeID) -> Bool { recovery?.lacks(peer) ?? false }
+    package func awaitsProbeReply(from peer: NodeID) -> Bool {
+        recovery?.lacksReply(from: peer) ?? false
+    }
 
     /// Reports the peers that have not replied, first after about a second and then whenever the
     /// list changes.
@@ -137,9 +142,9 @@ extension RaftNode {
         let awaited = awaitedPeers
         guard !awaited.isEmpty, let recovery,
             recovery.requests.backoff >= Timing.maxRecoveryBackoff,
-            recovery.awaited != awaited
+            recovery.reportedMissingPeers != awaited
         else { return }
-        self.recovery?.awaited = awaited
+        self.recovery?.reportedMissingPeers = awaited
         step.observe(.votingRightsAwaited(awaited))
     }
 
@@ -158,10 +163,10 @@ extension RaftNode {
 
     /// Sets whether this peer may bootstrap a new cluster, and stops a bootstrap in progress if it
     /// may not.
-    mutating func allowBootstrap(_ isAllowed: Bool, _ step: inout Step) {
+    mutating func setBootstrapAllowed(_ isAllowed: Bool, _ step: inout Step) {
         mayBootstrap = isAllowed
         guard isBootstrapping, !isAllowed else { return }
-        recovery = Recovery(at: step.now)
+        recovery = VotingRightsRecovery(at: step.now)
         isBootstrapping = false
         abandonCampaign(&step)
     }
@@ -170,19 +175,19 @@ extension RaftNode {
     /// sent before this peer began to recover them.
     mutating func handleRecoveryReply(_ reply: Probe.Reply, from peer: NodeID, _ step: inout Step) {
         guard let recovery, let sendTime = step.requestSendTime,
-            sendTime >= recovery.requests.started
+            sendTime >= recovery.requests.firstSendTime
         else { return }
-        self.recovery?.replies[peer] = Recovery.Reply(
+        self.recovery?.replies[peer] = VotingRightsRecovery.Reply(
             term: reply.term, lastLog: reply.lastLog, isEmpty: reply.isEmpty)
-        settleRecovery(&step)
+        evaluateRecoveryReplies(&step)
     }
 
     /// Grants voting rights, or starts or stops bootstrapping, according to the replies so far.
-    private mutating func settleRecovery(_ step: inout Step) {
+    private mutating func evaluateRecoveryReplies(_ step: inout Step) {
         let votingRights = recovery?.votingRights(of: self)
         if let mismatch = recovery?.mismatch {
-            if let votingRights, mismatch == .settledByAll {
-                narrowVotingRights(votingRights, &step)
+            if let votingRights, mismatch == .resolvedByAllReplies {
+                resumeVoting(votingRights, &step)
             }
             return
         }
@@ -205,7 +210,7 @@ extension RaftNode {
             // This peer may have been the leader until a moment ago, and may have sent heartbeats
             // that it has forgotten. The delay keeps it within the limit of ten heartbeats a
             // second.
-            heartbeats.hold(until: step.now + timing.heartbeatPeriod)
+            heartbeats.postpone(until: step.now + timing.heartbeatPeriod)
             step.observe(.votingRightsRecovered(above: votingRights.floor))
         }
     }
@@ -233,9 +238,9 @@ extension RaftNode {
             recovery = nil
             isBootstrapping = false
             // A bootstrapping peer has not acknowledged any leader so far.
-            lastAcknowledged = nil
+            lastAcknowledgementTime = nil
         }
-        incoming = nil
+        incomingSnapshot = nil
         durable.advance(to: term)
     }
 }
@@ -251,26 +256,26 @@ package enum MembershipMismatch: Hashable, Sendable {
     ///
     /// The peers that the cluster file omits are not a majority of the remembered set, so they
     /// cannot elect a leader on their own.
-    case settledByAll
+    case resolvedByAllReplies
     /// The peer may vote again only after it hears from a leader, or the operator vouches for the
     /// cluster file.
     ///
     /// The peers that the cluster file omits are a majority of the remembered set, so they may have
     /// a leader of their own.
-    case settledByLeader
+    case resolvedByLeader
 }
 
 extension RaftNode {
     /// Whether this peer has stopped voting because the members in its cluster file may be
     /// outdated.
-    package var mayHaveOutdatedMembers: Bool { abstains(because: .outdatedFile) }
+    package var mayHaveOutdatedMembers: Bool { abstains(because: .outdatedClusterFile) }
 
     /// Stops voting until this peer hears from a leader of the configured members, or until the
     /// operator vouches for the cluster file.
     ///
     /// For some kinds of ``MembershipMismatch``, it is also enough that all other peers reply.
     package mutating func suspendVoting(for mismatch: MembershipMismatch, at now: Instant) {
-        if recovery == nil { recovery = Recovery(at: now, mismatch) }
+        if recovery == nil { recovery = VotingRightsRecovery(at: now, mismatch) }
     }
 
     /// Resumes voting after all other peers have replied, but only above the terms and logs that
@@ -278,7 +283,7 @@ extension RaftNode {
     ///
     /// A majority of a different set of members may have elected a leader or committed entries
     /// without this peer.
-    private mutating func narrowVotingRights(_ votingRights: VotingRights, _ step: inout Step) {
+    private mutating func resumeVoting(_ votingRights: VotingRights, _ step: inout Step) {
         recovery = nil
         let log = max(votingRights.log, durable.votingRights?.log ?? .zero)
         durable.narrowVotingRights(to: VotingRights(floor: votingRights.floor, log: log))
@@ -290,11 +295,11 @@ extension RaftNode {
     ///
     /// The peer may have promised anything since the restored copy was made, so it proceeds as if
     /// its disk were empty.
-    mutating func forgetPromises(_ step: inout Step) {
+    mutating func resetVotingRightsAfterRollback(_ step: inout Step) {
         guard !isLeader, durable.votingRights != nil else { return }
         abandonCampaign(&step)
         durable.narrowVotingRights(to: nil)
-        recovery = Recovery(at: step.now)
+        recovery = VotingRightsRecovery(at: step.now)
         probeForVotingRights(&step)
     }
 }

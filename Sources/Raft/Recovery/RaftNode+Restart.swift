@@ -16,7 +16,8 @@ extension RaftNode {
     /// to vote for a minimum election timeout. The probes can end that wait early, and they stop
     /// when the wait is over.
     mutating func probeAfterRestart(_ step: inout Step) {
-        guard let query = role.follower?.restartQuery, step.now >= query.requests.next else {
+        guard let query = role.follower?.restartQuery, step.now >= query.requests.nextSendTime
+        else {
             return
         }
         guard isLeaderAlive(at: step.now) else {
@@ -25,7 +26,7 @@ extension RaftNode {
         }
         role.follower?.restartQuery?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
-        for peer in query.missing { probe(peer, &step) }
+        for peer in query.missing { sendProbe(peer, &step) }
         endRestartWaitIfLeaderless(&step)
     }
 
@@ -35,7 +36,7 @@ extension RaftNode {
         from peer: NodeID, isLeaderless: Bool, sentAt: Instant, _ step: inout Step
     ) {
         guard let follower = role.follower, let query = follower.restartQuery,
-            sentAt >= query.requests.started
+            sentAt >= query.requests.firstSendTime
         else { return }
         updateFollowerRoundTrip(max(follower.roundTrip ?? .zero, step.now - sentAt))
         if isLeaderless { role.follower?.restartQuery?.missing.removeAll { $0 == peer } }
@@ -53,7 +54,9 @@ extension RaftNode {
         // Other peers that have restarted are probing at the same time, so the election slots are
         // spaced by an additional round trip.
         let roundTrip = follower.roundTrip ?? .zero
-        let slot = electionSlot(after: nil, &step) + roundTrip * membership.rank(of: id, after: nil)
+        let slot =
+            electionSlot(after: nil, &step) + roundTrip
+            * membership.electionRank(of: id, after: nil)
         role.follower?.restartQuery = nil
         role.follower?.failureDetector = .suspecting(.firstStart)
         role.follower?.timer.slot = slot

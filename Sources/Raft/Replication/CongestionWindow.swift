@@ -15,10 +15,10 @@ package struct CongestionWindow: Hashable, Sendable {
     ///
     /// With Linux's default buffer limit, the receiving socket holds 450 datagrams if they are sent
     /// with segmentation offload.
-    package static let largest = 448
+    package static let maximumSize = 448
 
     /// The window size for a link whose speed is not known yet.
-    private let initial: Double
+    private let initialSize: Double
     private var size: Double
 
     /// The round-trip time when nothing is queued, in microseconds, or `nil` before the first
@@ -26,22 +26,22 @@ package struct CongestionWindow: Hashable, Sendable {
     private var baseRoundTrip: Int64?
 
     /// The most recently measured round-trip time.
-    var latestRoundTrip: Duration { .microseconds((baseRoundTrip ?? 0) + queue) }
+    var latestRoundTrip: Duration { .microseconds((baseRoundTrip ?? 0) + queueDelay) }
 
     /// The amount by which the latest round trip exceeded `baseRoundTrip`, in microseconds.
-    private var queue: Int64 = 0
+    private var queueDelay: Int64 = 0
 
     /// The latest consecutive round-trip times, in microseconds, that were measured while this
     /// stream sent too little to cause a queue.
     private var quietRoundTrips: [Int64] = []
 
     /// When the most recent datagram was sent.
-    private var lastSent = Instant.zero
+    private var lastSendTime = Instant.zero
 
     /// When the datagrams in flight last filled at least half of the window.
-    private var lastUsed = Instant.zero
+    private var lastUseTime = Instant.zero
 
-    private var deliveredSinceLoss = CongestionWindow.largest
+    private var deliveredSinceLoss = CongestionWindow.maximumSize
 
     /// The interval after which an unused window is halved, because the link's capacity may have
     /// changed (RFC 7661).
@@ -51,16 +51,16 @@ package struct CongestionWindow: Hashable, Sendable {
     ///
     /// Together the streams start with 16 datagrams, which take 60 ms to send at 2 Mbit/s.
     package init(oneOf streams: Int) {
-        initial = Double(max(2, 16 / max(1, streams)))
-        size = initial
+        initialSize = Double(max(2, 16 / max(1, streams)))
+        size = initialSize
     }
 
     /// Returns whether another datagram may be sent, after shrinking the window if it has been
     /// unused.
     package mutating func hasRoom(inFlight: Int, at now: Instant) -> Bool {
-        while size > initial, now >= lastUsed + Self.halfLife {
-            size = max(initial, size / 2)
-            lastUsed = lastUsed + Self.halfLife
+        while size > initialSize, now >= lastUseTime + Self.halfLife {
+            size = max(initialSize, size / 2)
+            lastUseTime = lastUseTime + Self.halfLife
         }
         return inFlight < Int(size)
     }
@@ -69,11 +69,11 @@ package struct CongestionWindow: Hashable, Sendable {
     ///
     /// The count `inFlight` includes that datagram.
     package mutating func recordSend(inFlight: Int, at now: Instant) {
-        lastSent = now
-        if isUsed(by: inFlight) { lastUsed = now }
+        lastSendTime = now
+        if isHalfFull(with: inFlight) { lastUseTime = now }
     }
 
-    private func isUsed(by inFlight: Int) -> Bool { Double(inFlight * 2) >= size }
+    private func isHalfFull(with inFlight: Int) -> Bool { Double(inFlight * 2) >= size }
 
     /// Returns whether this stream is sending too little to cause a queue in the network.
     func isQuiet(inFlight: Int, at now: Instant) -> Bool {
@@ -82,11 +82,11 @@ package struct CongestionWindow: Hashable, Sendable {
 
     /// Returns whether nothing has been sent for so long that the measurements of the link may be
     /// out of date.
-    package func isStale(at now: Instant) -> Bool { now >= lastSent + Self.halfLife }
+    package func isStale(at now: Instant) -> Bool { now >= lastSendTime + Self.halfLife }
 
     /// Returns the queueing delay that this stream may be causing, in microseconds.
-    func ownQueue(inFlight: Int, at now: Instant) -> Int64 {
-        isQuiet(inFlight: inFlight, at: now) ? 0 : queue
+    func ownQueueDelay(inFlight: Int, at now: Instant) -> Int64 {
+        isQuiet(inFlight: inFlight, at: now) ? 0 : queueDelay
     }
 
     /// Records a round-trip time, which must exclude any time for which the receiver held back its
@@ -108,7 +108,7 @@ package struct CongestionWindow: Hashable, Sendable {
             quietRoundTrips = []
         }
         baseRoundTrip = base
-        queue = sample - base
+        queueDelay = sample - base
     }
 
     /// Adjusts the window after `count` of the datagrams in flight were acknowledged.
@@ -118,17 +118,17 @@ package struct CongestionWindow: Hashable, Sendable {
     /// too long.
     package mutating func recordDelivery(_ count: Int, of inFlight: Int, _ timing: Timing) {
         guard count > 0, let base = baseRoundTrip else { return }
-        deliveredSinceLoss = min(deliveredSinceLoss + count, Self.largest)
-        let tolerated = Self.toleratedQueue(beyond: base, timing)
-        if queue > tolerated {
+        deliveredSinceLoss = min(deliveredSinceLoss + count, Self.maximumSize)
+        let tolerated = Self.toleratedQueueDelay(beyond: base, timing)
+        if queueDelay > tolerated {
             // A stream that hardly uses its window has not caused the delay.
-            let smallestSize = isUsed(by: inFlight) ? 1 : min(size, initial)
+            let smallestSize = isHalfFull(with: inFlight) ? 1 : min(size, initialSize)
             size = max(size - Double(count) / 2, smallestSize)
         } else if inFlight >= Int(size) {
             // A short delay may be just the time that the sender and the receiver need to process a
             // burst.
-            let growth = queue * 2 < tolerated ? Double(count) : Double(count) / 8
-            size = min(size + growth, Double(Self.largest))
+            let growth = queueDelay * 2 < tolerated ? Double(count) : Double(count) / 8
+            size = min(size + growth, Double(Self.maximumSize))
         }
     }
 
@@ -137,7 +137,7 @@ package struct CongestionWindow: Hashable, Sendable {
     /// The limit is a third of the time by which a heartbeat may be late, clamped to between 4 and
     /// 30 ms. On a long route the limit may be as high as the base round trip, because jitter grows
     /// with distance and must not be mistaken for a queue.
-    private static func toleratedQueue(beyond base: Int64, _ timing: Timing) -> Int64 {
+    private static func toleratedQueueDelay(beyond base: Int64, _ timing: Timing) -> Int64 {
         let slack = timing.leaseDuration - timing.leaseNotice - timing.heartbeatPeriod
         return min(max((slack.microseconds - base) / 3, 4_000), max(base, 30_000))
     }
@@ -152,12 +152,12 @@ package struct CongestionWindow: Hashable, Sendable {
 
     /// Discards all measurements and returns the window to its initial size.
     mutating func reset() {
-        size = initial
+        size = initialSize
         baseRoundTrip = nil
-        deliveredSinceLoss = Self.largest
-        lastSent = .zero
-        lastUsed = .zero
-        queue = 0
+        deliveredSinceLoss = Self.maximumSize
+        lastSendTime = .zero
+        lastUseTime = .zero
+        queueDelay = 0
         quietRoundTrips = []
     }
 }

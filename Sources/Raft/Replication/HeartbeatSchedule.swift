@@ -29,7 +29,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
 
     /// Adds or removes the second round to suit the followers and the timing, without moving any
     /// heartbeat to an earlier time.
-    mutating func adapt(followers: Int, _ timing: Timing) {
+    mutating func updateRoundCount(followers: Int, _ timing: Timing) {
         let wanted = HeartbeatSchedule(from: next.max() ?? .zero, followers: followers, timing)
         if wanted.next.count != next.count { self = wanted }
     }
@@ -38,7 +38,7 @@ struct HeartbeatSchedule: Hashable, Sendable {
     ///
     /// Call this when followers may have changed groups. Otherwise a follower that moved to the
     /// earlier round would receive its next heartbeat too soon.
-    mutating func align() { hold(until: next.max() ?? .zero) }
+    mutating func alignRounds() { postpone(until: next.max() ?? .zero) }
 
     var rounds: Range<Int> { next.indices }
 
@@ -59,5 +59,5 @@ struct HeartbeatSchedule: Hashable, Sendable {
     }
 
     /// Postpones every round that is due before `instant` until then.
-    mutating func hold(until instant: Instant) { next = next.map { max($0, instant) } }
+    mutating func postpone(until instant: Instant) { next = next.map { max($0, instant) } }
 }

@@ -5,7 +5,7 @@ extension Progress {
     /// thousands of fast replies a second would immediately hide a slow one.
     private mutating func updateRoundTrip(_ sample: Duration, sentAt sent: Instant) {
         let heartbeat = Duration.milliseconds(100)
-        let elapsed = answered.map { min(max(sent - $0, .zero), heartbeat) } ?? .zero
+        let elapsed = lastAnsweredSendTime.map { min(max(sent - $0, .zero), heartbeat) } ?? .zero
         let slowest = (roundTrip ?? .zero).microseconds
         let decay = slowest * elapsed.microseconds / (32 * heartbeat.microseconds)
         roundTrip = max(sample, .microseconds(slowest - decay))
@@ -24,7 +24,7 @@ extension Progress {
             now - sent - reply.held, delayFromOtherStreams: isQuiet ? linkQueueDelay : nil)
         updateRoundTrip(now - sent, sentAt: sent)
         recordContact(sent, reply.isWilling, within: timing.electionTimeout.lowerBound)
-        if answered == sent { fitness = reply.fitness }
+        if lastAnsweredSendTime == sent { fitness = reply.fitness }
         if reply.hasFailedLately { steadySince = nil }
         if fitness.readiness == .warming { steadySince = nil }
         isAhead = reply.isAhead
@@ -32,13 +32,13 @@ extension Progress {
         let previousInFlight = inFlight
         defer {
             if match != previousMatch { resendAt = nil }
-            if match > previousMatch { lastProgress = now }
-            if case .replicate(let ends, _) = flow, !ends.isEmpty { scheduleResending(at: now) }
+            if match > previousMatch { lastProgressTime = now }
+            if case .replicate(let ends, _) = mode, !ends.isEmpty { scheduleResending(at: now) }
         }
         if let received = reply.received {
-            guard case .snapshot(var transfer) = flow else { return }
+            guard case .snapshot(var transfer) = mode else { return }
             let isLost = transfer.handleReply(received: received, sentAt: sent, at: now)
-            flow = .snapshot(transfer)
+            mode = .snapshot(transfer)
             guard !isLost else { return window.recordLoss() }
             window.recordDelivery(previousInFlight - inFlight, of: previousInFlight, timing)
         } else if let match = reply.match {
@@ -57,13 +57,13 @@ extension Progress {
     /// A silence of `gap` or longer interrupts the period of good health that `steadySince`
     /// measures.
     private mutating func recordContact(_ sent: Instant, _ isWilling: Bool, within gap: Duration) {
-        if let latest = answered, sent < latest { return }
-        let previousContact = answered ?? .zero
+        if let latest = lastAnsweredSendTime, sent < latest { return }
+        let previousContact = lastAnsweredSendTime ?? .zero
         let wasSilent = sent >= previousContact + gap
         if wasSilent || !isWilling { steadySince = nil }
         if isWilling { steadySince = steadySince ?? sent }
         self.isWilling = isWilling
-        answered = sent
+        lastAnsweredSendTime = sent
     }
 
     /// Handles a reply which reports that the follower's disk matches the leader's log up to
@@ -71,26 +71,26 @@ extension Progress {
     ///
     /// "If successful: update nextIndex and matchIndex for follower" (Figure 2, Leaders).
     private mutating func handleMatch(_ index: LogIndex, sentAt sent: Instant) {
-        switch flow {
-        case .probe(let request?) where sent >= request.since:
+        switch mode {
+        case .probe(let request?) where sent >= request.firstSendTime:
             match = max(match, index)
             // The follower has answered a later heartbeat without having the entries, so the
             // request that carried them was most likely lost.
-            if sent > request.since, match < request.last, request.isLong {
-                flow = .probe(nil)
+            if sent > request.firstSendTime, match < request.last, request.isLong {
+                mode = .probe(nil)
                 return
             }
             next = max(match, request.last).next
-            flow = .replicate(ends: match < request.last ? [request.last] : [], since: sent)
+            mode = .replicate(ends: match < request.last ? [request.last] : [], since: sent)
         case .replicate(let ends, let since) where sent >= since:
             match = max(match, index)
             next = max(next, match.next)
-            flow = .replicate(ends: ends.filter { $0 > index }, since: since)
+            mode = .replicate(ends: ends.filter { $0 > index }, since: since)
         case .snapshot(let transfer):
             guard index >= transfer.snapshot.last.index else { return }
             match = transfer.snapshot.last.index
             next = transfer.snapshot.last.index.next
-            flow = .replicate(ends: [], since: sent)
+            mode = .replicate(ends: [], since: sent)
         case .probe, .replicate: break
         }
     }
@@ -100,20 +100,20 @@ extension Progress {
     ///
     /// The leader can infer the match index only from a reply to its most recent request.
     private mutating func handleLegacySuccess(sentAt sent: Instant) {
-        switch flow {
-        case .probe(let request?) where sent >= request.since:
-            guard sent > request.since || !request.isAmbiguous else { return }
-            guard sent == request.since || !request.isLong else {
-                flow = .probe(nil)
+        switch mode {
+        case .probe(let request?) where sent >= request.firstSendTime:
+            guard sent > request.firstSendTime || !request.isAmbiguous else { return }
+            guard sent == request.firstSendTime || !request.isLong else {
+                mode = .probe(nil)
                 return
             }
             match = max(match, request.last)
             next = request.last.next
-            flow = .probe(nil)
+            mode = .probe(nil)
         case .probe, .snapshot: break
         case .replicate:
             next = match.next
-            flow = .probe(nil)
+            mode = .probe(nil)
         }
     }
 
@@ -127,8 +127,8 @@ extension Progress {
     /// already match.
     private mutating func handleRejection(_ conflict: LogIndex?, sentAt sent: Instant) {
         let previous: LogIndex
-        switch flow {
-        case .probe(let request?) where sent >= request.since: previous = request.previous
+        switch mode {
+        case .probe(let request?) where sent >= request.firstSendTime: previous = request.previous
         case .replicate(_, let since) where sent >= since:
             previous = next.previous
             window.recordLoss()
@@ -136,6 +136,6 @@ extension Progress {
         }
         next = max(LogIndex(1), min(previous, conflict ?? previous))
         match = min(match, next.previous)
-        flow = .probe(nil)
+        mode = .probe(nil)
     }
 }

@@ -28,7 +28,7 @@ struct Progress: Hashable, Sendable {
     /// Unlike in the paper, the index can decrease, because the follower's disk may be replaced.
     var match: LogIndex = .zero
 
-    var flow = Flow.probe(nil)
+    var mode = ReplicationMode.probe(nil)
 
     /// Limits how many requests may be in flight to the follower.
     var window: CongestionWindow
@@ -40,7 +40,7 @@ struct Progress: Hashable, Sendable {
     /// When the leader sent the most recent request that the follower has answered.
     ///
     /// The value is `nil` until the follower's first reply in this term.
-    var answered: Instant?
+    var lastAnsweredSendTime: Instant?
 
     /// Whether the follower is willing to become the leader, according to its latest reply.
     var isWilling = true
@@ -58,10 +58,10 @@ struct Progress: Hashable, Sendable {
     /// Measures how far the follower's disk is behind the leader's log.
     ///
     /// The value is `nil` while the follower has the whole log.
-    var backlog: Backlog?
+    var lagTracker: LagTracker?
 
     /// When a reply last increased `match`, or `nil` if no reply has done so.
-    var lastProgress: Instant?
+    var lastProgressTime: Instant?
 
     /// The slowest recent round trip to the follower, or `nil` before the first reply.
     ///
@@ -77,13 +77,13 @@ struct Progress: Hashable, Sendable {
     ///
     /// The leader schedules only one retransmission for each match index. Further retries are left
     /// to the heartbeats.
-    var resentAfter: LogIndex?
+    var matchAtLastResend: LogIndex?
 
     /// When the leader last sent a request to the follower, or `nil` if it has sent none.
-    var lastSent: Instant?
+    var lastSendTime: Instant?
 
     /// The way in which the leader sends a follower the entries that it lacks.
-    enum Flow: Hashable, Sendable {
+    enum ReplicationMode: Hashable, Sendable {
         /// The leader sends one request at a time, because it does not know where the two logs
         /// diverge.
         ///
@@ -107,7 +107,7 @@ struct Progress: Hashable, Sendable {
         /// When the request was first sent.
         ///
         /// A reply to any later copy of the request counts as well.
-        var since: Instant
+        var firstSendTime: Instant
         let previous: LogIndex
         var last: LogIndex
 
@@ -133,12 +133,12 @@ struct Progress: Hashable, Sendable {
     /// Returns whether the follower is responsive, meaning that it has answered a request that is
     /// less than one minimum election timeout old.
     func isLive(at now: Instant, _ timing: Timing) -> Bool {
-        answered.map { now < $0 + timing.electionTimeout.lowerBound } ?? false
+        lastAnsweredSendTime.map { now < $0 + timing.electionTimeout.lowerBound } ?? false
     }
 
     /// The number of unacknowledged requests that count against the congestion window.
     var inFlight: Int {
-        switch flow {
+        switch mode {
         case .probe: 0
         case .replicate(let ends, _): ends.count
         case .snapshot(let transfer): transfer.inFlight
@@ -168,24 +168,24 @@ extension Progress {
         let previous = max(next.previous, log.base.index)
         func request(_ entries: ArraySlice<LogEntry>) -> Request {
             Request(
-                since: now, previous: previous, last: entries.last?.index ?? previous,
-                isAmbiguous: lastSent == now, isLong: limits.areLong(entries))
+                firstSendTime: now, previous: previous, last: entries.last?.index ?? previous,
+                isAmbiguous: lastSendTime == now, isLong: limits.exceedHalfOfRequest(entries))
         }
         func nextEntries() -> ArraySlice<LogEntry> {
-            let entries = limits.fitting(log.suffix(after: previous))
-            return asHeartbeat && limits.areLong(entries) ? [] : entries
+            let entries = limits.entriesThatFit(log.suffix(after: previous))
+            return asHeartbeat && limits.exceedHalfOfRequest(entries) ? [] : entries
         }
-        switch flow {
+        switch mode {
         case .probe(var unanswered?) where asHeartbeat && unanswered.isLong:
-            if unanswered.since == now { unanswered.isAmbiguous = true }
-            flow = .probe(unanswered)
+            if unanswered.firstSendTime == now { unanswered.isAmbiguous = true }
+            mode = .probe(unanswered)
             unanswered.last = unanswered.previous
             return unanswered
         case .probe(let unanswered?): return asHeartbeat ? unanswered : nil
         case .probe(nil):
             let request = request(nextEntries())
             guard asHeartbeat || request.last > previous else { return nil }
-            flow = .probe(request)
+            mode = .probe(request)
             if request.last > previous { scheduleResending(at: now) }
             return request
         case .replicate(var ends, let since):
@@ -197,14 +197,14 @@ extension Progress {
             guard asHeartbeat || isFull || sendsPartial else { return nil }
             let request = request(entries)
             // Drop the second reference to `ends`, so that appending does not copy the array.
-            flow = .probe(nil)
+            mode = .probe(nil)
             if request.last > previous {
                 ends.append(request.last)
                 window.recordSend(inFlight: ends.count, at: now)
                 scheduleResending(at: now)
             }
             next = request.last.next
-            flow = .replicate(ends: ends, since: since)
+            mode = .replicate(ends: ends, since: since)
             return request
         case .snapshot: return nil
         }
@@ -215,19 +215,19 @@ extension Progress {
     /// Nothing changes if a retransmission is already scheduled, or has been made at this match
     /// index.
     mutating func scheduleResending(at now: Instant) {
-        guard resendAt == nil, resentAfter != match else { return }
+        guard resendAt == nil, matchAtLastResend != match else { return }
         resendAt = now + .microseconds(max(10_000, (roundTrip?.microseconds ?? 0) * 2))
     }
 
     /// Prepares to resend everything from the first entry that the follower has not acknowledged.
-    mutating func goBack() {
+    mutating func rewindForResend() {
         resendAt = nil
-        resentAfter = match
-        switch flow {
-        case .probe: flow = .probe(nil)
+        matchAtLastResend = match
+        switch mode {
+        case .probe: mode = .probe(nil)
         case .replicate:
             next = match.next
-            flow = .probe(nil)
+            mode = .probe(nil)
         case .snapshot: break
         }
     }
@@ -238,15 +238,15 @@ extension Progress {
         of snapshot: Snapshot, bytes: Int, asHeartbeat: Bool, at now: Instant
     ) -> [SnapshotPiece] {
         var transfer = SnapshotTransfer(of: snapshot, at: now)
-        if case .snapshot(let current) = flow { transfer = current }
-        defer { flow = .snapshot(transfer) }
+        if case .snapshot(let current) = mode { transfer = current }
+        defer { mode = .snapshot(transfer) }
         return transfer.nextPieces(bytes: bytes, asHeartbeat: asHeartbeat, within: &window, at: now)
     }
 
     /// The index of the last entry that the leader can probably discard without affecting this
     /// follower.
-    var settled: LogIndex {
-        switch flow {
+    var lastUnneededIndex: LogIndex {
+        switch mode {
         case .probe: next.previous
         case .replicate: match
         case .snapshot(let transfer): transfer.snapshot.last.index
@@ -259,27 +259,27 @@ extension Progress {
     /// durations.
     ///
     /// The state-space explorer uses this to merge states that differ only in their timing.
-    mutating func date(_ mapping: Dating) {
+    mutating func mapInstants(_ mapping: InstantMapping) {
         roundTrip = nil
         steadySince = nil
-        lastProgress = nil
+        lastProgressTime = nil
         window.reset()
         resendAt = nil
-        resentAfter = nil
-        lastSent = nil
-        backlog = nil
-        answered = answered.map { mapping(.contact, $0) }
-        switch flow {
+        matchAtLastResend = nil
+        lastSendTime = nil
+        lagTracker = nil
+        lastAnsweredSendTime = lastAnsweredSendTime.map { mapping(.contact, $0) }
+        switch mode {
         case .probe(nil): break
         case .probe(var request?):
-            request.since = mapping(.request, request.since)
+            request.firstSendTime = mapping(.request, request.firstSendTime)
             request.isAmbiguous = false
-            flow = .probe(request)
+            mode = .probe(request)
         case .replicate(let ends, let since):
-            flow = .replicate(ends: ends, since: mapping(.request, since))
+            mode = .replicate(ends: ends, since: mapping(.request, since))
         case .snapshot(var transfer):
-            transfer.date(mapping)
-            flow = .snapshot(transfer)
+            transfer.mapInstants(mapping)
+            mode = .snapshot(transfer)
         }
     }
 }

@@ -36,23 +36,23 @@ extension RaftNode {
         // A peer that has forgotten its votes must not acknowledge anything, because it could
         // extend the lease of a leader that it has helped to replace.
         guard votingRights != nil else { return }
-        lastAcknowledged = step.now
+        lastAcknowledgementTime = step.now
         // "2. Reply false if log doesn't contain an entry at prevLogIndex whose term matches
         // prevLogTerm (§5.3)."
         guard log.contains(request.previous) else {
             if let piece = request.snapshot {
                 return handleSnapshotPiece(piece, of: request.previous, from: peer, &step)
             }
-            guard !keepsEarly(request) else {
+            guard !bufferIfOutOfOrder(request) else {
                 return waitForMissingRequest(isInSnapshot: false, &step)
             }
             let conflict = log.firstConflict(before: request.previous.index, committed: commitIndex)
             return replyToAppendEntries(false, conflict: conflict, to: peer, &step)
         }
-        let request = joiningEarlyEntries(request)
-        let hasNewEntries = store(request.entries, &step)
-        let agreed = max(role.follower?.following?.agreed ?? .zero, request.last)
-        role.follower?.following?.agreed = agreed
+        let request = appendBufferedEntries(request)
+        let hasNewEntries = appendMissingEntries(request.entries, &step)
+        let matchIndex = max(role.follower?.following?.matchIndex ?? .zero, request.last)
+        role.follower?.following?.matchIndex = matchIndex
         // "5. If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new
         // entry)."
         let knownCommitted = min(request.commit, request.last)
@@ -60,9 +60,9 @@ extension RaftNode {
         if hasNewEntries {
             // The leader is sending entries again, so a partly received snapshot is no longer
             // needed.
-            incoming = nil
-            closeGap(isAnotherOpen: role.follower?.following?.early.isEmpty == false, &step)
-            oweReply(upTo: request.last, &step)
+            incomingSnapshot = nil
+            closeGap(isAnotherOpen: role.follower?.following?.earlyEntries.isEmpty == false, &step)
+            deferReply(upTo: request.last, &step)
         } else {
             acknowledge(upTo: request.last, to: peer, &step)
         }
@@ -72,25 +72,26 @@ extension RaftNode {
     ///
     /// Returns whether the request looks reordered. That is the case if this follower's whole log
     /// is known to match the leader's, and the request starts beyond the end of that log.
-    private mutating func keepsEarly(_ request: AppendEntries) -> Bool {
-        guard let following = role.follower?.following, following.agreed > .zero,
-            following.agreed == log.last.index, request.previous.index > log.last.index
+    private mutating func bufferIfOutOfOrder(_ request: AppendEntries) -> Bool {
+        guard let following = role.follower?.following, following.matchIndex > .zero,
+            following.matchIndex == log.last.index, request.previous.index > log.last.index
         else { return false }
-        if !request.entries.isEmpty, following.early.count < CongestionWindow.largest {
-            role.follower?.following?.early[request.previous] = request.entries
+        if !request.entries.isEmpty, following.earlyEntries.count < CongestionWindow.maximumSize {
+            role.follower?.following?.earlyEntries[request.previous] = request.entries
         }
         return true
     }
 
     /// Returns the request extended by any buffered entries that continue it, and removes those
     /// entries from the buffer.
-    private mutating func joiningEarlyEntries(_ request: AppendEntries) -> AppendEntries {
-        guard let early = role.follower?.following?.early, !early.isEmpty else { return request }
+    private mutating func appendBufferedEntries(_ request: AppendEntries) -> AppendEntries {
+        guard let earlyEntries = role.follower?.following?.earlyEntries, !earlyEntries.isEmpty
+        else { return request }
         var request = request
-        while let last = request.entries.last, let next = early[last.position] {
+        while let last = request.entries.last, let next = earlyEntries[last.position] {
             request.entries += next
         }
-        role.follower?.following?.early = early.filter { $0.key.index > request.last }
+        role.follower?.following?.earlyEntries = earlyEntries.filter { $0.key.index > request.last }
         return request
     }
 
@@ -102,9 +103,10 @@ extension RaftNode {
     ) {
         var reply = AppendEntries.Reply(
             term: durable.term, isSuccess: isSuccess, conflict: conflict,
-            isWilling: isWilling(at: step.now), match: match, received: received, isAhead: isAhead)
+            isWilling: isWillingToLead(at: step.now), match: match, received: received,
+            isAhead: isAhead)
         reply.fitness = fitness
-        if step.held >= .milliseconds(1) { reply.held = step.held }
+        if step.holdTime >= .milliseconds(1) { reply.held = step.holdTime }
         step.sendReply(.appendEntriesReply(reply), to: peer)
     }
 
@@ -120,7 +122,7 @@ extension RaftNode {
             step.observe(.following(peer, durable.term, cause))
         }
         role.follower?.following?.cause = cause
-        hearLeader(&step)
+        recordLeaderContact(&step)
     }
 
     /// Stores a measured round-trip time in the follower's state, capped at the age beyond which
@@ -130,14 +132,14 @@ extension RaftNode {
     }
 
     /// Records that the leader is alive, and resets the election timer.
-    mutating func hearLeader(_ step: inout Step) {
+    mutating func recordLeaderContact(_ step: inout Step) {
         guard var follower = role.follower, let leader = follower.leader else { return }
         if follower.failureDetector.suspicion != nil, follower.lastContact != nil {
             step.observe(.suspicionLifted(leader: leader))
         }
         failedElections = 0
-        follower.hear(at: step.now, timing)
-        follower.resetTimer(timing, &step)
+        follower.recordLeaderContact(at: step.now, timing)
+        follower.resetElectionTimer(timing, &step)
         role = .follower(follower)
     }
 
@@ -151,7 +153,7 @@ extension RaftNode {
     /// and then receives a delayed copy of the request that carried entry 5. If the follower cut
     /// its log after entry 5, it would lose entries 6 to 8, which the leader may have committed by
     /// now.
-    private mutating func store(_ entries: [LogEntry], _ step: inout Step) -> Bool {
+    private mutating func appendMissingEntries(_ entries: [LogEntry], _ step: inout Step) -> Bool {
         let known = entries.prefix { log.contains($0.position) }.count
         let new = entries.dropFirst(known)
         guard let first = new.first else { return false }

@@ -15,13 +15,13 @@ struct HeldRequest: Hashable, Sendable {
 ///
 /// UDP can reorder and duplicate datagrams, so the follower waits briefly for the missing request
 /// before it reports a loss.
-struct Gap: Hashable, Sendable {
+struct ReplicationGap: Hashable, Sendable {
     /// The most recent request that arrived out of order, which the follower answers when it
     /// reports the loss.
     var request: HeldRequest
 
     /// The time at which the missing request is considered lost.
-    var due: Instant
+    var deadline: Instant
 
     /// Whether the missing data is a piece of a snapshot instead of log entries.
     let isInSnapshot: Bool
@@ -42,9 +42,9 @@ extension RaftNode {
     /// Postpones the reply to a request that arrived out of order, to give the missing request time
     /// to arrive.
     mutating func waitForMissingRequest(isInSnapshot: Bool, _ step: inout Step) {
-        let due = role.follower?.following?.gap?.due ?? step.now + reorderingAllowance
-        role.follower?.following?.gap = Gap(
-            request: HeldRequest(of: step), due: due, isInSnapshot: isInSnapshot)
+        let deadline = role.follower?.following?.gap?.deadline ?? step.now + reorderingAllowance
+        role.follower?.following?.gap = ReplicationGap(
+            request: HeldRequest(of: step), deadline: deadline, isInSnapshot: isInSnapshot)
     }
 
     /// Closes the current gap, because the missing request has arrived.
@@ -52,22 +52,22 @@ extension RaftNode {
     /// If another gap remains after it, the follower starts a new wait for that gap.
     mutating func closeGap(isAnotherOpen: Bool, _ step: inout Step) {
         guard var gap = role.follower?.following?.gap else { return }
-        gap.due = step.now + reorderingAllowance
+        gap.deadline = step.now + reorderingAllowance
         role.follower?.following?.gap = isAnotherOpen ? gap : nil
     }
 
     /// Tells the leader where to resume sending, if a missing request has not arrived by its
     /// deadline.
-    mutating func reportGap(_ step: inout Step) {
+    mutating func reportGapIfOverdue(_ step: inout Step) {
         guard let following = role.follower?.following, let gap = following.gap,
-            step.now >= gap.due
+            step.now >= gap.deadline
         else { return }
         role.follower?.following?.gap = nil
         guard votingRights != nil else { return }
         step.resume(gap.request)
         if gap.isInSnapshot {
             replyToAppendEntries(
-                false, received: incoming?.data.count ?? 0, to: following.leader, &step)
+                false, received: incomingSnapshot?.data.count ?? 0, to: following.leader, &step)
         } else {
             replyToAppendEntries(false, conflict: log.last.index.next, to: following.leader, &step)
         }

@@ -6,14 +6,14 @@ extension RaftNode {
     /// Leaders).
     mutating func becomeLeader(_ candidate: Candidate, _ step: inout Step) {
         failedElections = 0
-        let reclaimsLeadership = isEligible && reclaimedTerm == durable.term
+        let reclaimsLeadership = isEligibleToLead && reservedTerm == durable.term
         role = .leader(
             Leader(
-                since: step.now, cause: candidate.campaign.cause,
+                electionTime: step.now, cause: candidate.campaign.cause,
                 leaseFreeFrom: leaseFreeFrom(of: candidate, at: step.now),
                 followers: (others + learners).map(newProgress),
                 isCaretaker: !wantsToLead && !reclaimsLeadership,
-                failureDetector: trust(from: step.now)))
+                failureDetector: makeDeafnessDetector(at: step.now)))
         reserveNextTerm()
         step.observe(
             .leadershipWon(
@@ -80,7 +80,7 @@ extension RaftNode {
                 isInBurst = true
             }
         }
-        if step.output.requests.count > earlierRequests { follower.lastSent = step.now }
+        if step.output.requests.count > earlierRequests { follower.lastSendTime = step.now }
         follower.updateLag(upTo: log.last.index, at: step.now, timing)
         role.leader?[peer] = follower
     }
@@ -91,20 +91,20 @@ extension RaftNode {
         _ reply: AppendEntries.Reply, from peer: NodeID, _ step: inout Step
     ) {
         guard let leader = role.leader, reply.term == durable.term,
-            let sendTime = step.requestSendTime, sendTime >= leader.since
+            let sendTime = step.requestSendTime, sendTime >= leader.electionTime
         else { return }
-        let previousQuorumContact = answeredByMajority(leader, at: step.now)
+        let previousQuorumContact = lastRoundAnsweredByMajority(leader, at: step.now)
         let linkQueueDelay = leader.followers.reduce(Int64(0)) {
-            max($0, $1.window.ownQueue(inFlight: $1.inFlight, at: step.now))
+            max($0, $1.window.ownQueueDelay(inFlight: $1.inFlight, at: step.now))
         }
         role.leader?[peer]?.handleReply(
             reply, sentAt: sendTime, at: step.now, log.last.index, linkQueueDelay: linkQueueDelay,
             timing
         )
-        watchDistance(since: previousQuorumContact, &step)
+        checkForLateLeaseRenewal(since: previousQuorumContact, &step)
         advanceCommit(&step)
         replicate(to: peer, &step)
-        guard let transfer = leader.transfer, step.now < transfer.limit else { return }
+        guard let transfer = leader.transfer, step.now < transfer.giveUpTime else { return }
         if transfer.target == peer, !transfer.hasSentRequest { continueTransfer(&step) }
     }
 
@@ -130,7 +130,7 @@ extension RaftNode {
     /// vote for peer 5, which makes it safe to commit both entries.
     mutating func advanceCommit(_ step: inout Step) {
         guard let leader = role.leader, log.last.index > commitIndex else { return }
-        let replicated = replicatedByMajority(leader)
+        let replicated = lastIndexSavedByMajority(leader)
         guard replicated > commitIndex, log.term(at: replicated) == durable.term else { return }
         commit(upTo: replicated, &step)
     }
@@ -138,10 +138,10 @@ extension RaftNode {
     /// Returns the index of the last entry that a majority of the members has saved to disk.
     ///
     /// The leader counts itself only for the entries that its own disk has saved.
-    func replicatedByMajority(_ leader: Leader) -> LogIndex {
+    func lastIndexSavedByMajority(_ leader: Leader) -> LogIndex {
         let followers = leader.followers
-        let own = persisted
-        return membership.reached(among: followers.count + 1) { index in
+        let own = persistedIndex
+        return membership.highestValueReachedByQuorum(among: followers.count + 1) { index in
             index < followers.count ? (followers[index].peer, followers[index].match) : (id, own)
         } ?? .zero
     }
@@ -151,7 +151,7 @@ extension RaftNode {
     ///
     /// "If command received from client: append entry to local log" (Figure 2, Leaders).
     mutating func propose(_ commands: [[UInt8]], _ step: inout Step) {
-        if let refusal = refusal(of: commands) {
+        if let refusal = proposalRefusal(for: commands) {
             step.output.proposal = .refused(refusal)
             return
         }
@@ -165,7 +165,7 @@ extension RaftNode {
         for peer in learners { replicate(to: peer, &step) }
     }
 
-    private func refusal(of commands: [[UInt8]]) -> ProposalRefusal? {
+    private func proposalRefusal(for commands: [[UInt8]]) -> ProposalRefusal? {
         guard let leader = role.leader else { return .notLeader(self.leader) }
         if let transfer = leader.transfer { return .transferUnderWay(to: transfer.target) }
         let isTooLong = commands.contains { $0.count > limits.commandBytes }
@@ -200,18 +200,19 @@ extension RaftNode {
     ///
     /// Until a majority has answered a heartbeat, the election counts as the last contact, because
     /// a majority voted in it.
-    func quorumContact(of leader: Leader, at now: Instant) -> Instant {
-        answeredByMajority(leader, at: now) ?? leader.since
+    func lastQuorumContact(of leader: Leader, at now: Instant) -> Instant {
+        lastRoundAnsweredByMajority(leader, at: now) ?? leader.electionTime
     }
 
     /// Returns when the leader sent the most recent round of heartbeats that a majority has
     /// answered.
     ///
     /// The result is `nil` if no majority has answered in this term.
-    func answeredByMajority(_ leader: Leader, at now: Instant) -> Instant? {
+    func lastRoundAnsweredByMajority(_ leader: Leader, at now: Instant) -> Instant? {
         let followers = leader.followers
-        return membership.reached(among: followers.count + 1) { index in
-            index < followers.count ? (followers[index].peer, followers[index].answered) : (id, now)
+        return membership.highestValueReachedByQuorum(among: followers.count + 1) { index in
+            index < followers.count
+                ? (followers[index].peer, followers[index].lastAnsweredSendTime) : (id, now)
         }
     }
 }

@@ -1,6 +1,6 @@
 /// A follower's reply to AppendEntries that is deferred until the new entries are on the follower's
 /// disk.
-struct OwedReply: Hashable, Sendable {
+struct DeferredReply: Hashable, Sendable {
     /// The most recent of the requests that the reply will answer.
     let request: HeldRequest
 
@@ -8,7 +8,7 @@ struct OwedReply: Hashable, Sendable {
     let last: LogIndex
 
     /// The time since which the leader has been waiting for a reply.
-    let since: Instant
+    let waitingSince: Instant
 }
 
 extension RaftNode {
@@ -17,12 +17,12 @@ extension RaftNode {
     /// An entry does not count while a pending change will rewrite it, even if an earlier change
     /// saved an identical entry. Until the pending change is saved, the disk may hold a different
     /// entry at that index.
-    package var persisted: LogIndex {
-        unsaved.lazy.compactMap(\.firstIndex).min()?.previous ?? log.last.index
+    package var persistedIndex: LogIndex {
+        unsavedChanges.lazy.compactMap(\.firstRewrittenIndex).min()?.previous ?? log.last.index
     }
 
     /// Whether a change to the term, the vote or the voting rights is still waiting to be saved.
-    package var isSavingState: Bool { unsaved.contains { $0.state != nil } }
+    package var isSavingState: Bool { unsavedChanges.contains { $0.state != nil } }
 
     /// Whether this peer has cast a vote in the current term that may not be on disk yet.
     var isSavingVote: Bool { durable.vote != nil && isSavingState }
@@ -30,7 +30,7 @@ extension RaftNode {
     /// The maximum number of pending log changes that a peer tracks separately.
     ///
     /// This is far more than normally accumulate during one flush.
-    private static let mostUnsaved = 256
+    private static let maximumUnsavedChanges = 256
 
     /// Adds a change to the list of changes that are waiting to be saved.
     ///
@@ -38,9 +38,11 @@ extension RaftNode {
     /// To keep the list from growing without limit, log changes beyond `maximumUnsavedChanges` are
     /// merged. Merged changes count as saved when the last of them is saved.
     mutating func trackUnsavedChange(_ change: DurableChange) {
-        guard unsaved.count >= Self.mostUnsaved, change.state == nil, unsaved.last?.state == nil
-        else { return unsaved.append(change) }
-        unsaved.append(.outline(of: [unsaved.removeLast(), change], numbered: change.number))
+        guard unsavedChanges.count >= Self.maximumUnsavedChanges, change.state == nil,
+            unsavedChanges.last?.state == nil
+        else { return unsavedChanges.append(change) }
+        unsavedChanges.append(
+            .placeholder(for: [unsavedChanges.removeLast(), change], numbered: change.number))
     }
 
     /// Assigns a unique number to a change, and tracks the change until it is saved.
@@ -58,27 +60,27 @@ extension RaftNode {
     mutating func handlePersisted(_ change: DurableChange, _ step: inout Step) {
         let last: Int? =
             if let number = change.number {
-                unsaved.lastIndex { pending in
+                unsavedChanges.lastIndex { pending in
                     let pendingNumber = pending.number ?? 0
                     return pendingNumber <= number
                 }
             } else {
-                unsaved.firstIndex(of: change)
+                unsavedChanges.firstIndex(of: change)
             }
         guard let last else { return }
-        let saved = unsaved[...last]
-        unsaved.removeFirst(saved.count)
+        let saved = unsavedChanges[...last]
+        unsavedChanges.removeFirst(saved.count)
         if change.isWithoutLog, saved.contains(where: { $0.log != nil }) {
             // The disk was full, so the entries are still unsaved. That can last for days, so
             // remember only where they start instead of keeping a copy.
-            unsaved.insert(.outline(of: saved, numbered: change.number), at: 0)
+            unsavedChanges.insert(.placeholder(for: saved, numbered: change.number), at: 0)
         }
         if durable.vote != nil, saved.contains(where: { $0.state != nil }), !isSavingVote {
             handleVoteSaved(&step)
         }
         guard !change.isWithoutLog, saved.contains(where: { $0.log != nil }) else { return }
         advanceCommit(&step)
-        sendOwedReply(&step)
+        sendDeferredReply(&step)
     }
 
     /// Continues the election now that this peer's vote is on disk.
@@ -92,7 +94,7 @@ extension RaftNode {
                 follower.timer.deadline, step.now + timing.electionTimeout.lowerBound)
         case .candidate:
             role.candidate?.hasSavedVote = true
-            settleElection(&step)
+            checkElectionResult(&step)
         case .leader: break
         }
     }
@@ -103,21 +105,22 @@ extension RaftNode {
     /// If the leader has already waited for half a heartbeat interval, the follower also replies
     /// immediately with what it has saved so far. Otherwise a slow disk would cost the leader its
     /// lease.
-    mutating func oweReply(upTo last: LogIndex, _ step: inout Step) {
+    mutating func deferReply(upTo last: LogIndex, _ step: inout Step) {
         guard let following = role.follower?.following else { return }
-        let since = following.owed?.since ?? step.now
-        let isLate = step.now - since >= timing.heartbeatInterval.half
-        role.follower?.following?.owed = OwedReply(
-            request: HeldRequest(of: step), last: max(last, following.owed?.last ?? last),
-            since: isLate ? step.now : since)
+        let waitingSince = following.deferredReply?.waitingSince ?? step.now
+        let isLate = step.now - waitingSince >= timing.heartbeatInterval.half
+        role.follower?.following?.deferredReply = DeferredReply(
+            request: HeldRequest(of: step), last: max(last, following.deferredReply?.last ?? last),
+            waitingSince: isLate ? step.now : waitingSince)
         if isLate { acknowledge(upTo: last, to: following.leader, &step) }
     }
 
-    private mutating func sendOwedReply(_ step: inout Step) {
-        guard let following = role.follower?.following, let owed = following.owed else { return }
-        if persisted >= owed.last { role.follower?.following?.owed = nil }
-        step.resume(owed.request)
-        acknowledge(upTo: owed.last, to: following.leader, &step)
+    private mutating func sendDeferredReply(_ step: inout Step) {
+        guard let following = role.follower?.following, let deferredReply = following.deferredReply
+        else { return }
+        if persistedIndex >= deferredReply.last { role.follower?.following?.deferredReply = nil }
+        step.resume(deferredReply.request)
+        acknowledge(upTo: deferredReply.last, to: following.leader, &step)
     }
 
     /// Tells the leader up to which entry this follower's disk matches the leader's log.
@@ -125,8 +128,8 @@ extension RaftNode {
     /// The reply is a success only if it covers the entry at `last`, because a leader that runs an
     /// earlier release takes a success to mean that everything it sent has been saved.
     mutating func acknowledge(upTo last: LogIndex, to peer: NodeID, _ step: inout Step) {
-        let saved = min(persisted, max(last, role.follower?.following?.agreed ?? last))
-        let match = min(saved, lastAcceptable ?? saved)
+        let saved = min(persistedIndex, max(last, role.follower?.following?.matchIndex ?? last))
+        let match = min(saved, lastAcceptableIndex ?? saved)
         let known = max(log.last, votingRights?.log ?? .zero)
         replyToAppendEntries(
             match >= last, conflict: match >= last ? nil : match.next, match: match,

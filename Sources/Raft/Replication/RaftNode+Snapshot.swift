@@ -5,7 +5,7 @@ struct IncomingSnapshot: Hashable, Sendable {
     private(set) var data: [UInt8] = []
 
     /// The pieces that arrived out of order, keyed by their offsets.
-    private(set) var early: [Int: [UInt8]] = [:]
+    private(set) var outOfOrderPieces: [Int: [UInt8]] = [:]
 
     init(last: LogPosition, total: Int) {
         self.last = last
@@ -18,13 +18,13 @@ struct IncomingSnapshot: Hashable, Sendable {
     mutating func add(_ piece: SnapshotPiece) -> Bool {
         guard piece.offset == data.count else {
             let isUseful = piece.offset > data.count && !piece.bytes.isEmpty
-            if isUseful, early.count < CongestionWindow.largest {
-                early[piece.offset] = piece.bytes
+            if isUseful, outOfOrderPieces.count < CongestionWindow.maximumSize {
+                outOfOrderPieces[piece.offset] = piece.bytes
             }
             return false
         }
         data += piece.bytes
-        while let next = early.removeValue(forKey: data.count) { data += next }
+        while let next = outOfOrderPieces.removeValue(forKey: data.count) { data += next }
         return true
     }
 }
@@ -37,7 +37,7 @@ extension RaftNode {
     /// A transfer that is in progress keeps its snapshot, even if the leader has taken a newer one
     /// since.
     func neededSnapshot(of follower: Progress) -> Snapshot? {
-        if case .snapshot(let transfer) = follower.flow { return transfer.snapshot }
+        if case .snapshot(let transfer) = follower.mode { return transfer.snapshot }
         return follower.next <= log.base.index ? snapshot : nil
     }
 
@@ -47,11 +47,11 @@ extension RaftNode {
     /// The transfer is kept if the follower already has part of the old snapshot and the leader's
     /// log still has all the entries that follow it.
     func dropOutdatedTransfer(to follower: inout Progress, at now: Instant) {
-        guard case .snapshot(let transfer) = follower.flow, !follower.isLive(at: now, timing),
+        guard case .snapshot(let transfer) = follower.mode, !follower.isLive(at: now, timing),
             transfer.snapshot.last != snapshot?.last,
             !transfer.hasBegun || transfer.snapshot.last.index < log.base.index
         else { return }
-        follower.flow = .probe(nil)
+        follower.mode = .probe(nil)
     }
 
     /// Stores a snapshot of this peer's own state machine, and compacts the log.
@@ -64,7 +64,7 @@ extension RaftNode {
             snapshot.last.index <= commitIndex, log.contains(snapshot.last)
         else { return }
         self.snapshot = snapshot
-        log.removeAll(through: min(snapshot.last.index, dispensable(at: step.now)))
+        log.removeAll(through: min(snapshot.last.index, lastDiscardableIndex(at: step.now)))
         step.save(snapshot)
     }
 
@@ -72,9 +72,11 @@ extension RaftNode {
     /// to download the snapshot.
     ///
     /// Slow followers are no longer considered once the log has grown to its size limit.
-    private func dispensable(at now: Instant) -> LogIndex {
-        guard let leader = role.leader, log.bytes < Log.longestTail else { return log.last.index }
-        return liveFollowers(of: leader, now).map(\.settled).min() ?? log.last.index
+    private func lastDiscardableIndex(at now: Instant) -> LogIndex {
+        guard let leader = role.leader, log.bytes < Log.maxRetainedBytes else {
+            return log.last.index
+        }
+        return liveFollowers(of: leader, now).map(\.lastUnneededIndex).min() ?? log.last.index
     }
 }
 
@@ -87,33 +89,33 @@ extension RaftNode {
     mutating func handleSnapshotPiece(
         _ piece: SnapshotPiece, of last: LogPosition, from peer: NodeID, _ step: inout Step
     ) {
-        if incoming?.last != last {
+        if incomingSnapshot?.last != last {
             guard piece.offset == 0 else {
                 return replyToAppendEntries(false, received: 0, to: peer, &step)
             }
-            incoming = IncomingSnapshot(last: last, total: piece.total)
+            incomingSnapshot = IncomingSnapshot(last: last, total: piece.total)
         }
-        guard incoming?.add(piece) == true else {
+        guard incomingSnapshot?.add(piece) == true else {
             return waitForMissingRequest(isInSnapshot: true, &step)
         }
-        closeGap(isAnotherOpen: incoming?.early.isEmpty == false, &step)
-        let count = incoming?.data.count ?? 0
+        closeGap(isAnotherOpen: incomingSnapshot?.outOfOrderPieces.isEmpty == false, &step)
+        let count = incomingSnapshot?.data.count ?? 0
         replyToAppendEntries(false, received: count, to: peer, &step)
-        guard count == piece.total, let data = incoming?.data else { return }
-        install(Snapshot(last: last, data: data), &step)
-        oweReply(upTo: last.index, &step)
+        guard count == piece.total, let data = incomingSnapshot?.data else { return }
+        installSnapshot(Snapshot(last: last, data: data), &step)
+        deferReply(upTo: last.index, &step)
     }
 
     /// Replaces this peer's log and state machine with a complete snapshot.
     ///
     /// These are steps 7 and 8 of Figure 13: "Discard the entire log" and "Reset state machine".
-    mutating func install(_ snapshot: Snapshot, _ step: inout Step) {
-        incoming = nil
+    mutating func installSnapshot(_ snapshot: Snapshot, _ step: inout Step) {
+        incomingSnapshot = nil
         self.snapshot = snapshot
         log = Log(after: snapshot.last)
         commitIndex = snapshot.last.index
-        role.follower?.following?.agreed = snapshot.last.index
-        role.follower?.following?.early = [:]
+        role.follower?.following?.matchIndex = snapshot.last.index
+        role.follower?.following?.earlyEntries = [:]
         step.install(snapshot)
         step.observe(.committed(commitIndex))
     }

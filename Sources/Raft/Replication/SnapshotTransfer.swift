@@ -17,7 +17,7 @@ struct SnapshotTransfer: Hashable, Sendable {
     private var receivedAt = Instant.zero
 
     /// The pieces that have been sent but not yet confirmed, in the order of their offsets.
-    private var flights: [Flight] = []
+    private var piecesInFlight: [InFlightPiece] = []
 
     /// Whether the leader sends only one piece at a time, because it needs the reply to learn where
     /// to continue.
@@ -25,7 +25,7 @@ struct SnapshotTransfer: Hashable, Sendable {
     /// A follower that runs an earlier release never sends such a reply.
     private var isProbing = true
 
-    private struct Flight: Hashable, Sendable {
+    private struct InFlightPiece: Hashable, Sendable {
         let end: Int
         var sent: Instant
     }
@@ -35,13 +35,13 @@ struct SnapshotTransfer: Hashable, Sendable {
         since = now
     }
 
-    var inFlight: Int { flights.count }
+    var inFlight: Int { piecesInFlight.count }
 
     /// Whether the follower has confirmed any part of the snapshot.
     var hasBegun: Bool { received > 0 }
 
     /// The offset of the next piece to send.
-    private var next: Int { flights.last?.end ?? received }
+    private var nextOffset: Int { piecesInFlight.last?.end ?? received }
 
     /// Returns the pieces to send next, and records them as in flight.
     ///
@@ -51,11 +51,12 @@ struct SnapshotTransfer: Hashable, Sendable {
         bytes: Int, asHeartbeat: Bool, within window: inout CongestionWindow, at now: Instant
     ) -> [SnapshotPiece] {
         var pieces: [SnapshotPiece] = []
-        while next < snapshot.data.count,
-            isProbing ? flights.isEmpty : window.hasRoom(inFlight: inFlight, at: now)
+        while nextOffset < snapshot.data.count,
+            isProbing ? piecesInFlight.isEmpty : window.hasRoom(inFlight: inFlight, at: now)
         {
             pieces.append(nextPiece(bytes: bytes))
-            flights.append(Flight(end: min(next + bytes, snapshot.data.count), sent: now))
+            piecesInFlight.append(
+                InFlightPiece(end: min(nextOffset + bytes, snapshot.data.count), sent: now))
             window.recordSend(inFlight: inFlight, at: now)
         }
         return pieces.isEmpty && asHeartbeat ? [nextPiece(bytes: 0)] : pieces
@@ -63,8 +64,8 @@ struct SnapshotTransfer: Hashable, Sendable {
 
     private func nextPiece(bytes: Int) -> SnapshotPiece {
         SnapshotPiece(
-            offset: next, total: snapshot.data.count,
-            bytes: Array(snapshot.data[next...].prefix(bytes)))
+            offset: nextOffset, total: snapshot.data.count,
+            bytes: Array(snapshot.data[nextOffset...].prefix(bytes)))
     }
 
     /// Records how many bytes the follower has confirmed, and returns whether its reply shows that
@@ -80,13 +81,13 @@ struct SnapshotTransfer: Hashable, Sendable {
             received = bytes
             receivedAt = now
             isProbing = false
-            flights.removeAll { $0.end <= bytes }
+            piecesInFlight.removeAll { $0.end <= bytes }
             return false
         }
-        let earliestConclusive = bytes < received ? receivedAt : flights.first?.sent
+        let earliestConclusive = bytes < received ? receivedAt : piecesInFlight.first?.sent
         guard let earliestConclusive, sent >= earliestConclusive else { return false }
         received = bytes
-        flights = []
+        piecesInFlight = []
         since = now
         isProbing = true
         return true
@@ -94,9 +95,9 @@ struct SnapshotTransfer: Hashable, Sendable {
 
     /// Replaces the start time by the result of `mapping`, and discards the times of individual
     /// pieces, for the state-space explorer.
-    mutating func date(_ mapping: Dating) {
+    mutating func mapInstants(_ mapping: InstantMapping) {
         since = mapping(.request, since)
         receivedAt = .zero
-        for index in flights.indices { flights[index].sent = .zero }
+        for index in piecesInFlight.indices { piecesInFlight[index].sent = .zero }
     }
 }

@@ -20,7 +20,7 @@ struct Campaign: Hashable, Sendable {
     var slowestReply = Duration.zero
 
     /// The number of consecutive campaigns immediately before this one that received no reply.
-    var unanswered = 0
+    var unansweredCampaigns = 0
 
     /// The number of campaigns without any reply after which the peer assumes that it is cut off,
     /// and sends fewer requests.
@@ -39,16 +39,16 @@ struct Campaign: Hashable, Sendable {
     ///
     /// One request per election timeout is then enough. A peer that becomes reachable again either
     /// answers that request or starts an election itself.
-    mutating func follow(_ previous: Campaign?, timeout: Duration) {
+    mutating func backOffIfUnanswered(_ previous: Campaign?, timeout: Duration) {
         guard let previous, previous.granted.count == 1, previous.refused.isEmpty else { return }
-        unanswered = previous.unanswered + 1
-        if unanswered >= Campaign.maxUnansweredCampaigns { requests.backoff = timeout }
+        unansweredCampaigns = previous.unansweredCampaigns + 1
+        if unansweredCampaigns >= Campaign.maxUnansweredCampaigns { requests.backoff = timeout }
     }
 
     /// The suspected leader, as long as it has not replied.
     ///
     /// It is `nil` after any reply, because a peer that grants or refuses a vote is not dead.
-    var silentSuspect: NodeID? {
+    var silentSuspectedLeader: NodeID? {
         guard let suspectedLeader, !granted.contains(suspectedLeader),
             !refused.contains(suspectedLeader)
         else { return nil }
@@ -60,7 +60,7 @@ struct Campaign: Hashable, Sendable {
     /// Records a voter's reply, which arrived `roundTrip` after the request was sent.
     ///
     /// A later grant replaces a refusal, but a later refusal does not replace a grant.
-    mutating func count(_ isGranted: Bool, from voter: NodeID, after roundTrip: Duration) {
+    mutating func recordVote(_ isGranted: Bool, from voter: NodeID, after roundTrip: Duration) {
         slowestReply = max(slowestReply, roundTrip)
         if isGranted {
             granted.insert(voter)
@@ -71,5 +71,5 @@ struct Campaign: Hashable, Sendable {
     }
 
     /// Forgets a voter's grant, so that the voter's next reply counts even if it is a refusal.
-    mutating func reopen(_ voter: NodeID) { granted.remove(voter) }
+    mutating func discardGrant(_ voter: NodeID) { granted.remove(voter) }
 }

@@ -77,7 +77,7 @@ public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible 
 
 extension Sequence<NodeID> {
     /// The ids separated by commas, such as `1, 2, 3`.
-    package var listed: String { map(\.description).joined(separator: ", ") }
+    package var commaSeparated: String { map(\.description).joined(separator: ", ") }
 
     /// The ids as a phrase for use in a sentence, such as `peer 2`, `peers 1 and 3` or `peers 1, 2
     /// and 3`.
@@ -99,17 +99,17 @@ struct Incarnation: Hashable, Sendable {
     private let epoch: UInt64
 
     /// The highest sequence number, 2⁵³ − 1, after which the numbers wrap around to zero.
-    private static let numbers: UInt64 = 1 << 53 - 1
+    private static let sequenceMask: UInt64 = 1 << 53 - 1
 
-    init(epoch: UInt64) { self.epoch = epoch & Incarnation.numbers }
+    init(epoch: UInt64) { self.epoch = epoch & Incarnation.sequenceMask }
 
     func sequence(at instant: Instant) -> UInt64 {
-        (epoch &+ instant.microseconds) & Incarnation.numbers
+        (epoch &+ instant.microseconds) & Incarnation.sequenceMask
     }
 
     /// Returns the time at which this run of the process sends the request with the given sequence
     /// number.
     func instant(of sequence: UInt64) -> Instant {
-        Instant(microseconds: (sequence &- epoch) & Incarnation.numbers)
+        Instant(microseconds: (sequence &- epoch) & Incarnation.sequenceMask)
     }
 }

@@ -81,7 +81,7 @@ public struct Log: Hashable, Sendable {
 
     /// The log size in bytes up to which a leader keeps entries for slow followers, even though a
     /// snapshot already covers those entries.
-    static let longestTail = 1 << 24
+    static let maxRetainedBytes = 1 << 24
 
     /// Creates a log whose entries follow the position `base`.
     ///
@@ -190,7 +190,7 @@ public struct ReplicationLimits: Hashable, Sendable {
     ///
     /// The first entry always fits, because a leader rejects commands that are too long for a
     /// request.
-    package func fitting(_ entries: ArraySlice<LogEntry>) -> ArraySlice<LogEntry> {
+    package func entriesThatFit(_ entries: ArraySlice<LogEntry>) -> ArraySlice<LogEntry> {
         var room = requestBytes
         return entries.prefix { entry in
             room -= entryBytes + entry.command.count
@@ -202,7 +202,7 @@ public struct ReplicationLimits: Hashable, Sendable {
     ///
     /// Such a request is longer than a client's query, so a network path that drops long datagrams
     /// may lose it.
-    func areLong(_ entries: ArraySlice<LogEntry>) -> Bool {
+    func exceedHalfOfRequest(_ entries: ArraySlice<LogEntry>) -> Bool {
         entries.reduce(0) { $0 + entryBytes + $1.command.count } * 2 > requestBytes
     }
 }

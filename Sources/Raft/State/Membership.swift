@@ -10,7 +10,7 @@ public struct Membership: Hashable, Sendable {
     /// The sets of voters that must each reach their own quorum.
     ///
     /// There are two sets during a membership change, and one otherwise.
-    private let halves: [Half]
+    private let voterSets: [VoterSet]
 
     /// The members whose id is currently used by a different disk than the recorded one.
     ///
@@ -20,7 +20,7 @@ public struct Membership: Hashable, Sendable {
     /// A set of voters and the size of its quorum.
     ///
     /// During joint consensus (§6), the old members and the new members each form one set.
-    package struct Half: Hashable, Sendable {
+    package struct VoterSet: Hashable, Sendable {
         let voters: [NodeID]
         let quorum: Int
 
@@ -51,29 +51,29 @@ public struct Membership: Hashable, Sendable {
         precondition(
             self.priorities.allSatisfy(Membership.priorityRange.contains), "priorities are 0 to 100"
         )
-        halves = [Half(self.members, quorum: members.count / 2 + 1)]
+        voterSets = [VoterSet(self.members, quorum: members.count / 2 + 1)]
         vacancies = []
     }
 
     /// Creates a membership in which every decision needs a quorum from each set of voters.
-    package init(halves voterSets: [Half], vacancies: [NodeID], priorities: [NodeID: Int]) {
-        self.halves = voterSets.map { set in
-            Half(set.voters.filter { !vacancies.contains($0) }, quorum: set.quorum)
+    package init(voterSets: [VoterSet], vacancies: [NodeID], priorities: [NodeID: Int]) {
+        self.voterSets = voterSets.map { set in
+            VoterSet(set.voters.filter { !vacancies.contains($0) }, quorum: set.quorum)
         }
         self.vacancies = vacancies
-        members = Set(self.halves.flatMap(\.voters)).sorted()
+        members = Set(self.voterSets.flatMap(\.voters)).sorted()
         self.priorities = members.map { priorities[$0] ?? Membership.defaultPriority }
     }
 
     /// The size of a majority of all *configured* peers, whether or not they are reachable (§5.2).
-    public var quorum: Int { halves[0].quorum }
+    public var quorum: Int { voterSets[0].quorum }
 
     /// Returns whether the peers that satisfy the predicate form a majority.
     ///
     /// During a membership change, "agreement (for elections and entry commitment) requires
     /// separate majorities from both the old and new configurations" (§6).
     package func isQuorum(where isIncluded: (NodeID) -> Bool) -> Bool {
-        halves.allSatisfy { $0.voters.count(where: isIncluded) >= $0.quorum }
+        voterSets.allSatisfy { $0.voters.count(where: isIncluded) >= $0.quorum }
     }
 
     /// Returns the highest value that a majority of the peers have reached or exceeded, or `nil` if
@@ -81,11 +81,11 @@ public struct Membership: Hashable, Sendable {
     ///
     /// `report` returns a peer and its value for each index below `count`. For example, if three
     /// peers have the match indexes 9, 7 and 4, the result is 7.
-    func reached<Value: Comparable>(
+    func highestValueReachedByQuorum<Value: Comparable>(
         among count: Int, _ report: (Int) -> (peer: NodeID, value: Value?)
     ) -> Value? {
         var least: Value?
-        for voterSet in halves {
+        for voterSet in voterSets {
             var best: Value?
             for index in 0..<count {
                 guard let value = report(index).value, best.map({ value > $0 }) ?? true else {
@@ -105,7 +105,7 @@ public struct Membership: Hashable, Sendable {
 
     /// Returns whether this membership and `other` have the same voters and quorums, ignoring
     /// priorities.
-    func hasSameQuorums(as other: Membership) -> Bool { halves == other.halves }
+    func hasSameQuorums(as other: Membership) -> Bool { voterSets == other.voterSets }
 
     /// Returns whether the given peer is a voting member.
     public func contains(_ member: NodeID) -> Bool { members.contains(member) }
@@ -124,7 +124,7 @@ public struct Membership: Hashable, Sendable {
     /// their ids, starting after the leader and wrapping around. For example, if peer 2 of three
     /// equal peers fails, peer 3 has rank 0 and peer 1 has rank 1. The failed leader goes last, as
     /// does a peer that is not a member.
-    func rank(of member: NodeID, after leader: NodeID?) -> Int {
+    func electionRank(of member: NodeID, after leader: NodeID?) -> Int {
         guard contains(member) else { return members.count }
         guard member != leader else { return members.count - 1 }
         let own = priority(of: member)

@@ -35,9 +35,9 @@ public enum Role: Hashable, Sendable {
 /// 2, Followers).
 public struct Follower: Hashable, Sendable {
     /// What a follower knows about the leader of its current term.
-    enum Allegiance: Hashable, Sendable {
+    enum LeaderStatus: Hashable, Sendable {
         /// The follower has heard from the leader of the current term.
-        case following(Following)
+        case following(FollowingState)
 
         /// The follower knows of no leader in the current term.
         ///
@@ -46,7 +46,7 @@ public struct Follower: Hashable, Sendable {
         case leaderless(suspected: NodeID?, unheard: NodeID?)
     }
 
-    var allegiance = Allegiance.leaderless(suspected: nil, unheard: nil)
+    var leaderStatus = LeaderStatus.leaderless(suspected: nil, unheard: nil)
     var timer: ElectionTimer
     var failureDetector = FailureDetector.off
     /// The pre-vote that this follower is conducting, or `nil` if none is in progress.
@@ -75,7 +75,7 @@ public struct Follower: Hashable, Sendable {
 
     /// Whether this peer has to run for election even if it does not want to lead, because it has
     /// entries that a candidate lacks.
-    var isNeeded = false
+    var isNeededAsCandidate = false
 
     init(electionDeadline: Instant) { timer = ElectionTimer(deadline: electionDeadline) }
 
@@ -88,18 +88,18 @@ public struct Follower: Hashable, Sendable {
     /// The state that belongs to the current leader, which can be modified in place.
     ///
     /// It is `nil` if no leader is known.
-    var following: Following? {
-        get { if case .following(let following) = allegiance { following } else { nil } }
-        set { if let newValue { allegiance = .following(newValue) } }
+    var following: FollowingState? {
+        get { if case .following(let following) = leaderStatus { following } else { nil } }
+        set { if let newValue { leaderStatus = .following(newValue) } }
     }
 
     /// The leaders of earlier terms that this follower still keeps track of, as described in
     /// `LeaderStatus.leaderless`.
     ///
     /// Both are `nil` once the current term has a known leader.
-    var lost: (suspected: NodeID?, unheard: NodeID?) {
+    var formerLeaders: (suspected: NodeID?, unheard: NodeID?) {
         get {
-            if case .leaderless(let suspected, let unheard) = allegiance {
+            if case .leaderless(let suspected, let unheard) = leaderStatus {
                 (suspected, unheard)
             } else {
                 (nil, nil)
@@ -107,34 +107,34 @@ public struct Follower: Hashable, Sendable {
         }
         set {
             guard leader == nil else { return }
-            allegiance = .leaderless(suspected: newValue.suspected, unheard: newValue.unheard)
+            leaderStatus = .leaderless(suspected: newValue.suspected, unheard: newValue.unheard)
         }
     }
 
     /// Starts to follow `leader` in the current term, and forgets what was known about earlier
     /// leaders.
     mutating func follow(_ leader: NodeID) {
-        following = Following(leader: leader)
+        following = FollowingState(leader: leader)
         lastContact = nil
         roundTrip = nil
     }
 
     /// Restarts the election timer with a new random timeout, and cancels any pre-vote or early
     /// election.
-    mutating func resetTimer(_ timing: Timing, _ step: inout Step) {
+    mutating func resetElectionTimer(_ timing: Timing, _ step: inout Step) {
         timer = ElectionTimer(deadline: step.now + step.draw(from: timing.electionTimeout))
         preVote = nil
     }
 
     /// The next time at which one of this follower's timers expires.
     var deadline: Instant {
-        timer.standsAt.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.next)
-            .orEarlier(restartQuery?.requests.next).orEarlier(following?.gap?.due)
+        timer.expiry.orEarlier(failureDetector.deadline).orEarlier(preVote?.requests.nextSendTime)
+            .orEarlier(restartQuery?.requests.nextSendTime).orEarlier(following?.gap?.deadline)
     }
 }
 
 /// The state that a follower keeps about its current leader, and discards when the term ends.
-struct Following: Hashable, Sendable {
+struct FollowingState: Hashable, Sendable {
     let leader: NodeID
     var cause: ElectionCause?
 
@@ -143,28 +143,28 @@ struct Following: Hashable, Sendable {
     var ignoresConnectionRefusals = false
 
     /// The index up to which this follower's log is known to match the leader's log.
-    var agreed = LogIndex.zero
+    var matchIndex = LogIndex.zero
 
     /// Entries that arrived before their predecessors, keyed by the position of the entry that they
     /// follow.
-    var early: [LogPosition: [LogEntry]] = [:]
+    var earlyEntries: [LogPosition: [LogEntry]] = [:]
 
     /// The missing data that this follower is waiting for because later requests arrived first, or
     /// `nil` if nothing is missing.
-    var gap: Gap?
+    var gap: ReplicationGap?
 
     /// The commit index that the leader last reported.
-    var commit = LogIndex.zero
+    var leaderCommit = LogIndex.zero
 
     /// A committed entry that this follower lacks, which is tracked to measure how far the follower
     /// lags.
     ///
     /// It is `nil` if the follower has all committed entries.
-    var arrears: Arrears?
+    var missingCommittedEntry: MissingCommittedEntry?
 
     /// The reply that this follower sends to the leader once the new entries are on its disk, or
     /// `nil` if no reply is waiting.
-    var owed: OwedReply?
+    var deferredReply: DeferredReply?
 }
 
 /// The timer that decides when a follower tries to start an election.
@@ -184,7 +184,7 @@ struct ElectionTimer: Hashable, Sendable {
     var yieldedUntil: Instant?
 
     /// The time at which the timer expires, taking the election slot and any yielding into account.
-    var standsAt: Instant { max(deadline.orEarlier(slot), yieldedUntil ?? .zero) }
+    var expiry: Instant { max(deadline.orEarlier(slot), yieldedUntil ?? .zero) }
 }
 
 /// The state of a candidate, which is a peer that has started an election (Figure 2, Candidates).
@@ -214,14 +214,14 @@ public struct Candidate: Hashable, Sendable {
     /// The slowest round-trip time that was measured during this election or before it.
     var slowestRoundTrip: Duration { max(roundTrip, campaign.slowestReply) }
 
-    var deadline: Instant { min(electionDeadline, campaign.requests.next) }
+    var deadline: Instant { min(electionDeadline, campaign.requests.nextSendTime) }
 }
 
 /// The state of a leader, which replicates its log and sends heartbeats "to prevent election
 /// timeouts (§5.2)" (Figure 2, Leaders).
 public struct Leader: Hashable, Sendable {
     /// The time at which this leader won its election.
-    var since: Instant
+    var electionTime: Instant
 
     /// The reason why this leader's election was started.
     public internal(set) var cause: ElectionCause
@@ -273,22 +273,22 @@ struct LeadershipTransfer: Hashable, Sendable {
     var target: NodeID
 
     /// Whether the leader chose the target itself, in which case it may switch to a better target.
-    let isOwnChoice: Bool
+    let isTargetChosenByLeader: Bool
 
     /// The followers that were the target earlier in this transfer, and did not take over.
-    var passedOver: [NodeID] = []
+    var earlierTargets: [NodeID] = []
 
     /// The time at which the leader began to send `TimeoutNow` to the current target.
-    var since: Instant
+    var firstRequestTime: Instant
 
     /// The time at which the leader gives up on the transfer and steps down.
-    var limit: Instant
+    var giveUpTime: Instant
 
-    var nextRequest: Instant
+    var nextRequestTime: Instant
 
     /// Whether the leader has sent `TimeoutNow` to any follower yet.
     var hasSentRequest = false
 
     /// The request to send, without the remaining lease time, which is filled in for each attempt.
-    let order: TimeoutNow
+    let request: TimeoutNow
 }

@@ -31,7 +31,7 @@ public struct Timing: Hashable, Sendable {
     let heartbeatPeriod: Duration
 
     /// The length of a time window that covers the leader's last two rounds of heartbeats.
-    let lastTwoRounds: Duration
+    let twoRoundsWindow: Duration
 
     /// How long a leader may assume that it is the only leader after sending heartbeats that a
     /// majority then acknowledges.
@@ -59,7 +59,7 @@ public struct Timing: Hashable, Sendable {
         self.isProbing = isProbing
         // These values are stored because every step needs them, and dividing a duration is slow.
         heartbeatPeriod = heartbeatInterval + heartbeatInterval / 50
-        lastTwoRounds = heartbeatPeriod * 3 / 2
+        twoRoundsWindow = heartbeatPeriod * 3 / 2
         leaseDuration = electionTimeout.lowerBound * 99 / 100
         leaseWait = electionTimeout.lowerBound * 101 / 100
     }
@@ -98,10 +98,12 @@ extension Timing {
     /// The timeout is a multiple of 100 ms. The result is `nil` if no allowed timeout is long
     /// enough.
     package func longerTimeout(surviving outage: Duration) -> Duration? {
-        (1...Self.longestPromise.milliseconds / 100).map { Duration.milliseconds($0 * 100) }.first {
-            let timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: $0...$0)
-            return timing.survivableOutage > survivableOutage && timing.survivableOutage >= outage
-        }
+        (1...Self.longestMinimumTimeout.milliseconds / 100).map { Duration.milliseconds($0 * 100) }
+            .first {
+                let timing = Timing(heartbeatInterval: heartbeatInterval, electionTimeout: $0...$0)
+                return timing.survivableOutage > survivableOutage
+                    && timing.survivableOutage >= outage
+            }
     }
 
     /// How long a leader must be silent before a follower suspects that it has failed.
@@ -127,12 +129,12 @@ extension Timing {
     /// The interval covers a few round trips on a local network, so the first follower has won
     /// before the second one starts. If the peers are farther apart, the second follower yields
     /// when it receives the first one's request.
-    static let stagger = Duration.milliseconds(10)
+    static let electionSlotInterval = Duration.milliseconds(10)
 
     /// The random delay that is added to an election slot.
     ///
     /// Even the first slot is delayed a little, because the leader may still reply.
-    package static let electionSlotJitter = stagger / 8...stagger / 4
+    package static let electionSlotJitter = electionSlotInterval / 8...electionSlotInterval / 4
 
     /// The minimum time that a candidate gives the remaining voters to save their votes, once one
     /// voter has refused.
@@ -158,7 +160,8 @@ extension Timing {
 
     /// The largest value that may be configured for the minimum election timeout, which is two
     /// thirds of ``longestTimeout``.
-    package static let longestPromise = Duration.milliseconds(longestTimeout.milliseconds * 2 / 3)
+    package static let longestMinimumTimeout = Duration.milliseconds(
+        longestTimeout.milliseconds * 2 / 3)
 
     /// Returns whether a leader with the given round-trip time can renew its lease at least
     /// ``leaseNotice`` before the lease expires.
@@ -191,7 +194,7 @@ extension Timing {
     }
 
     /// How long a leadership transfer may take before the leader gives up and steps down.
-    var transferLimit: Duration { electionTimeout.lowerBound }
+    var transferTimeout: Duration { electionTimeout.lowerBound }
 
     /// The interval at which a leader repeats `TimeoutNow` during a leadership transfer.
     static let transferRetryInterval = Duration.milliseconds(10)
@@ -209,22 +212,22 @@ struct RequestSchedule: Hashable, Sendable {
     /// The time at which the first request was sent.
     ///
     /// Replies to older requests do not count.
-    var started: Instant
+    var firstSendTime: Instant
 
-    var next: Instant
+    var nextSendTime: Instant
 
     /// How long to wait for replies after the next request has been sent.
     var backoff = RequestSchedule.initialBackoff
 
     init(at now: Instant) {
-        started = now
-        next = now
+        firstSendTime = now
+        nextSendTime = now
     }
 
     /// Schedules the next attempt for a request that was sent at `now`, and doubles the backoff up
     /// to the given limit.
     mutating func scheduleRetry(after now: Instant, maxBackoff: Duration) {
-        next = now + backoff
+        nextSendTime = now + backoff
         backoff = max(backoff, min(backoff * 2, maxBackoff))
     }
 

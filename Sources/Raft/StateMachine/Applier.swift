@@ -74,7 +74,8 @@ public struct Applier: Hashable, Sendable {
 
     /// Returns whether two appliers have applied the same entries and have equal state machines.
     public static func == (one: Applier, other: Applier) -> Bool {
-        one.lastApplied == other.lastApplied && one.cursor.parts == other.cursor.parts
+        one.lastApplied == other.lastApplied
+            && one.cursor.partialCommand == other.cursor.partialCommand
             && AnyHashable(one.machine) == AnyHashable(other.machine)
     }
 
@@ -97,17 +98,19 @@ package struct ApplyCursor: Hashable, Sendable {
     package var bytes = 0
 
     /// The parts received so far of a command whose last part has not been committed yet.
-    fileprivate var parts: [UInt8] = []
+    fileprivate var partialCommand: [UInt8] = []
 
     /// The position of the last entry before `partialCommand` began.
-    private var beforeParts = LogPosition.zero
+    private var positionBeforePartialCommand = LogPosition.zero
 
     package init(after position: LogPosition = .zero) { lastApplied = position }
 
-    package var isBetweenCommands: Bool { parts.isEmpty }
+    package var isBetweenCommands: Bool { partialCommand.isEmpty }
 
     /// The last entry that a snapshot would cover if it were taken now.
-    package var snapshotEnd: LogPosition { parts.isEmpty ? lastApplied : beforeParts }
+    package var snapshotEnd: LogPosition {
+        partialCommand.isEmpty ? lastApplied : positionBeforePartialCommand
+    }
 
     /// Applies the next committed entry, and returns the command that the entry completes.
     ///
@@ -117,18 +120,18 @@ package struct ApplyCursor: Hashable, Sendable {
     ) -> AppliedCommand? {
         // If a leader dies before it has replicated all parts of a command, the remaining parts
         // never arrive.
-        if entry.term != lastApplied.term { parts = [] }
-        if parts.isEmpty { beforeParts = lastApplied }
+        if entry.term != lastApplied.term { partialCommand = [] }
+        if partialCommand.isEmpty { positionBeforePartialCommand = lastApplied }
         lastApplied = entry.position
         bytes += entry.bytes
         switch entry.command.first.flatMap(EntryKind.init) {
         case .part:
-            parts += entry.command.dropFirst()
+            partialCommand += entry.command.dropFirst()
             return nil
         case .command:
-            parts += entry.command.dropFirst()
-            let command = parts
-            parts = []
+            partialCommand += entry.command.dropFirst()
+            let command = partialCommand
+            partialCommand = []
             let response = stateMachine.apply(command, at: entry.position)
             return AppliedCommand(position: entry.position, command: command, response: response)
         case .empty, nil: return nil

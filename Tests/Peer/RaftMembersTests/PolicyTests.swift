@@ -62,7 +62,7 @@ struct PolicyTests {
         let end = bench.now + .seconds(3)
         while bench.now < end {
             #expect(bench.decide() == [])
-            #expect(bench.node.isBarred)
+            #expect(bench.node.isQuarantined)
             #expect(!bench.node.mayBootstrap)
             bench.pass((bench.policy.deadline ?? end + .seconds(1)) - bench.now)
         }

@@ -14,7 +14,7 @@ struct RecordExchangeTests {
         record.ancestors = [record.clusterID]
         record.clusterID = 78
         record.version = .init(Term(9), 2)
-        record.members[0].part = .lost
+        record.members[0].status = .lost
         var file = Rig.settings().digest
         file.membershipHeader = MembershipHeader(
             disk: Rig.disk(2), clusterID: 78, version: record.version)

@@ -55,7 +55,7 @@ struct RepairTests {
     }
 
     func expectWait(
-        _ replies: [UInt64: Probe.Reply], for peers: [UInt64], _ reason: LogRepair.Wait,
+        _ replies: [UInt64: Probe.Reply], for peers: [UInt64], _ reason: LogRepair.WaitReason,
         _ settings: ServerSettings = Rig.settings().fixed,
         standings: [UInt64: MembershipHeader] = [:],
         members: [UInt64] = [1, 2, 3]

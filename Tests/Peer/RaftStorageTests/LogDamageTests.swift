@@ -30,7 +30,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
             let change = change(
                 terms.map { UInt64($0) }, from: base.index.number + UInt64(start), bytes: size)
             bytes += LogBatch.encode(change, at: bytes.count, layout)
-            log.make(change)
+            log.apply(change)
             records.append((bytes.count, log))
         }
         bytes += [UInt8](repeating: 0, count: room)

@@ -154,7 +154,9 @@ struct LimitTests {
                     command: Array(repeating: 0xFF, count: bytes))
             }
         }
-        let most = (0...900).last { Limits.replication.fitting(entries($0)[...]).count == count }
+        let most = (0...900).last {
+            Limits.replication.entriesThatFit(entries($0)[...]).count == count
+        }
         let datagram = append(entries(try #require(most)), after: previous, term: greatest)
         // A signature adds a hundred bytes.
         let bytes = try crowded.encode(datagram, maximumBytes: Limits.datagramBytes - 100)
@@ -165,7 +167,7 @@ struct LimitTests {
     func longestCommand() {
         func fitting(_ bytes: Int) -> Int {
             let command = [UInt8](repeating: 0, count: bytes)
-            return Limits.replication.fitting(
+            return Limits.replication.entriesThatFit(
                 [LogEntry(term: .zero, index: .zero, command: command)]
             ).count
         }

@@ -34,7 +34,7 @@ final class FakePeers: Sendable {
         /// What the followers report of their commands.
         var standby: CommandReport?
         /// How far the followers are behind.
-        var catchUp: CatchUp?
+        var catchUp: CatchUpProgress?
         /// Whether the peers support store requests.
         var hasStore = true
 

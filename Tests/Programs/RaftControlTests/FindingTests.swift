@@ -297,7 +297,7 @@ struct FindingTests {
 
     @Test("a peer that is catching up is no successor")
     func catchingUp() throws {
-        let behind = CatchUp.entries(missing: 600)
+        let behind = CatchUpProgress.entries(missing: 600)
         #expect(try servingView { $0[1].catchUp = behind }.verdict.passesCheck)
         #expect(
             try !servingView { ($0[1].catchUp, $0[2].priority) = (behind, 0) }.verdict.passesCheck)

@@ -80,13 +80,13 @@ struct InvitationTests {
         arguments: [
             (.voter, false, false), (.joining, false, false), (.leaving, false, false),
             (.removed, true, true), (.lost, false, true),
-        ] as [(MembershipRecord.Member.Part, Bool, Bool)])
-    func undoing(_ other: MembershipRecord.Member.Part, _ may: Bool, _ mayByForce: Bool) {
+        ] as [(MembershipRecord.Member.Status, Bool, Bool)])
+    func undoing(_ other: MembershipRecord.Member.Status, _ may: Bool, _ mayByForce: Bool) {
         var traces = member(of: 2)
-        traces.record?.members[1].part = other
+        traces.record?.members[1].status = other
         #expect((traces.reasonToRefuseUndo(nil, isForced: false) == nil) == may)
         #expect((traces.reasonToRefuseUndo(nil, isForced: true) == nil) == mayByForce)
-        traces.record?.members[0].part = .removed
+        traces.record?.members[0].status = .removed
         #expect(traces.reasonToRefuseUndo(nil, isForced: false) == nil)
     }
 
@@ -160,7 +160,7 @@ struct InvitationTests {
     func leaving(_ count: UInt64, _ words: String) {
         var traces = member(of: count)
         #expect(traces.adviceAfterLeaving(nil).contains(words))
-        traces.record?.members[0].part = .removed
+        traces.record?.members[0].status = .removed
         #expect(traces.adviceAfterLeaving(nil).contains("need nothing"))
     }
 

@@ -34,8 +34,8 @@ struct ReadinessCommandTests {
 
     @Test(
         "drain --all stops nothing while no other standby is warm",
-        arguments: [nil, CatchUp.entries(missing: 600)])
-    func drainWithoutWarmSuccessor(_ catchUp: CatchUp?) throws {
+        arguments: [nil, CatchUpProgress.entries(missing: 600)])
+    func drainWithoutWarmSuccessor(_ catchUp: CatchUpProgress?) throws {
         try with { peers in
             var standby = CommandReport(state: .running, since: .zero)
             standby.standby = .warming

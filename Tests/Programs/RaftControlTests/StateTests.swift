@@ -148,13 +148,13 @@ struct StateTests {
     @Test(
         "a peer that catches up is named, with how far it is",
         arguments: [
-            (CatchUp.entries(missing: 900), "900 entries", #"{"entries":900}"#),
+            (CatchUpProgress.entries(missing: 900), "900 entries", #"{"entries":900}"#),
             (
                 .snapshot(received: 12_500, of: 40_000), "27 kB of a snapshot",
                 #"{"received":12500,"bytes":40000}"#
             ),
         ])
-    func catchingUp(catchUp: CatchUp, words: String, json: String) throws {
+    func catchingUp(catchUp: CatchUpProgress, words: String, json: String) throws {
         let view = try changedView { $0[1].catchUp = catchUp }
         #expect(view.table(Paint(isOn: false))[2].contains("follower, catching up"))
         #expect(

@@ -157,7 +157,7 @@ private final class Run {
         }
         return newest?.membership().isQuorum { id in
             group.contains {
-                NodeID($0.id) == id && newest?.counts(id, disk: $0.directory.id) == true
+                NodeID($0.id) == id && newest?.hasVoter(id, disk: $0.directory.id) == true
             }
         } ?? false
     }

@@ -37,7 +37,7 @@ struct ExplorerBugTests {
                 node.durable.cast(voteFor: node.id)
                 node.role = .leader(
                     Leader(
-                        since: now, cause: .leadershipTransfer, leaseFreeFrom: now,
+                        electionTime: now, cause: .leadershipTransfer, leaseFreeFrom: now,
                         followers: node.others.map { Progress(of: $0, oneOf: 2, after: .zero) }))
             }
             return Explorer.Transition.shipped.handle(&node, event, now)

@@ -50,7 +50,7 @@ struct CheckerTests {
         var checker = PriorityChecker([1, 2, 1])
         _ = checker.checkRole(of: leader, 0, at: .zero)
         func record(_ other: UInt64) -> LogLine {
-            LogLine(.info, "givesWay", [.reason("priority"), .other(NodeID(other))], "")
+            LogLine(.info, "givesWay", [.reason("priority"), .otherPeer(NodeID(other))], "")
         }
         #expect(
             checker.checkLogLine(record(2), of: NodeID(1), 0, at: instant(29_999))

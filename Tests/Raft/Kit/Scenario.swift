@@ -67,7 +67,7 @@ struct Scenario {
     }
 
     /// Simulates a configuration whose membership differs from the one the peer remembers.
-    mutating func doubtMembers(_ doubt: MembershipMismatch = .settledByAll) {
+    mutating func doubtMembers(_ doubt: MembershipMismatch = .resolvedByAllReplies) {
         node.suspendVoting(for: doubt, at: now)
         step(.clockAdvanced)
     }
@@ -91,7 +91,7 @@ struct Scenario {
     }
 
     mutating func keepEarlierPromises(of duration: Duration?) {
-        node.keepEarlierPromises(of: duration, at: now)
+        node.restoreEarlierPromise(savedTimeout: duration, at: now)
     }
 
     /// Sets what the peer's owner knows about its standby.

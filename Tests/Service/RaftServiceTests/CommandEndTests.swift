@@ -240,7 +240,7 @@ struct CommandEndTests {
         #expect(rig.messages(of: "transferRefused").count == 1)
         rig.leadOn(for: .milliseconds(300))
         #expect(rig.server.node.isLeader)
-        #expect(rig.server.node.isWilling(at: rig.now))
+        #expect(rig.server.node.isWillingToLead(at: rig.now))
         let starts = rig.orders.count { if case .start = $0 { true } else { false } }
         #expect(starts == 2)
     }

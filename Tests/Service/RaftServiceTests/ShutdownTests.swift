@@ -186,11 +186,11 @@ struct ShutdownTests {
     func unwillingOnItsWayOut() {
         var rig = rig(hasHook: true)
         rig.heartbeat(from: 2)
-        #expect(rig.server.node.isWilling(at: rig.now))
+        #expect(rig.server.node.isWillingToLead(at: rig.now))
         rig.take(.signal(.terminate))
         #expect(rig.actions.exitStatus == nil)
         rig.pass(.seconds(9))
-        #expect(!rig.server.node.isWilling(at: rig.now))
+        #expect(!rig.server.node.isWillingToLead(at: rig.now))
     }
 
     @Test("a hung hook is killed after ten seconds, and the peer exits")

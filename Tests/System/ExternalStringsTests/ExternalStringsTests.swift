@@ -48,14 +48,14 @@ private let pinnedStrings: [Strings] = [
     Strings(ElectionCause.self, ["start", "timeout", "silent", "refused", "deposed", "handover"]),
     Strings(
         Fitness.Reason.self, ["run", "start", "check", "stuck", "noService", "network", "drained"]),
-    Strings(Inspection.Health.self, ["off", "trusting", "probing", "suspecting"]),
-    Strings(Inspection.RoleName.self, ["follower", "candidate", "leader"]),
+    Strings(NodeInspection.LeaderHealth.self, ["off", "trusting", "probing", "suspecting"]),
+    Strings(NodeInspection.RoleName.self, ["follower", "candidate", "leader"]),
     Strings(LogLevel.self, ["error", "warning", "info", "debug"]),
     Strings(
-        MembershipRecord.Member.Part.self,
+        MembershipRecord.Member.Status.self,
         ["voter", "joining", "leaving", "replacing", "removed", "lost"]),
     Strings(MembershipRecord.Phase.self, ["settled", "joint", "regrouping", "recovering"]),
-    Strings(Observation.ElectionOutcome.self, ["started", "won", "lost"]),
+    Strings(Observation.ElectionStage.self, ["started", "won", "lost"]),
     Strings(
         Observation.Kind.self,
         [

@@ -5,8 +5,10 @@ internal import Raft
 extension RaftServer {
     /// The peers whose replies this peer needs before it may vote.
     var awaitedPeers: [NodeID] {
-        if let repair { return repair.waits(of: node, memory.memory).keys.sorted() }
-        guard !node.isMember, node.record?[node.id]?.votes == true else { return node.awaitedPeers }
+        if let repair { return repair.waitReasons(for: node, memory.memory).keys.sorted() }
+        guard !node.isMember, node.record?[node.id]?.isVoting == true else {
+            return node.awaitedPeers
+        }
         return node.others.filter { peers.lastContact(of: $0) == nil }
     }
 
@@ -25,7 +27,9 @@ extension RaftServer {
     /// log is still waiting for.
     mutating func queryPeerLogs(_ turn: inout ServerStep) {
         for query in repair?.beginRound(of: node, at: turn.now) ?? [] { send(query, &turn) }
-        guard let waits = repair?.report(of: node, memory.memory, at: turn.now) else { return }
+        guard let waits = repair?.waitReasonsToReport(of: node, memory.memory, at: turn.now) else {
+            return
+        }
         turn.log(.repairWaits(waits, isRecorded: node.hasRecord))
     }
 }

@@ -130,7 +130,7 @@ extension RaftServer {
         // A member with a new disk may be on a new machine, so look its name up again. Otherwise
         // the replaced machine, still running at the old address, would itself look like a new
         // disk.
-        for member in record.members where member.votes {
+        for member in record.members where member.isVoting {
             guard let disk = old?[member.id]?.disk, disk != member.disk else { continue }
             peers.lookUpAgain(member.id, at: turn.now)
         }
@@ -182,7 +182,7 @@ extension RaftServer {
             guard let contact = members.contacts[peer.id], contact.source != peer.endpoint,
                 members.wasHeard(peer.id, by: node, at: now),
                 !peers.resolves(peer, to: contact.source),
-                node.record?.counts(peer.id, disk: contact.membershipHeader?.disk) ?? true
+                node.record?.hasVoter(peer.id, disk: contact.membershipHeader?.disk) ?? true
             else { return nil }
             return MovedPeer(peer.id, at: "\(contact.source)")
         }

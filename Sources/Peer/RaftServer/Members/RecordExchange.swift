@@ -63,7 +63,7 @@ extension RaftServer {
         case .sameDisk: break
         case .otherDisk:
             exchange.partners[peer] = .init()
-            step(.met(peer, disk: file?.membershipHeader?.disk), &turn)
+            step(.diskObserved(peer, disk: file?.membershipHeader?.disk), &turn)
         case .duplicate:
             if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &turn) }
             throw .stranger
@@ -188,16 +188,17 @@ extension RaftServer {
     /// Compares another peer's membership record with this peer's record, and adopts or spreads the
     /// one that takes precedence.
     private mutating func consider(
-        _ theirs: MembershipRecord, of peer: NodeID, _ turn: inout ServerStep
+        _ adoptTheirs: MembershipRecord, of peer: NodeID, _ turn: inout ServerStep
     ) {
-        switch node.precedence(of: theirs, at: peer) {
-        case .theirs: use(.adopt(theirs), &turn)
-        case .own: offerRecord(to: peer, &turn)
-        case .ownAgain: if let own = node.record { carryOut(.write(own), &turn) }
+        switch node.precedence(of: adoptTheirs, at: peer) {
+        case .adoptTheirs: use(.adopt(adoptTheirs), &turn)
+        case .sendOwn: offerRecord(to: peer, &turn)
+        case .rewriteOwn: if let own = node.record { carryOut(.write(own), &turn) }
         case .neither: break
-        case .apart:
+        case .differentClusters:
             turn.log(
-                members.recordClusterConflict(theirs, of: peer, node, turn.now).map(LogLine.init))
+                members.recordClusterConflict(adoptTheirs, of: peer, node, turn.now).map(
+                    LogLine.init))
         }
     }
 }

@@ -28,7 +28,7 @@ struct Distances: Hashable, Sendable {
         let old = followers[peer] ?? Distance()
         let roundTrip = now - sent - reply.held
         if node.timing.fits(roundTrip: roundTrip) {
-            followers[peer] = Distance(credit: RaftNode.lateRounds)
+            followers[peer] = Distance(credit: RaftNode.lateRoundsBeforeWarning)
         } else if sent >= old.counted {
             followers[peer] = Distance(credit: old.credit - 1, counted: now, roundTrip: roundTrip)
         }

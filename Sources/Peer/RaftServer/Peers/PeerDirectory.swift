@@ -127,10 +127,10 @@ struct PeerDirectory: Hashable, Sendable {
         // Ignore a former member that an old cluster file still lists, if a current member has
         // taken over its address.
         let listed = listed.filter { peer in
-            let isFormerMember = record?[peer.id]?.votes == false
+            let isFormerMember = record?[peer.id]?.isVoting == false
             guard isFormerMember else { return true }
             return !members.contains { member in
-                member.votes && member.address == peer.address
+                member.isVoting && member.address == peer.address
                     && !listed.contains { $0.id == member.id }
             }
         }
@@ -144,7 +144,7 @@ struct PeerDirectory: Hashable, Sendable {
             let isTaken = listed.contains { $0.id != peer.id && $0.address == member?.address }
             return entry(of: peer, isTaken ? nil : member, at: now)
         }
-        for member in unlisted.sorted(by: { $0.votes && !$1.votes }) {
+        for member in unlisted.sorted(by: { $0.isVoting && !$1.isVoting }) {
             // Behind a NAT router, the address from an earlier cluster file works better than the
             // recorded one. Keep it, unless the member has moved or was never at that address.
             let known = self[member.id].flatMap { old -> Entry? in
@@ -156,7 +156,7 @@ struct PeerDirectory: Hashable, Sendable {
             }
             let peer = ClusterFile.Peer(id: member.id, address: member.address, endpoint: nil)
             var entry = known ?? entry(of: peer, nil, at: now)
-            entry.isFormer = !member.votes
+            entry.isFormer = !member.isVoting
             entry.outdated = nil
             if entry.isFormer { entry.spare = [] }
             next.append(entry)
@@ -172,7 +172,7 @@ struct PeerDirectory: Hashable, Sendable {
     private func entry(
         of peer: ClusterFile.Peer, _ member: MembershipRecord.Member?, at now: Instant
     ) -> Entry {
-        let moved = member?.formerAddress == peer.address && member?.votes == true ? member : nil
+        let moved = member?.formerAddress == peer.address && member?.isVoting == true ? member : nil
         let address = moved?.address ?? peer.address
         let endpoint = moved == nil ? peer.endpoint : nil
         let old = self[peer.id]

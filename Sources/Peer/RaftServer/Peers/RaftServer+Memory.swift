@@ -19,17 +19,17 @@ extension RaftServer {
     ///
     /// - Returns: Whether this call has made the node start over.
     mutating func forgetPromises(_ turn: inout ServerStep) -> Bool {
-        guard memory.isUnsettled else { return false }
+        guard memory.isRollbackPending else { return false }
         guard !node.isLeader else {
             guard lifecycle == .running, canHandOver(at: turn.now) else { return false }
             lifecycle = .transferring(to: nil)
             return false
         }
-        memory.settle()
+        memory.markRollbackHandled()
         step(.promisesForgotten, &turn)
         return true
     }
 
     /// Whether this peer has learned that its disk was restored from an old copy.
-    package var isRolledBack: Bool { memory.isDisproved }
+    package var isRolledBack: Bool { memory.isRolledBack }
 }

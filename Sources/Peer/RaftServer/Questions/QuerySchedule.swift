@@ -85,7 +85,7 @@ extension RaftServer {
             }
         }
         for peer in memory.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {
-            open.append(.init(topic: .memory(peer), interval: MemoryKeeper.saveDelay))
+            open.append(.init(topic: .memory(peer), interval: ClusterMemoryTracker.saveDelay))
         }
         return open
     }

@@ -2,7 +2,7 @@ internal import Raft
 
 /// What the server has counted since it started, as shown by `raftctl metrics`.
 struct Counters: Hashable, Sendable {
-    var elections: [Observation.ElectionOutcome: UInt64] = [:]
+    var elections: [Observation.ElectionStage: UInt64] = [:]
     var leaderChanges: [ChangeCause: UInt64] = [:]
     var dropped: [DropReason: UInt64] = [:]
     var unsent: [SendFailure: UInt64] = [:]
@@ -20,7 +20,7 @@ struct Counters: Hashable, Sendable {
     }
 
     mutating func countObservation(_ observation: Observation) {
-        if let outcome = observation.election { elections[outcome, default: 0] += 1 }
+        if let outcome = observation.electionStage { elections[outcome, default: 0] += 1 }
         switch observation {
         case .leadershipWon(_, _, _, let cause): countLeaderChange(cause)
         case .following(_, _, let cause): countLeaderChange(cause)

@@ -58,9 +58,9 @@ extension LogLine {
                 + "others can replace the log: \(reason)")
     }
 
-    static func repairWaits(_ waits: [NodeID: LogRepair.Wait], isRecorded: Bool) -> LogLine {
+    static func repairWaits(_ waits: [NodeID: LogRepair.WaitReason], isRecorded: Bool) -> LogLine {
         let peers = waits.keys.sorted()
-        let reasons = LogRepair.Wait.allCases.compactMap { wait -> String? in
+        let reasons = LogRepair.WaitReason.allCases.compactMap { wait -> String? in
             let group = peers.filter { waits[$0] == wait }
             return group.isEmpty ? nil : "\(group.asPeers) (\(wait.rawValue))"
         }.joined(separator: " and ")
@@ -68,7 +68,7 @@ extension LogLine {
             ". If that does not end, stop this peer, move its data files away and start it. If "
             + "there is no leader then, run raftctl recover; the last changes may be lost"
         return LogLine(
-            .warning, "repairWaits", [.text("others", peers.listed)],
+            .warning, "repairWaits", [.text("others", peers.commaSeparated)],
             "cannot replace its damaged log yet: waits for \(reasons)\(isRecorded ? advice : "")")
     }
 

@@ -6,22 +6,22 @@ extension LogLine {
         switch problem {
         case .unsigned(let peer):
             self.init(
-                .warning, "peerUnsigned", [.other(peer)],
+                .warning, "peerUnsigned", [.otherPeer(peer)],
                 "peer \(peer) does not sign and is ignored: give it the key file, or set "
                     + "\"unsigned\" to \"accepted\" here until it has one")
         case .otherKey(let peer, let key):
             self.init(
-                .warning, "peerKeyUnknown", [.other(peer), .text("key", "\(key)")],
+                .warning, "peerKeyUnknown", [.otherPeer(peer), .text("key", "\(key)")],
                 "peer \(peer) signs with key \(key), which is not in the key file here, so it is "
                     + "ignored: add that key here, or give that peer a key that is in the file")
         case .noKeysHere(let peer):
             self.init(
-                .warning, "peerSigned", [.other(peer)],
+                .warning, "peerSigned", [.otherPeer(peer)],
                 "peer \(peer) accepts only signed datagrams, and there is no key file here: give this "
                     + "peer the key file")
         case .reverted(let peer):
             self.init(
-                .warning, "peerReverted", [.other(peer)],
+                .warning, "peerReverted", [.otherPeer(peer)],
                 "peer \(peer) is ignored, because its datagrams keep counting as replayed; if its "
                     + "machine was reverted to a snapshot, stop that peer, empty its data directory, "
                     + "and start it, one machine at a time")

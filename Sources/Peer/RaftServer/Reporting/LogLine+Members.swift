@@ -19,7 +19,7 @@ extension LogLine {
     static func members(
         _ record: MembershipRecord, after old: MembershipRecord?, at id: NodeID, disk: UInt64?
     ) -> LogLine {
-        if old?.counts(id, disk: disk) == true, !record.counts(id, disk: disk) {
+        if old?.hasVoter(id, disk: disk) == true, !record.hasVoter(id, disk: disk) {
             return .removed(from: record)
         }
         return record.phase == .joint ? .membersChange(record) : .members(record)
@@ -32,14 +32,14 @@ extension LogLine {
     }
 
     private static func members(_ record: MembershipRecord) -> LogLine {
-        let ids = record.ids.listed
+        let ids = record.ids.commaSeparated
         return LogLine(.info, "members", [.text("members", ids)], "the members are \(ids)")
     }
 
     private static func membersChange(_ record: MembershipRecord) -> LogLine {
-        let old = record.ids.listed
-        let new = record.nextIDs.listed
-        let replaced = record.members.filter { $0.part == .replacing }.map(\.id)
+        let old = record.ids.commaSeparated
+        let new = record.nextIDs.commaSeparated
+        let replaced = record.members.filter { $0.status == .replacing }.map(\.id)
         return LogLine(
             .info, "membersChange", [.text("members", old), .text("wanted", new)],
             "the members change from \(old) to \(new)"
@@ -47,7 +47,7 @@ extension LogLine {
     }
 
     static func removed(from record: MembershipRecord) -> LogLine {
-        let ids = record.nextIDs.listed
+        let ids = record.nextIDs.commaSeparated
         return LogLine(
             .warning, "removed", [.text("members", ids)],
             "this peer was removed, or another disk has its id: the members are \(ids). It keeps its "
@@ -66,9 +66,9 @@ extension LogLine {
     }
 
     static func recovered(_ record: MembershipRecord, after old: MembershipRecord) -> LogLine {
-        let ids = record.ids.listed
+        let ids = record.ids.commaSeparated
         let hasJumped =
-            record.version.term.number >= old.version.term.number + MembershipRecord.leastTermJump
+            record.version.term.number >= old.version.term.number + MembershipRecord.minimumTermJump
         let loss =
             if record.phase != .regrouping {
                 "changes that only the lost disks had are gone"
@@ -84,7 +84,7 @@ extension LogLine {
 
     static func clusterIDMismatch(_ peer: NodeID, yields: Bool) -> LogLine {
         LogLine(
-            .error, "otherHistory", [.other(peer)],
+            .error, "otherHistory", [.otherPeer(peer)],
             "peer \(peer) has another history than this peer, so they exchange no entries"
                 + (yields ? ", and this peer neither votes nor leads" : "")
                 + "; raftctl state says how to keep either")
@@ -100,21 +100,21 @@ extension LogLine {
 
     private static func bootstrapBlocked(by peer: ForeignPeer) -> LogLine {
         LogLine(
-            .warning, "foundingHeld", [.other(peer.id), .text("address", peer.address)],
+            .warning, "foundingHeld", [.otherPeer(peer.id), .text("address", peer.address)],
             "founds no cluster, because peer \(peer.id) at \(peer.address) already belongs to one; "
                 + "\(peer.kind.remedy)")
     }
 
     private static func recoveryHeld(by member: ForeignPeer) -> LogLine {
         LogLine(
-            .warning, "recoveryHeld", [.other(member.id), .text("address", member.address)],
+            .warning, "recoveryHeld", [.otherPeer(member.id), .text("address", member.address)],
             "begins no recovery, because member \(member.id) runs at \(member.address); "
                 + "\(member.kind.remedy)")
     }
 
     private static func secondCluster(_ other: ForeignPeer) -> LogLine {
         LogLine(
-            .error, "secondCluster", [.other(other.id), .text("address", other.address)],
+            .error, "secondCluster", [.otherPeer(other.id), .text("address", other.address)],
             "peer \(other.id) at \(other.address) has another history of this cluster; "
                 + "\(other.kind.remedy)")
     }
@@ -135,7 +135,7 @@ extension LogLine {
 
     static func earlierVersion(_ peer: NodeID) -> LogLine {
         LogLine(
-            .error, "earlierVersion", [.other(peer)],
+            .error, "earlierVersion", [.otherPeer(peer)],
             "peer \(peer) runs an earlier version, which cannot join a cluster that has recorded its "
                 + "members; upgrade it")
     }

@@ -7,23 +7,24 @@ extension LogLine {
     static func otherMembers(
         _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembershipMismatch
     ) -> LogLine {
-        let configured = node.membership.members.listed
+        let configured = node.membership.members.commaSeparated
         let vouching = "\"raftctl vouch \(node.id) --current-file\""
         let remedy =
             switch uncertainty {
-            case .settledByAll: "when all of them have answered, or after \(vouching)"
-            case .settledByLeader: "or after \(vouching)"
+            case .resolvedByAllReplies: "when all of them have answered, or after \(vouching)"
+            case .resolvedByLeader: "or after \(vouching)"
             }
         return LogLine(
-            .warning, "otherMembers", [.text("known", known.listed), .text("peers", configured)],
+            .warning, "otherMembers",
+            [.text("known", known.commaSeparated), .text("peers", configured)],
             "may not vote yet: cluster.json names peers \(configured), but this peer last knew a "
-                + "leader of peers \(known.listed). If the file is old, replace it and restart. "
+                + "leader of peers \(known.commaSeparated). If the file is old, replace it and restart. "
                 + "Otherwise this peer votes when it hears a leader of these peers, \(remedy)")
     }
 
-    init(_ rollback: MemoryKeeper.Rollback) {
+    init(_ rollback: ClusterMemoryTracker.Rollback) {
         switch rollback {
-        case .own(let restored, let peer, let term):
+        case .ownDisk(let restored, let peer, let term):
             self = .rolledBack(to: restored, peer, remembers: term)
         case .termLedTwice(let term, let first, let second):
             self = .termLedTwice(term, by: first, and: second)
@@ -37,7 +38,7 @@ extension LogLine {
     ) -> LogLine {
         LogLine(
             .error, "rolledBack",
-            [.term(restored), .other(peer), .number("remembered", remembered.number)],
+            [.term(restored), .otherPeer(peer), .number("remembered", remembered.number)],
             "the data directory was rolled back to a snapshot or a backup: it was at term \(restored), "
                 + "and peer \(peer) remembers an answer of this peer in term \(remembered). This peer "
                 + "goes on as if the directory were empty, and votes when all others have answered")
@@ -48,7 +49,7 @@ extension LogLine {
     /// `saved` is the election timeout under which it made them. If `saved` is `nil`, the peer
     /// assumes the longest possible timeout.
     static func earlierPromise(_ saved: Duration?) -> LogLine {
-        let milliseconds = (saved ?? Timing.longestPromise).milliseconds
+        let milliseconds = (saved ?? Timing.longestMinimumTimeout).milliseconds
         let reason =
             saved == nil
             ? "an earlier version wrote the data directory. It votes sooner if it hears a leader, "
@@ -63,7 +64,7 @@ extension LogLine {
     /// Reports that two leaders had the same term, and therefore the same fencing token.
     static func termLedTwice(_ term: Term, by first: NodeID, and second: NodeID) -> LogLine {
         LogLine(
-            .error, "termLedTwice", [.term(term), .leader(second), .other(first)],
+            .error, "termLedTwice", [.term(term), .leader(second), .otherPeer(first)],
             "two leaders had term \(term), first peer \(first) and then peer \(second): the "
                 + "data directory of a peer was rolled back to a snapshot or a backup. RAFT_TERM "
                 + "\(term) was given out twice; run \"raftctl transfer\" for a new one")

@@ -14,7 +14,8 @@ extension RaftNode {
 extension LogLine {
     static func nameUnknown(_ peer: NodeID, _ address: String, _ reason: String) -> LogLine {
         LogLine(
-            .warning, "nameUnknown", [.other(peer), .text("address", address), .detail(reason)],
+            .warning, "nameUnknown",
+            [.otherPeer(peer), .text("address", address), .detail(reason)],
             "peer \(peer) at \(address) has no address yet: \(reason); retrying")
     }
 
@@ -24,7 +25,7 @@ extension LogLine {
         let hosts = endpoints.map(\.hostText).joined(separator: ", ")
         return LogLine(
             .info, "nameResolved",
-            [.other(peer), .text("address", address), .text("hosts", hosts)],
+            [.otherPeer(peer), .text("address", address), .text("hosts", hosts)],
             "peer \(peer) at \(address) has the address \(hosts)")
     }
 
@@ -40,21 +41,21 @@ extension LogLine {
             : "so it is not believed. If its container was replaced, run this on its machine: "
                 + "conntrack -D -p udp --dport \(port)"
         return LogLine(
-            .warning, "portChanged", [.other(peer), .text("source", "\(source)")],
+            .warning, "portChanged", [.otherPeer(peer), .text("source", "\(source)")],
             "peer \(peer) speaks from port \(source.port), not \(port): a router (NAT, a published "
                 + "container port) has changed it; \(remedy)")
     }
 
     static func otherConfiguration(_ peer: NodeID, _ difference: String) -> LogLine {
         LogLine(
-            .error, "otherConfiguration", [.other(peer), .detail(difference)],
+            .error, "otherConfiguration", [.otherPeer(peer), .detail(difference)],
             "peer \(peer) has another cluster.json: \(difference); neither believes the other "
                 + "until both have the same")
     }
 
     static func sameConfiguration(_ peer: NodeID) -> LogLine {
         LogLine(
-            .info, "sameConfiguration", [.other(peer)],
+            .info, "sameConfiguration", [.otherPeer(peer)],
             "peer \(peer) has the same cluster.json again")
     }
 
@@ -65,7 +66,7 @@ extension LogLine {
     static func otherCluster(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
         let consequence = "neither accepts the other until both have the same name in cluster.json"
         return LogLine(
-            .warning, "otherCluster", [.other(peer)],
+            .warning, "otherCluster", [.otherPeer(peer)],
             name.map {
                 "peer \(peer) is in cluster \"\($0)\", this one in \"\(own)\": \(consequence)"
             } ?? "peer \(peer) is in another cluster than \"\(own)\": \(consequence)")
@@ -73,7 +74,7 @@ extension LogLine {
 
     static func otherLayout(_ peer: NodeID) -> LogLine {
         LogLine(
-            .warning, "otherLayout", [.other(peer)],
+            .warning, "otherLayout", [.otherPeer(peer)],
             "peer \(peer) has another cluster.json: peers, addresses, priorities, probing or preempt "
                 + "differ; safe, but all should have the same")
     }
@@ -82,7 +83,10 @@ extension LogLine {
         let peers = cluster.members.count
         return LogLine(
             .warning, "peerSilent",
-            [.other(peer), .number("answering", UInt64(left)), .number("peers", UInt64(peers))],
+            [
+                .otherPeer(peer), .number("answering", UInt64(left)),
+                .number("peers", UInt64(peers)),
+            ],
             "peer \(peer) does not answer: \(left) of \(peers) left; \(describeRedundancy(left, of: cluster))"
         )
     }
@@ -91,7 +95,10 @@ extension LogLine {
         let peers = cluster.members.count
         return LogLine(
             .info, "peerBack",
-            [.other(peer), .number("answering", UInt64(left)), .number("peers", UInt64(peers))],
+            [
+                .otherPeer(peer), .number("answering", UInt64(left)),
+                .number("peers", UInt64(peers)),
+            ],
             "peer \(peer) answers again: \(left) of \(peers); \(describeRedundancy(left, of: cluster))"
         )
     }
@@ -152,20 +159,20 @@ extension LogLine {
 
     static func commandLacking(to successor: NodeID) -> LogLine {
         LogLine(
-            .warning, "commandLacking", [.other(successor)],
+            .warning, "commandLacking", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer has a command, and this one has none; give "
                 + "it the same command, or priority 0")
     }
 
     static func failingHandOver(to successor: NodeID, because reason: String) -> LogLine {
         LogLine(
-            .warning, "failingHandOver", [.other(successor), .detail(reason)],
+            .warning, "failingHandOver", [.otherPeer(successor), .detail(reason)],
             "hands over to peer \(successor): \(reason) on this machine")
     }
 
     static func warmingHandOver(to successor: NodeID, of part: String) -> LogLine {
         LogLine(
-            .info, "warmingHandOver", [.other(successor)],
+            .info, "warmingHandOver", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer's \(part) is ready, and this one's is not")
     }
 }

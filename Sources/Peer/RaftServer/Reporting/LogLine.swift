@@ -116,7 +116,7 @@ extension LogLine {
     /// offload.
     package static func segmentsDropped(to peer: NodeID) -> LogLine {
         LogLine(
-            .warning, "segmentsDropped", [.other(peer)],
+            .warning, "segmentsDropped", [.otherPeer(peer)],
             "peer \(peer) answers, but misses datagrams that leave joined (UDP segmentation offload): "
                 + "sends them one by one from now on. Check the network's drivers and filters")
     }
@@ -210,7 +210,7 @@ extension LogLine {
             }
         return LogLine(
             succession.reason == .deaf ? .warning : .info, "givesWay",
-            [.other(succession.successor), .reason(succession.reason.rawValue)],
+            [.otherPeer(succession.successor), .reason(succession.reason.rawValue)],
             "hands over to peer \(succession.successor): \(reason)")
     }
 
@@ -226,7 +226,7 @@ extension LogLine {
 
     static func unencodable(_ peer: NodeID, _ reason: String) -> LogLine {
         LogLine(
-            .error, "unencodable", [.other(peer), .detail(reason)],
+            .error, "unencodable", [.otherPeer(peer), .detail(reason)],
             "cannot send a message to peer \(peer): \(reason)")
     }
 }

@@ -83,7 +83,7 @@ extension RaftServer {
         turn.log(node.membership.evenNumberAdvice.map { .evenNumber($0) })
         turn.log(trust.announcement)
         turn.log(.removal(of: node))
-        if node.abstains(because: .outdatedFile),
+        if node.abstains(because: .outdatedClusterFile),
             let uncertainty = settings.memory.mismatch(with: node.membership)
         {
             turn.log(.otherMembers(settings.memory.members, node, uncertainty))

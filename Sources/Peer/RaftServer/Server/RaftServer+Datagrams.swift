@@ -132,7 +132,7 @@ extension RaftServer {
         _ turn: inout ServerStep
     ) throws(DropReason) {
         try meet(peer, with: file, at: source, &turn)
-        let isMember = node.record?.counts(peer, disk: file?.membershipHeader?.disk) ?? true
+        let isMember = node.record?.hasVoter(peer, disk: file?.membershipHeader?.disk) ?? true
         peers.hear(
             peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: turn.now
         )
@@ -184,7 +184,7 @@ extension RaftServer {
         if let difference = digest.difference(of: other) {
             let hasSameTiming = digest.hasSameTiming(as: other)
             if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&turn) }
-            guard hasSameTiming, node.admitsOtherIDs(from: other.membershipHeader) else {
+            guard hasSameTiming, node.admitsDifferentPeerList(from: other.membershipHeader) else {
                 if mismatches.configurations.insert(peer).inserted {
                     turn.log(.otherConfiguration(peer, difference))
                 }

@@ -33,9 +33,9 @@ extension RaftServer {
         for command in queued { requests.markApplied(command) }
         let waitingBytes = replica?.queue?.waitingBytes ?? 0
         if waitingBytes > StateMachineQueue.mostWaiting {
-            node.lastAcceptable = node.lastAcceptable ?? node.log.last.index
+            node.lastAcceptableIndex = node.lastAcceptableIndex ?? node.log.last.index
         } else {
-            node.lastAcceptable = nil
+            node.lastAcceptableIndex = nil
         }
     }
 

@@ -177,7 +177,7 @@ extension RaftServer {
         switch node.transferRefusal(to: target, at: turn.now) {
         case nil:
             // Do not stop the service unless a successor can be expected to take over.
-            guard node.hasReadySuccessor(target, at: turn.now) else {
+            guard node.hasSuccessorThatKeepsUp(target, at: turn.now) else {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
                 return "\(who) lags behind the log; its disk may be full or slow"
             }

@@ -72,7 +72,7 @@ extension RaftServer {
     mutating func complete(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
-        switch memory.complete(message, to: peer, at: now) {
+        switch memory.annotate(message, to: peer, at: now) {
         case .probe(var probe):
             probe.hasCommand = settings.hasCommand == true
             return .probe(probe)

@@ -47,14 +47,14 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     var health = ClusterHealth()
     var drops = DropSummary()
     var heartbeatDelay = HeartbeatDelay()
-    var memory: MemoryKeeper
+    var memory: ClusterMemoryTracker
     var members: MembersPolicy
     var exchange: RecordExchange
     var schedule = QuerySchedule()
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var leaderServiceQuery: LeaderServiceQuery?
     var saving = RecordSaving()
-    var promise: SavedPromise
+    var promise: SavedPromiseDuration
     var disk = DiskHealth()
     var snapshots = SnapshotSchedule()
     /// The state of the repair of a damaged log.
@@ -95,7 +95,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The value is `nil` if the server has no state machine.
     var replica: Replica?
 
-    private let inPlace = InPlace()
+    private let inPlace = PassByAddressMarker()
 
     /// Creates a server from the state that it saved earlier, with a state machine that is still in
     /// its initial state.
@@ -135,13 +135,14 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
         unknownSenderLimiter = DatagramRateLimiter(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
-        memory = MemoryKeeper(settings.memory, restoring: durable, others: peers.ids, at: now)
-        promise = SavedPromise(settings.promiseDuration)
+        memory = ClusterMemoryTracker(
+            settings.memory, restoring: durable, others: peers.ids, at: now)
+        promise = SavedPromiseDuration(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
         for order in members.orders(for: node, settings.file, at: now) {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
-        node.keepEarlierPromises(of: settings.promiseDuration, at: now)
+        node.restoreEarlierPromise(savedTimeout: settings.promiseDuration, at: now)
         if settings.record == nil, let uncertainty = settings.memory.mismatch(with: node.membership)
         {
             node.suspendVoting(for: uncertainty, at: now)
@@ -260,8 +261,8 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         updateCatchUp()
         guard repair == nil else { return }
         updateHealth(&turn)
-        if let change = promise.update(for: node) { turn.save(change) }
-        turn.output.actions.memory = memory.keep(node, at: turn.now)
+        if let change = promise.changeToSave(for: node) { turn.save(change) }
+        turn.output.actions.memory = memory.update(from: node, at: turn.now)
     }
 
     /// Writes the state of the step's copy of the random number generator back to the caller's
@@ -291,7 +292,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
         // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }
-        memory = MemoryKeeper(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
+        memory = ClusterMemoryTracker(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
     }
 
     /// Passes a peer's message to the Raft node, and processes the node's output.

@@ -75,7 +75,7 @@ package enum ServerInput: Hashable, Sendable {
     ///
     /// The limit allows a full congestion window, so that a large value is saved with a single
     /// flush.
-    @usableFromInline package static let datagramsPerIteration = CongestionWindow.largest
+    @usableFromInline package static let datagramsPerIteration = CongestionWindow.maximumSize
 }
 
 /// What the host found when it started, for the server to log.

@@ -49,7 +49,7 @@ extension MembershipRecord.Member: WireObject {
             try fields.number("id"), disk: try fields.number("disk"),
             address: try fields.text("address"), priority: Int(priority))
         formerAddress = try fields.textIfPresent("formerAddress")
-        part = try fields.name("part")
+        status = try fields.name("part")
     }
 
     func write(to fields: inout FieldWriter) throws(WireError) {
@@ -58,6 +58,6 @@ extension MembershipRecord.Member: WireObject {
         fields.write(address, "address")
         fields.writeIfPresent(formerAddress, "formerAddress")
         try fields.write(UInt64(priority), "priority")
-        fields.write(part.rawValue, "part")
+        fields.write(status.rawValue, "part")
     }
 }

@@ -192,7 +192,7 @@ package struct StateReport: Hashable, Sendable {
     /// The peer's progress in catching up with the leader's log.
     ///
     /// It is `nil` if the peer is not catching up, or runs an earlier release.
-    package var catchUp: CatchUp?
+    package var catchUp: CatchUpProgress?
 
     /// The peer's priority in elections.
     ///
@@ -296,7 +296,7 @@ extension StateReport: Report {
         mayBootstrap = try fields.flagIfPresent("bootstrap", else: true)
         version = try fields.textIfPresent("version")
         store = try fields.contains("store") ? StoreReport(fields.object("store")) : nil
-        catchUp = try fields.contains("catchUp") ? CatchUp(fields.object("catchUp")) : nil
+        catchUp = try fields.contains("catchUp") ? CatchUpProgress(fields.object("catchUp")) : nil
         isShortened = try fields.flagIfPresent("shortened")
         let isLeader = try fields.flag("isLeader")
         guard isLeader == self.isLeader else { throw fields.malformed("isLeader") }
@@ -348,7 +348,7 @@ extension StateReport: Report {
     }
 }
 
-extension CatchUp: WireObject {
+extension CatchUpProgress: WireObject {
     init(_ fields: FieldReader) throws(WireError) {
         if let missing: UInt64 = try fields.numberIfPresent("entries") {
             self = .entries(missing: missing)

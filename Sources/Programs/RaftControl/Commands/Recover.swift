@@ -61,7 +61,8 @@ extension Command {
                     + "answer: \(context.healthSummary(of: view))")
         }
         try context.write(
-            leadership, client, as: "the members are \(remaining.sorted().listed); \(leadership)")
+            leadership, client,
+            as: "the members are \(remaining.sorted().commaSeparated); \(leadership)")
         return .done
     }
 }

@@ -76,7 +76,7 @@ struct Layout {
     /// Applies `--election-timeout`, or sets the recommended timeout if the cluster file is new or
     /// the flag is being removed.
     private mutating func setTiming(_ arguments: ParsedArguments) throws(UsageError) {
-        let range = Timing().heartbeatInterval * 2...Timing.longestPromise
+        let range = Timing().heartbeatInterval * 2...Timing.longestMinimumTimeout
         let given = try arguments.duration(.electionTimeout, in: range, unit: .milliseconds)
         let isNew = given.map { $0.milliseconds != timeout } ?? arguments.removes(.electionTimeout)
         guard isNew || peers.isEmpty else { return }

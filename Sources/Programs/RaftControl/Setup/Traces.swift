@@ -104,7 +104,7 @@ struct Traces {
     /// The voting members according to the saved membership record.
     ///
     /// During a membership change, they include both the old and the new members.
-    var voters: [NodeID] { record?.members.filter(\.votes).map(\.id) ?? [] }
+    var voters: [NodeID] { record?.members.filter(\.isVoting).map(\.id) ?? [] }
 
     /// Returns the cluster's members, according to the saved membership record or a newer one that
     /// a peer in `view` reports.
@@ -134,7 +134,7 @@ struct Traces {
                 + "If the others have left already, type raftctl leave \(name), move \(paths.data) "
                 + "away, type this again, and enable the unit on one machine"
         }
-        guard !isForced, let lost = record?.members.filter({ $0.part == .lost }), !lost.isEmpty
+        guard !isForced, let lost = record?.members.filter({ $0.status == .lost }), !lost.isEmpty
         else { return nil }
         // A recovery also marks the members that were removed before it as lost, because the lost
         // majority may have added them again. So these are not always the machines that were named

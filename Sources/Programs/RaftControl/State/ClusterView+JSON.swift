@@ -147,7 +147,7 @@ extension JSONWriter {
     }
 }
 
-extension CatchUp {
+extension CatchUpProgress {
     fileprivate func write(to json: inout JSONWriter) {
         switch self {
         case .entries(let missing): json.write(missing, "entries")

@@ -87,7 +87,7 @@ struct MembersStatus {
     /// different ids.
     func uninvited(besides own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
         guard let record, report(of: own).map(hasSameIDs) == true else { return ([], []) }
-        let new = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
+        let new = wanted.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
         return (new, reports.filter { !hasSameIDs($0) }.map(\.id))
     }
 
@@ -131,7 +131,7 @@ struct MembersStatus {
         let isComplete =
             record.ids == wanted && record.phase == .settled && newDisks.isEmpty && isCommitted
         guard !isComplete else { return [] }
-        let absent = wanted.filter { record[$0]?.votes != true && report(of: $0) == nil }
+        let absent = wanted.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
         var reasons = absent.filter { !uninvited.contains($0) }.map {
             "\(name($0)) does not answer"
         }
@@ -192,14 +192,14 @@ struct MembersStatus {
     private var hasMajority: Bool {
         guard let record else { return false }
         return record.membership().isQuorum {
-            record.counts($0, disk: report(of: $0)?.file.membershipHeader?.disk)
+            record.hasVoter($0, disk: report(of: $0)?.file.membershipHeader?.disk)
         }
     }
 
     /// Returns whether a voting member answers with a different disk than the membership record
     /// names, as it does after its disk was replaced.
     private func hasNewDisk(_ report: MembersReport) -> Bool {
-        record?[report.id].map { $0.votes && $0.disk != report.file.membershipHeader?.disk }
+        record?[report.id].map { $0.isVoting && $0.disk != report.file.membershipHeader?.disk }
             ?? false
     }
 
@@ -242,11 +242,11 @@ struct MembersStatus {
     /// Returns a peer's membership status for the `PART` column, such as "member" or "new disk".
     private func part(of id: NodeID) -> String {
         guard let record else { return isFixed ? "member" : "-" }
-        guard let member = record[id], member.votes else { return "no member" }
+        guard let member = record[id], member.isVoting else { return "no member" }
         if let disk = report(of: id)?.file.membershipHeader?.disk, disk != member.disk {
             return "new disk"
         }
-        return member.part == .voter ? "member" : member.part.rawValue
+        return member.status == .voter ? "member" : member.status.rawValue
     }
 
     /// Returns the lines that `raftctl members` prints: a table of the peers, followed by the
@@ -268,7 +268,7 @@ struct MembersStatus {
             columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
             rows: rows)
         let waits = waitingFor.map { paint("waiting: \($0.printable)", .doubtful) }
-        let names = machines.areNamed ? machines.names(members) : members.listed
+        let names = machines.areNamed ? machines.names(members) : members.commaSeparated
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
         // The leader may still report a step of the change that has just been completed.

@@ -196,7 +196,8 @@ extension MembersOperator {
         // Once the new machines have taken part in a recovery, the old machines are out of date, so
         // the operator cannot go back to them.
         guard
-            isEveryone || members.allSatisfy({ cluster.peers[$0].disk.record?.isUnanimous != true })
+            isEveryone
+                || members.allSatisfy({ cluster.peers[$0].disk.record?.requiresUnanimity != true })
         else { return }
         cluster.network.addresses.names.merge(names) { $1 }
         roll(old)

@@ -74,7 +74,7 @@ extension MembersOperator {
         let record = cluster.recordInUse(at: index)
         let newcomers = involved.filter { other in
             let member = record?[cluster.peers[other].id]
-            let isNew = member?.part == .joining || member?.part == .replacing
+            let isNew = member?.status == .joining || member?.status == .replacing
             return isNew && member?.disk == cluster.peers[other].disk.id
         }
         let side = generator.oneIn(3) ? involved.filter { _ in generator.oneIn(3) } : newcomers

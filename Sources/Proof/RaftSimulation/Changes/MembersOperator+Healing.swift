@@ -86,7 +86,7 @@ extension MembersOperator {
         guard let record else { return false }
         return !record.membership().isQuorum { id in
             running.contains {
-                cluster.peers[$0].id == id && record.counts(id, disk: cluster.peers[$0].disk.id)
+                cluster.peers[$0].id == id && record.hasVoter(id, disk: cluster.peers[$0].disk.id)
             }
         }
     }
@@ -100,13 +100,13 @@ extension MembersOperator {
         let peers = cluster.peers
         let candidates = members.filter { peers[$0].isRunning && peers[$0].disk.record != nil }
         let counted = candidates.filter {
-            peers[$0].disk.record?.counts(peers[$0].id, disk: peers[$0].disk.id) == true
+            peers[$0].disk.record?.hasVoter(peers[$0].id, disk: peers[$0].disk.id) == true
         }
         let removed = candidates.filter { peers[$0].node.isRemoved }
         guard !counted.isEmpty || !removed.isEmpty else { return }
         let index = pick(counted.isEmpty ? removed : counted)
         let gone = cluster.peers[index].disk.record?.members.filter {
-            $0.votes && !wanted.lists($0.id)
+            $0.isVoting && !wanted.lists($0.id)
         }
         cluster.record(.custom(.members, "is asked to recover"), at: index)
         cluster.sendQuery(.recover(gone: gone?.map(\.id) ?? []), to: index)

@@ -236,7 +236,9 @@ struct MembersOperator: Sendable {
         let before = cluster.peers[members[0]].disk.record?.members.map(\.disk)
         let node = cluster.peers[leader].node
         let now = cluster.clock(leader)
-        let hearsAll = node.vacancies.isEmpty && node.others.allSatisfy { node.hears($0, at: now) }
+        let hearsAll =
+            node.vacancies.isEmpty
+            && node.others.allSatisfy { node.isFollowerResponsive($0, at: now) }
         pass(0...400)
         guard isSound, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before else {
             return

@@ -138,7 +138,7 @@ extension SimulationChecker {
         }
         let timeout = peers[index].node.timing.electionTimeout.lowerBound.microseconds
         let alive = peers[index].disk.record?.members.first { member in
-            member.votes && !record.counts(member.id, disk: member.disk)
+            member.isVoting && !record.hasVoter(member.id, disk: member.disk)
                 && machines[index].heard.values.contains {
                     $0.disk == member.disk && now - $0.time < timeout
                 }

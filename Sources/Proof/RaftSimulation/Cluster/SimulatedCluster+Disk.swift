@@ -119,7 +119,7 @@ extension SimulatedCluster {
             let cut = DurableChange(
                 state: nil, snapshot: change.snapshot,
                 log: change.snapshot.map { _ in LogChange(start: log.start, entries: []) })
-            let before = peers[index].disk.log.saving(cut)
+            let before = peers[index].disk.log.applying(cut)
             let cluster = checker.clusterIndex(of: index)
             report(checker.clusters[cluster].entries.checkWrite(log, to: before), by: index)
         }

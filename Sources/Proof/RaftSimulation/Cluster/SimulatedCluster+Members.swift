@@ -60,7 +60,9 @@ extension SimulatedCluster {
         peers.indices.allSatisfy { index in
             guard let record = peers[index].disk.record else { return true }
             return record.phase == .settled
-                && peers.indices.allSatisfy { record.counts(peers[$0].id, disk: peers[$0].disk.id) }
+                && peers.indices.allSatisfy {
+                    record.hasVoter(peers[$0].id, disk: peers[$0].disk.id)
+                }
         }
     }
 
@@ -78,7 +80,7 @@ extension SimulatedCluster {
             record.ids == members.map({ peers[$0].id }), members.contains(where: isServing)
         else { return false }
         return zip(members, file.peers).allSatisfy { index, listed in
-            record.counts(listed.id, disk: peers[index].disk.id)
+            record.hasVoter(listed.id, disk: peers[index].disk.id)
                 && record[listed.id]?.address == listed.address
                 && peers[index].server.peer.state(at: clock(index)).mayVote == true
         }
@@ -104,6 +106,6 @@ extension MembershipRecord {
     /// consensus.
     fileprivate var summary: String {
         let halves = phase == .joint ? [ids, nextIDs] : [ids]
-        return halves.map(\.listed).joined(separator: " and also ")
+        return halves.map(\.commaSeparated).joined(separator: " and also ")
     }
 }

@@ -23,7 +23,7 @@ struct Fact: Sendable {
 
     /// Returns a fact that holds if a peer's state in the scene satisfies a predicate.
     private static func state(
-        of peer: Int, _ words: String, _ holds: @escaping @Sendable (Inspection) -> Bool
+        of peer: Int, _ words: String, _ holds: @escaping @Sendable (NodeInspection) -> Bool
     ) -> Fact {
         Fact(words: "peer \(peer) \(words)") { scene in
             scene.state(of: peer).map { holds($0.inspection) } == true ? scene.time : nil
@@ -33,7 +33,7 @@ struct Fact: Sendable {
     // MARK: Elections
 
     /// Returns a fact that holds if a peer has this role in this term.
-    static func `is`(_ peer: Int, _ role: Inspection.RoleName, in term: UInt64) -> Fact {
+    static func `is`(_ peer: Int, _ role: NodeInspection.RoleName, in term: UInt64) -> Fact {
         state(of: peer, "is a \(role) in term \(term)") {
             $0.role == role && $0.term.number == term
         }

@@ -46,7 +46,7 @@ extension Operator {
         let mayWaitForHook = policy == .exit && settings.mix[.hook] > 0
         let waiting: Int64 = mayResign || mayWaitForHook ? 11_000_000 : 0
         let isRetimed = settings.mix[.staleConfiguration] + settings.mix[.timingChange] > 0
-        let promises = isRetimed ? Timing.longestPromise.microseconds : 0
+        let promises = isRetimed ? Timing.longestMinimumTimeout.microseconds : 0
         return elections + names + promises + waiting + 4 * settings.voteFlush
     }
 
@@ -82,7 +82,7 @@ extension Operator {
         _ = awaitLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
-                    && !$0.node.keepsEarlierPromise
+                    && !$0.node.isBoundByEarlierPromise
             }
             return mayVote && cluster.hasSettledMembers ? cluster.agreedLeader : nil
         }

@@ -166,7 +166,7 @@ extension Operator {
     /// new timing. That must be rare, because each change leaves the cluster without a leader for
     /// seconds.
     mutating func changeTiming() -> Bool {
-        guard settings.timing.electionTimeout.lowerBound <= Timing.longestPromise else {
+        guard settings.timing.electionTimeout.lowerBound <= Timing.longestMinimumTimeout else {
             return false
         }
         let targetFile = cluster.file

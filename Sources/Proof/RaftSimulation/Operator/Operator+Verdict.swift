@@ -96,7 +96,7 @@ extension Operator {
                 cluster.network[victim, other].latency = latency...latency
             }
             // A leader dismisses fewer than `lateRounds` rounds of late replies as an accident.
-            cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRounds)
+            cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRoundsBeforeWarning)
         case .dead: cluster.powerOff(victim)
         case .warming:
             cluster.peers[victim].holdsStandbyBack = true

@@ -67,8 +67,8 @@ struct SimulatedDisk: Hashable, Sendable {
             isLogDamaged = false
         }
         snapshot = change.snapshot ?? snapshot
-        if change.snapshot == nil, let change = change.log { return log.make(change) }
-        log = log.saving(change)
+        if change.snapshot == nil, let change = change.log { return log.apply(change) }
+        log = log.applying(change)
     }
 
     /// The snapshot and the log that a daemon can read when it starts, which are empty if the log
@@ -84,7 +84,7 @@ struct SimulatedDisk: Hashable, Sendable {
         }
         // The terms of the entries in a snapshot cannot be compared, but those entries are
         // committed anyway.
-        let last = node.persisted
+        let last = node.persistedIndex
         let isHidden = last < log.base.index || last < node.log.base.index
         let isMissing = last > log.last.index
         let hasOtherTerm = !isMissing && !isHidden && log.term(at: last) != node.log.term(at: last)

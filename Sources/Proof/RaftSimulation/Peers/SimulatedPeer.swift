@@ -187,7 +187,7 @@ struct SimulatedPeer: Sendable {
             return disk.state.term > reply.term || disk.state.vote == receiver
         case .appendEntriesReply(let reply):
             let promised = node.timing.electionTimeout.lowerBound
-            let savedDuration = disk.promiseDuration ?? Timing.longestPromise
+            let savedDuration = disk.promiseDuration ?? Timing.longestMinimumTimeout
             guard savedDuration >= promised else { return false }
             let acknowledged = reply.match ?? .zero
             return disk.state.term > reply.term || acknowledged <= disk.log.last.index

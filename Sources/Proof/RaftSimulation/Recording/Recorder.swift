@@ -122,7 +122,7 @@ struct Recorder: Sendable {
 
 extension Recording.State {
     init(of node: RaftNode, _ clock: SimulatedClock, at now: TrueTime) {
-        inspection = Inspection(of: node, at: clock.instant(at: now))
+        inspection = NodeInspection(of: node, at: clock.instant(at: now))
         votes = inspection.votes
         electionDeadline = inspection.electionDeadline.map { clock.time(of: $0) }
         lease = inspection.lease.map {

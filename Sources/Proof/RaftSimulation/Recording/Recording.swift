@@ -65,8 +65,8 @@ package struct Recording: Hashable, Sendable {
     /// A peer's state at one moment, with its deadlines converted from its own clock to true
     /// simulation time.
     struct State: Hashable, Sendable {
-        let inspection: Inspection
-        var votes: Inspection.Votes?
+        let inspection: NodeInspection
+        var votes: NodeInspection.Votes?
         var electionDeadline: TrueTime?
         var lease: Range<TrueTime>?
 

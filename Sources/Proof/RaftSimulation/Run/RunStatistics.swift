@@ -79,7 +79,7 @@ package struct RunStatistics: Hashable, Sendable {
     /// Updates the counts of elections, terms and leadership transfers for something that a peer
     /// has observed.
     mutating func record(_ observation: Observation, at now: TrueTime) {
-        switch observation.election {
+        switch observation.electionStage {
         case .started: self[.elections] += 1
         case .lost: self[.split] += 1
         case .won:

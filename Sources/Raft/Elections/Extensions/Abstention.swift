@@ -16,14 +16,14 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
 
     /// The peer's disk is new to the cluster, and has not saved the membership record yet (see "A
     /// new disk").
-    case unsavedRecord
+    case unsavedMembershipRecord
 
     /// The membership record does not list this peer, or lists a different disk under its id (see
     /// "A new disk").
     case notMember
 
     /// A second cluster with the same name may exist (see "Two histories").
-    case barred
+    case quarantined
 
     /// The peer's disk is empty or was rolled back, so the peer may have forgotten a vote (see "The
     /// right to vote").
@@ -31,7 +31,7 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
 
     /// The peer's cluster file differs too much from the fixed membership that the peer remembers
     /// (see "An old file").
-    case outdatedFile
+    case outdatedClusterFile
 
     /// A lease may still rely on an acknowledgement that the peer sent before it restarted with a
     /// shorter election timeout (see "A change of the timing").
@@ -42,11 +42,11 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
         switch self {
         case .damagedLog: "its log is damaged"
         case .unwritableDisk: "it cannot write its files"
-        case .unsavedRecord: "it has not saved the members yet"
+        case .unsavedMembershipRecord: "it has not saved the members yet"
         case .notMember: "its disk is no member"
-        case .barred: "its cluster may not be the only one"
+        case .quarantined: "its cluster may not be the only one"
         case .forgottenPromises: "its disk was empty or rolled back"
-        case .outdatedFile: "its file may be outdated"
+        case .outdatedClusterFile: "its file may be outdated"
         case .earlierPromise: "it may have made a promise under a longer timeout"
         }
     }
@@ -54,7 +54,7 @@ package enum Abstention: Hashable, Sendable, CaseIterable, CustomStringConvertib
 
 extension RaftNode {
     /// The condition of a peer's disk.
-    package enum Storage: Hashable, Sendable {
+    package enum StorageState: Hashable, Sendable {
         case writable, unwritable
         /// The log is damaged.
         ///
@@ -70,11 +70,11 @@ extension RaftNode {
         switch reason {
         case .damagedLog: storage == .damaged
         case .unwritableDisk: storage == .unwritable
-        case .unsavedRecord: awaitsRecordSave
+        case .unsavedMembershipRecord: awaitsRecordSave
         case .notMember: !membership.contains(id)
-        case .barred: isBarred
+        case .quarantined: isQuarantined
         case .forgottenPromises: durable.votingRights == nil && !isBootstrapping
-        case .outdatedFile: recovery?.mismatch != nil
+        case .outdatedClusterFile: recovery?.mismatch != nil
         case .earlierPromise: earlierPromise != nil
         }
     }

@@ -7,9 +7,9 @@ extension RaftNode {
     /// they all started at once. Each follower therefore gets its own slot. For example, if peer 1
     /// of three equal peers dies, peer 2 starts after about 2 ms and peer 3 after about 12 ms.
     func electionSlot(after leader: NodeID?, _ step: inout Step) -> Instant {
-        let rank = membership.rank(of: id, after: leader)
-        return step.now + Timing.stagger * rank + step.draw(from: Timing.electionSlotJitter)
-            + electionSlotDelay
+        let rank = membership.electionRank(of: id, after: leader)
+        return step.now + Timing.electionSlotInterval * rank
+            + step.draw(from: Timing.electionSlotJitter) + electionSlotDelay
     }
 
     /// Lets the sender of a pre-vote request go first, if this peer was about to start an election
@@ -24,14 +24,14 @@ extension RaftNode {
     /// new term.
     mutating func yield(to request: RequestVote, _ step: inout Step) {
         guard let follower = role.follower, follower.timer.yieldedUntil == nil else { return }
-        let delay = (follower.roundTrip ?? .zero) * 2 + Timing.stagger * 2
+        let delay = (follower.roundTrip ?? .zero) * 2 + Timing.electionSlotInterval * 2
         let until = step.now + min(delay, timing.electionTimeout.upperBound)
-        guard follower.preVote != nil || follower.timer.standsAt < until else { return }
+        guard follower.preVote != nil || follower.timer.expiry < until else { return }
         let lost = lostLeader(of: follower)
         let hasEarlierSlot =
-            membership.rank(of: id, after: lost)
-            < membership.rank(of: request.candidate, after: lost)
-        let ownRank = claim.rank
+            membership.electionRank(of: id, after: lost)
+            < membership.electionRank(of: request.candidate, after: lost)
+        let ownRank = advertisedFitness.rank
         let otherRank = request.fitness.rank
         let isPreferred = ownRank == otherRank ? hasEarlierSlot : ownRank < otherRank
         let staysFirst = request.lastLog == log.last && isPreferred
@@ -45,7 +45,7 @@ extension RaftNode {
     ///
     /// A peer that has restarted assumes that the leader was the candidate that it last voted for.
     private func lostLeader(of follower: Follower) -> NodeID? {
-        follower.leader ?? follower.lost.suspected
+        follower.leader ?? follower.formerLeaders.suspected
             ?? (follower.lastContact == nil ? nil : durable.vote)
     }
 
@@ -58,17 +58,17 @@ extension RaftNode {
     /// If the candidate lacks entries that this peer has, this peer may be the only one that can
     /// win, so it schedules an election of its own. Even a witness or a drained peer does so, and
     /// hands over as soon as another peer has caught up.
-    mutating func respond(
-        to refusal: VoteRefusal, of request: RequestVote, _ step: inout Step
+    mutating func probeLeaderOrScheduleElection(
+        after refusal: VoteRefusal, of request: RequestVote, _ step: inout Step
     ) {
         if case .leaderIsAlive = refusal { verifyLeader(&step) }
         guard case .logBehind = refusal, request.lastLog < log.last,
             !isLeaderAlive(at: step.now), let follower = role.follower, follower.preVote == nil
         else { return }
-        role.follower?.isNeeded = true
+        role.follower?.isNeededAsCandidate = true
         // After a lost election, keep the random backoff, because fixed slots would split the vote
         // again.
-        guard mayVoteForItself, failedElections == 0 || follower.timer.slot == nil else { return }
+        guard mayStartElection, failedElections == 0 || follower.timer.slot == nil else { return }
         let slot = electionSlot(after: request.candidate, &step)
         role.follower?.timer.slot = min(follower.timer.slot ?? slot, slot)
     }
@@ -95,14 +95,14 @@ extension RaftNode {
     /// everything that it needs to be elected again. Any other peer waits for its election slot
     /// plus one round trip, because the leader may have handed over to a peer that has not been
     /// heard yet.
-    mutating func stand(after leader: NodeID, _ step: inout Step) {
+    mutating func scheduleElection(replacing leader: NodeID, _ step: inout Step) {
         let slot =
             leader == id
             ? step.now + step.draw(from: Timing.electionSlotJitter)
-            : electionSlot(after: leader, &step) + Timing.stagger
+            : electionSlot(after: leader, &step) + Timing.electionSlotInterval
                 + (role.follower?.roundTrip ?? .zero)
         role.follower?.failureDetector = .suspecting(.deposed)
-        role.follower?.lost.unheard = nil
+        role.follower?.formerLeaders.unheard = nil
         role.follower?.timer.slot = slot
     }
 
@@ -122,7 +122,7 @@ extension RaftNode {
     mutating func excludeVoter(_ leader: NodeID, _ step: inout Step) {
         guard role.candidate?.transfer?.leader == leader else { return }
         role.candidate?.campaign.suspectedLeader = leader
-        settleElection(&step)
+        checkElectionResult(&step)
     }
 
     /// Returns the range from which a candidate that has just lost draws the delay before its next
@@ -132,7 +132,7 @@ extension RaftNode {
     func electionBackoff(for candidate: Candidate, at now: Instant) -> ClosedRange<Duration> {
         // A long election indicates a slow network, so the backoff is at least as long.
         let shortest = min(
-            max(Timing.stagger, now - candidate.campaign.requests.started),
+            max(Timing.electionSlotInterval, now - candidate.campaign.requests.firstSendTime),
             timing.electionTimeout.lowerBound)
         let longest = min(
             shortest * (4 << min(failedElections, 8)), timing.electionTimeout.upperBound)
@@ -147,9 +147,10 @@ extension Candidate {
     /// The remaining voters get twice the slowest round-trip time, plus the time that it takes to
     /// save a vote. This timeout doubles with each failed election, in case those voters are
     /// farther away.
-    mutating func awaitOthers(_ failedElections: Int, _ now: Instant) {
+    mutating func shortenElectionTimeout(_ failedElections: Int, _ now: Instant) {
         let timeout =
             (slowestRoundTrip * 2 + Timing.voteSaveAllowance) * (1 << min(failedElections, 8))
-        electionDeadline = min(electionDeadline, max(now, campaign.requests.started + timeout))
+        electionDeadline = min(
+            electionDeadline, max(now, campaign.requests.firstSendTime + timeout))
     }
 }

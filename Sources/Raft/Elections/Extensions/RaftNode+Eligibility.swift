@@ -1,27 +1,30 @@
 // In the paper, every server may vote and lead. Here a peer may lack the right or the ability.
 extension RaftNode {
     /// Whether this peer is able to run the service and has not been drained.
-    var wantsToLead: Bool { !isDrained && isEligible }
+    var wantsToLead: Bool { !isDrained && isEligibleToLead }
 
     /// Whether this peer could run the service as the leader.
     ///
     /// That rules out a witness, which has priority 0, and a peer whose network is down.
-    var isEligible: Bool { fitness.reason != .network && membership.priority(of: id) > 0 }
+    var isEligibleToLead: Bool { fitness.reason != .network && membership.priority(of: id) > 0 }
 
     /// Whether this peer is allowed to become a candidate in the next term.
     ///
     /// The peer must have the right to vote for its own log in that term. It must also want to
     /// lead, unless it may be the only peer that can.
-    package var mayVoteForItself: Bool {
+    package var mayStartElection: Bool {
         guard abstention == nil, let votingRights else { return false }
-        guard wantsToLead || isLastResort || role.follower?.isNeeded == true else { return false }
-        return durable.term >= max(votingRights.floor, recordTerm)
+        guard wantsToLead || isLastResort || role.follower?.isNeededAsCandidate == true else {
+            return false
+        }
+        return durable.term >= max(votingRights.floor, membershipRecordTerm)
             && log.last >= votingRights.log && durable.term < .last
     }
 
     /// Returns this peer's voting rights if they allow a new vote in `term`, and `nil` otherwise.
     func rightsToVote(in term: Term) -> VotingRights? {
-        guard abstention == nil, let votingRights, term > max(votingRights.floor, recordTerm)
+        guard abstention == nil, let votingRights,
+            term > max(votingRights.floor, membershipRecordTerm)
         else { return nil }
         return votingRights
     }
@@ -31,7 +34,7 @@ extension RaftNode {
     ///
     /// The peer grants no vote in this term or an earlier one, because the disk that it has
     /// replaced may already have voted there (rule 6 in <doc:Safety>).
-    var recordTerm: Term { roster?.record?.version.term ?? .zero }
+    var membershipRecordTerm: Term { roster?.record?.version.term ?? .zero }
 
     /// Returns whether `request` asks for the vote that this peer has already granted to the same
     /// candidate, and may therefore grant again.

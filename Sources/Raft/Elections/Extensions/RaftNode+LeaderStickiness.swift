@@ -11,7 +11,7 @@ extension RaftNode {
     /// Two candidates are exempt. One is the successor that the leader has asked to take over. The
     /// other is the leader itself, which has evidently stepped down if it campaigns in a later
     /// term.
-    func isProtected(from request: RequestVote, at now: Instant) -> Bool {
+    func protectsLeader(from request: RequestVote, at now: Instant) -> Bool {
         let isLeaderItself =
             role.follower?.leader == request.candidate && request.term > durable.term
         return !request.isLeadershipTransfer && !isLeaderItself && isLeaderAlive(at: now)
@@ -26,12 +26,12 @@ extension RaftNode {
         switch role {
         case .follower(let follower):
             guard let lastContact = follower.lastContact,
-                !follower.failureDetector.isCertain(at: now)
+                !follower.failureDetector.isSuspicionConfirmed(at: now)
             else { return false }
             return now < lastContact + timing.electionTimeout.lowerBound
         case .candidate: return false
         case .leader(let leader):
-            return now < quorumContact(of: leader, at: now) + timing.electionTimeout.lowerBound
+            return now < lastQuorumContact(of: leader, at: now) + timing.electionTimeout.lowerBound
         }
     }
 
@@ -41,8 +41,10 @@ extension RaftNode {
     /// The result is `nil` if the paper's rules should decide. A live leader is no reason to refuse
     /// a vote that this peer has already granted.
     func refusalToProtectLeader(from request: RequestVote, at now: Instant) -> VoteRefusal? {
-        if keepsEarlierPromise { return .leaderIsAlive(nil) }
-        guard !hasAlreadyGranted(request), isProtected(from: request, at: now) else { return nil }
+        if isBoundByEarlierPromise { return .leaderIsAlive(nil) }
+        guard !hasAlreadyGranted(request), protectsLeader(from: request, at: now) else {
+            return nil
+        }
         return .leaderIsAlive(leader)
     }
 }

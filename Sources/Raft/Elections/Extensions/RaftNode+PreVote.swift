@@ -14,12 +14,12 @@ extension RaftNode {
         }
         role.follower?.timer.deadline = step.now + step.draw(from: timing.electionTimeout)
         role.follower?.timer.slot = nil
-        guard isWilling(at: step.now) else { return }
+        guard isWillingToLead(at: step.now) else { return }
         let timeoutCause: ElectionCause = durable.term == .zero ? .firstStart : .timeout
         var campaign = Campaign(
             at: step.now, cause: follower.failureDetector.suspicion ?? timeoutCause,
-            suspectedLeader: follower.suspect, of: id)
-        campaign.follow(follower.preVote, timeout: timing.electionTimeout.upperBound)
+            suspectedLeader: follower.suspectedLeader, of: id)
+        campaign.backOffIfUnanswered(follower.preVote, timeout: timing.electionTimeout.upperBound)
         role.follower?.preVote = campaign
         step.observe(.preVoteStarted(durable.term.next, campaign.cause))
         sendPreVoteRequests(&step)
@@ -33,16 +33,16 @@ extension RaftNode {
     /// sooner that the leader is alive.
     mutating func sendPreVoteRequests(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote else { return }
-        let mayGrantsChange = follower.failureDetector.awaitsContradiction(at: step.now)
+        let mayGrantsChange = follower.failureDetector.isInGracePeriod(at: step.now)
         role.follower?.preVote?.requests.scheduleRetry(
             after: step.now, maxBackoff: timing.heartbeatInterval)
         var request = RequestVote(
             term: durable.term.next, candidate: id, lastLog: log.last, isPreVote: true)
-        request.fitness = claim
+        request.fitness = advertisedFitness
         for peer in others where mayGrantsChange || !campaign.granted.contains(peer) {
             step.send(.requestVote(request), to: peer)
         }
-        settlePreVote(&step)
+        startElectionIfPreVoteWon(&step)
     }
 
     /// Tells a candidate whether this peer would vote for it in the requested term.
@@ -52,8 +52,8 @@ extension RaftNode {
         let refusal = preVoteRefusal(of: request, at: step.now)
         if let refusal {
             step.observe(.preVoteRefused(peer, request.term, refusal))
-            respond(to: refusal, of: request, &step)
-        } else if goesFirst(before: request, at: step.now) {
+            probeLeaderOrScheduleElection(after: refusal, of: request, &step)
+        } else if shouldCampaign(before: request, at: step.now) {
             return startPreVote(&step)
         } else {
             yield(to: request, &step)
@@ -66,15 +66,15 @@ extension RaftNode {
     /// Returns the reason to refuse a pre-vote, or `nil` if this peer grants it.
     private func preVoteRefusal(of request: RequestVote, at now: Instant) -> VoteRefusal? {
         guard request.term > durable.term else { return .staleTerm(durable.term) }
-        if keepsEarlierPromise { return .leaderIsAlive(nil) }
+        if isBoundByEarlierPromise { return .leaderIsAlive(nil) }
         let isLeaderSuspected = role.follower?.failureDetector.suspicion != nil
-        guard !isLeader, isLeaderSuspected || !isProtected(from: request, at: now) else {
+        guard !isLeader, isLeaderSuspected || !protectsLeader(from: request, at: now) else {
             return .leaderIsAlive(leader)
         }
         // The election that this peer has just voted in may still be won, and a new election would
         // have to wait for the same slow disk.
         if isSavingVote, let vote = durable.vote { return .alreadyVoted(for: vote) }
-        return refusalByRight(of: request)
+        return refusalByRightsOrLog(of: request)
     }
 
     /// Counts the reply to a pre-vote request that was sent at `sendTime`, if that request belongs
@@ -84,23 +84,23 @@ extension RaftNode {
     ) {
         // A leader refuses every pre-vote, but its refusal shows that it is alive.
         if reply.isLeader, reply.term == durable.term {
-            hearReply(of: peer, isLeader: true, asked: sendTime, &step)
+            handleLeaderStatus(from: peer, isLeader: true, requestSendTime: sendTime, &step)
         }
-        guard let preVote = role.follower?.preVote, sendTime >= preVote.requests.started
+        guard let preVote = role.follower?.preVote, sendTime >= preVote.requests.firstSendTime
         else { return }
-        if role.follower?.failureDetector.awaitsContradiction(at: step.now) == true {
-            role.follower?.preVote?.reopen(peer)
+        if role.follower?.failureDetector.isInGracePeriod(at: step.now) == true {
+            role.follower?.preVote?.discardGrant(peer)
         }
-        role.follower?.preVote?.count(reply.isGranted, from: peer, after: step.now - sendTime)
-        settlePreVote(&step)
+        role.follower?.preVote?.recordVote(reply.isGranted, from: peer, after: step.now - sendTime)
+        startElectionIfPreVoteWon(&step)
     }
 
     /// Starts the real election if a majority has granted its pre-vote and the leader's grace
     /// period, if any, has ended.
-    mutating func settlePreVote(_ step: inout Step) {
+    mutating func startElectionIfPreVoteWon(_ step: inout Step) {
         guard let follower = role.follower, let campaign = follower.preVote,
             campaign.result(in: membership) == .won,
-            !follower.failureDetector.awaitsContradiction(at: step.now)
+            !follower.failureDetector.isInGracePeriod(at: step.now)
         else { return }
         startElection(campaign.cause, &step)
     }

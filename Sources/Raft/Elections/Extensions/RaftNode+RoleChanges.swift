@@ -11,10 +11,11 @@ extension RaftNode {
     ) -> Candidate {
         Candidate(
             campaign: Campaign(
-                at: now, cause: cause, suspectedLeader: follower.preVote?.silentSuspect, of: id),
+                at: now, cause: cause, suspectedLeader: follower.preVote?.silentSuspectedLeader,
+                of: id),
             electionDeadline: now + Timing.longestTimeout,
             transfer: transfer,
-            leaseFreeFrom: now + timing.leaseWait(after: acknowledgedLease(at: now)),
+            leaseFreeFrom: now + timing.leaseWait(after: remainingAcknowledgedLease(at: now)),
             roundTrip: max(follower.roundTrip ?? .zero, follower.preVote?.slowestReply ?? .zero))
     }
 
@@ -23,12 +24,14 @@ extension RaftNode {
     func carryOverFailureDetection(to follower: inout Follower) {
         switch role {
         case .follower(let before):
-            follower.lost.suspected = before.suspect
-            if timing.isProbing { follower.lost.unheard = before.leader ?? before.lost.unheard }
+            follower.formerLeaders.suspected = before.suspectedLeader
+            if timing.isProbing {
+                follower.formerLeaders.unheard = before.leader ?? before.formerLeaders.unheard
+            }
             // The distance between the peers hardly changes from term to term.
             follower.roundTrip = before.roundTrip
         case .candidate(let before):
-            follower.lost.suspected = before.campaign.silentSuspect
+            follower.formerLeaders.suspected = before.campaign.silentSuspectedLeader
             follower.roundTrip = before.slowestRoundTrip
         case .leader: break
         }

@@ -39,7 +39,7 @@ extension RaftNode {
             switch fitness(of: peer).rank {
             case .failed(.zero): false
             case .failed, .failing: membership.priority(of: peer) > 0
-            case .sound, .last: false
+            case .healthy, .lastResort: false
             }
         }
     }

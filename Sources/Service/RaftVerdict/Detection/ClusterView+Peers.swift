@@ -128,7 +128,7 @@ extension StateReport {
     }
 }
 
-extension CatchUp {
+extension CatchUpProgress {
     /// What the peer still has to receive, such as `12 entries` or `340 kB of a snapshot`.
     fileprivate var rest: String {
         switch self {

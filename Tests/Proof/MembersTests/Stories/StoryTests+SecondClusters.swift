@@ -116,7 +116,7 @@ extension StoryTests {
         let successor = world.moveName(of: 3, to: 13, with: three)
         world.start(successor)
         func isMember() -> Bool {
-            world[2].record?.counts(NodeID(3), disk: successor.directory.id) == true
+            world[2].record?.hasVoter(NodeID(3), disk: successor.directory.id) == true
         }
         try #require(world.run { isMember() && world[2].record?.phase == .settled })
         try lead(by: 2)

@@ -1,5 +1,5 @@
 /// The progress of a follower that is far behind the leader's commit index.
-package enum CatchUp: Hashable, Sendable {
+package enum CatchUpProgress: Hashable, Sendable {
     /// The follower is receiving log entries, and still lacks this many committed ones.
     case entries(missing: UInt64)
 
@@ -9,7 +9,7 @@ package enum CatchUp: Hashable, Sendable {
 
 /// A committed entry that a follower was missing, used to measure how quickly the follower catches
 /// up.
-struct Arrears: Hashable, Sendable {
+struct MissingCommittedEntry: Hashable, Sendable {
     let index: LogIndex
 
     /// When the follower learned that the entry is committed.
@@ -23,21 +23,23 @@ struct Arrears: Hashable, Sendable {
     let wasOverdue: Bool
 }
 
-extension Following {
+extension FollowingState {
     /// Records the leader's commit index, and tracks how long this follower has been missing a
     /// committed entry.
     ///
     /// `last` is the index of the last entry in the follower's own log.
     mutating func updateLeaderCommit(
-        commit: LogIndex, last: LogIndex, at now: Instant, _ timing: Timing
+        _ leaderCommit: LogIndex, last: LogIndex, at now: Instant, _ timing: Timing
     ) {
-        self.commit = commit
-        if let missing = arrears, missing.index > last {
-            arrears?.isOverdue = now > missing.since + timing.transferLimit
-        } else if commit > last {
-            arrears = Arrears(index: commit, since: now, wasOverdue: arrears?.isOverdue ?? false)
+        self.leaderCommit = leaderCommit
+        if let missing = missingCommittedEntry, missing.index > last {
+            missingCommittedEntry?.isOverdue = now > missing.since + timing.transferTimeout
+        } else if leaderCommit > last {
+            missingCommittedEntry = MissingCommittedEntry(
+                index: leaderCommit, since: now,
+                wasOverdue: missingCommittedEntry?.isOverdue ?? false)
         } else {
-            arrears = nil
+            missingCommittedEntry = nil
         }
     }
 }
@@ -48,13 +50,15 @@ extension RaftNode {
     /// The value is `nil` if this peer follows no leader, or lacks no more entries than a busy
     /// cluster has in flight (512). On a slow network, even a few missing entries are reported if
     /// they take longer to arrive than a leadership transfer may take.
-    package var catchUp: CatchUp? {
+    package var catchUp: CatchUpProgress? {
         guard let following = role.follower?.following else { return nil }
-        if let incoming {
-            return .snapshot(received: UInt64(incoming.data.count), of: UInt64(incoming.total))
+        if let incomingSnapshot {
+            return .snapshot(
+                received: UInt64(incomingSnapshot.data.count), of: UInt64(incomingSnapshot.total))
         }
-        let missing = following.commit.number - min(following.commit, log.last.index).number
-        let isLate = following.arrears.map { $0.isOverdue || $0.wasOverdue } ?? false
+        let missing =
+            following.leaderCommit.number - min(following.leaderCommit, log.last.index).number
+        let isLate = following.missingCommittedEntry.map { $0.isOverdue || $0.wasOverdue } ?? false
         let toleratedCount: UInt64 = isLate ? 0 : 512
         return missing > toleratedCount ? .entries(missing: missing) : nil
     }

@@ -4,13 +4,13 @@
 /// distinguish a healthy follower from one whose disk is full. The age of the missing entries does.
 /// The tracker therefore picks the leader's last entry as a target, measures how long the follower
 /// takes to save that entry, and then picks the next target.
-struct Backlog: Hashable, Sendable {
+struct LagTracker: Hashable, Sendable {
     /// The entry that the follower has to save next, which was the leader's last entry at
     /// `targetSetAt`.
-    private var mark: LogIndex
+    private var target: LogIndex
 
     /// When `target` was chosen.
-    private var since: Instant
+    private var targetSetAt: Instant
 
     /// How long the follower took to save the previous target.
     private var previousLag = Duration.zero
@@ -19,7 +19,7 @@ struct Backlog: Hashable, Sendable {
     private var match: LogIndex
 
     /// When `match` last increased, or `nil` if it has not increased since tracking began.
-    private(set) var grown: Instant?
+    private(set) var lastGrowthTime: Instant?
 
     /// Whether the lag is meaningful, because the follower has had the leader's whole log or has
     /// reached a target.
@@ -27,25 +27,25 @@ struct Backlog: Hashable, Sendable {
 
     init(from match: LogIndex, to last: LogIndex, at now: Instant) {
         self.match = match
-        mark = last
-        since = now
+        target = last
+        targetSetAt = now
         isMeasured = match > .zero
     }
 
     /// Records the follower's match index, and makes the leader's `last` entry the new target if
     /// the follower has reached the current one.
     mutating func update(match: LogIndex, leaderLast last: LogIndex, at now: Instant) {
-        if match > self.match { grown = now }
+        if match > self.match { lastGrowthTime = now }
         self.match = match
-        guard match >= mark else { return }
-        previousLag = now - since
-        mark = last
-        since = now
+        guard match >= target else { return }
+        previousLag = now - targetSetAt
+        target = last
+        targetSetAt = now
         isMeasured = true
     }
 
     /// Returns how far the follower's disk is behind the leader's log, measured in time.
-    func lag(at now: Instant) -> Duration { max(previousLag, now - since) }
+    func lag(at now: Instant) -> Duration { max(previousLag, now - targetSetAt) }
 }
 
 extension Progress {
@@ -56,11 +56,11 @@ extension Progress {
     mutating func updateLag(upTo last: LogIndex, at now: Instant, _ timing: Timing) {
         if !keepsUp(at: now, timing) { steadySince = nil }
         guard match < last else {
-            backlog = nil
+            lagTracker = nil
             return
         }
-        backlog = backlog ?? Backlog(from: match, to: last, at: now)
-        backlog?.update(match: match, leaderLast: last, at: now)
+        lagTracker = lagTracker ?? LagTracker(from: match, to: last, at: now)
+        lagTracker?.update(match: match, leaderLast: last, at: now)
     }
 
     /// Returns whether the follower saves entries quickly enough to catch up during a leadership
@@ -69,9 +69,9 @@ extension Progress {
     /// The follower may lag by one round trip plus half of the time limit for a transfer, but never
     /// by the whole limit.
     func keepsUp(at now: Instant, _ timing: Timing) -> Bool {
-        guard let lag = backlog?.lag(at: now) else { return true }
-        if case .snapshot = flow { return false }
-        let limit = timing.transferLimit
+        guard let lag = lagTracker?.lag(at: now) else { return true }
+        if case .snapshot = mode { return false }
+        let limit = timing.transferTimeout
         let diskLag = lag - (roundTrip ?? .zero)
         return lag < limit && diskLag.microseconds * 2 < limit.microseconds
     }

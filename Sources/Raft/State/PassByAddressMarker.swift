@@ -3,12 +3,12 @@
 ///
 /// The compiler copies a large plain struct for many calls, but it does not copy a struct that
 /// contains an existential.
-package struct InPlace: Hashable, Sendable {
-    private var nothing: (any Sendable)?
+package struct PassByAddressMarker: Hashable, Sendable {
+    private var unusedExistential: (any Sendable)?
 
     package init() {}
 
-    package static func == (one: InPlace, other: InPlace) -> Bool { true }
+    package static func == (one: PassByAddressMarker, other: PassByAddressMarker) -> Bool { true }
 
     package func hash(into hasher: inout Hasher) {}
 }

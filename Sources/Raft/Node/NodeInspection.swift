@@ -1,17 +1,19 @@
 /// A read-only summary of a ``RaftNode``, which the simulator records to show a run step by step.
 ///
 /// It contains the "State" box of Figure 2, the timers and the votes.
-package struct Inspection: Hashable, Sendable {
+package struct NodeInspection: Hashable, Sendable {
     /// The role of a peer, which is "one of three states: leader, follower, or candidate" (§5.1).
     package enum RoleName: String, Hashable, Sendable { case follower, candidate, leader }
 
     /// A follower's opinion of its leader's health, which is `off` if the follower is not
     /// monitoring a leader.
-    package enum Health: String, Hashable, Sendable { case off, trusting, probing, suspecting }
+    package enum LeaderHealth: String, Hashable, Sendable {
+        case off, trusting, probing, suspecting
+    }
 
     /// The leader's nextIndex and matchIndex for one follower (Figure 2, "Volatile state on
     /// leaders").
-    package struct Follower: Hashable, Sendable {
+    package struct FollowerProgress: Hashable, Sendable {
         package let peer: NodeID
         package let next, match: LogIndex
     }
@@ -48,12 +50,12 @@ package struct Inspection: Hashable, Sendable {
     package private(set) var votes: Votes?
 
     package let electionDeadline: Instant?
-    package private(set) var health = Health.off
+    package private(set) var health = LeaderHealth.off
 
     /// The replication progress of each follower.
     ///
     /// It is empty unless the peer is the leader.
-    package private(set) var followers: [Follower] = []
+    package private(set) var followers: [FollowerProgress] = []
 
     /// The interval in which the leader can be sure that it is the only leader, unless a majority
     /// extends the interval by replying again.
@@ -78,7 +80,7 @@ package struct Inspection: Hashable, Sendable {
                 case .off: .off
                 case .trusting: .trusting
                 case .probing: .probing
-                case .refused, .suspecting: .suspecting
+                case .connectionRefused, .suspecting: .suspecting
                 }
         case .candidate(let candidate):
             role = .candidate
@@ -86,9 +88,10 @@ package struct Inspection: Hashable, Sendable {
         case .leader(let leader):
             role = .leader
             followers = leader.followers.map {
-                Follower(peer: $0.peer, next: $0.next, match: $0.match)
+                FollowerProgress(peer: $0.peer, next: $0.next, match: $0.match)
             }
-            guard leader.transfer == nil, let sent = node.answeredByMajority(leader, at: now)
+            guard leader.transfer == nil,
+                let sent = node.lastRoundAnsweredByMajority(leader, at: now)
             else { return }
             let end = sent + node.timing.leaseDuration
             lease = leader.leaseFreeFrom < end ? leader.leaseFreeFrom..<end : nil
@@ -102,7 +105,7 @@ extension RaftNode {
     ///
     /// It is `nil` for a leader.
     package var electionDeadline: Instant? {
-        role.follower?.timer.standsAt ?? role.candidate?.electionDeadline
+        role.follower?.timer.expiry ?? role.candidate?.electionDeadline
     }
 
     /// The time at which this follower last heard from its leader.

@@ -14,14 +14,14 @@
 ///
 /// The server passes every outgoing and incoming message through the tracker. Changes to the memory
 /// are saved after a short delay, so that saving them never holds up a vote.
-package struct MemoryKeeper: Hashable, Sendable {
+package struct ClusterMemoryTracker: Hashable, Sendable {
     /// Evidence that the disk of some peer was rolled back to an earlier state.
     package enum Rollback: Hashable, Sendable {
         /// This peer's own disk was rolled back.
         ///
         /// The values are the term that was on disk at startup, the peer that noticed, and the
         /// later term in which that peer remembers a reply from this peer.
-        case own(Term, NodeID, remembers: Term)
+        case ownDisk(Term, NodeID, remembers: Term)
         /// Two different processes have led the same term.
         case termLedTwice(Term, by: NodeID, and: NodeID)
     }
@@ -47,7 +47,7 @@ package struct MemoryKeeper: Hashable, Sendable {
     private let start: Instant
 
     /// When each peer first replied in the latest term that is remembered for it.
-    private var heard: [NodeID: Instant] = [:]
+    private var firstReplyTimes: [NodeID: Instant] = [:]
 
     /// The peers that have not yet said what they remember about this peer, each with the time
     /// until which to keep probing it.
@@ -57,17 +57,17 @@ package struct MemoryKeeper: Hashable, Sendable {
     private var saved: ClusterMemory
 
     /// When the memory first differed from `saved`, or `nil` if there is nothing to save.
-    private var changed: Instant?
+    private var unsavedSince: Instant?
 
     /// The last term that was reported as having had two leaders, so that it is reported only once.
     private var disputedTerm: Term?
 
     /// Whether this peer has learned that its own disk was rolled back to an earlier state.
-    package private(set) var isDisproved = false
+    package private(set) var isRolledBack = false
 
     /// Whether a rollback of this peer's disk has been detected, but the node has not given up its
     /// voting rights yet.
-    package private(set) var isUnsettled = false
+    package private(set) var isRollbackPending = false
 
     /// How long to wait for further changes before saving the memory.
     ///
@@ -101,9 +101,9 @@ package struct MemoryKeeper: Hashable, Sendable {
     ///
     /// Other messages are returned unchanged. The tracker also records the terms in which this
     /// process replies, so every outgoing message must pass through this method.
-    package mutating func complete(_ message: Message, to peer: NodeID, at now: Instant) -> Message
+    package mutating func annotate(_ message: Message, to peer: NodeID, at now: Instant) -> Message
     {
-        if message.isPromise, lastTermsSent[peer].map({ $0 < message.term }) ?? true {
+        if message.hasSavedTerm, lastTermsSent[peer].map({ $0 < message.term }) ?? true {
             lastTermsSent[peer] = message.term
         }
         switch message {
@@ -114,7 +114,8 @@ package struct MemoryKeeper: Hashable, Sendable {
             if reply.hasWholeLog == true { reply.ledTerm = ledTerm }
             if let term = memory.latestTerm(of: peer) {
                 reply.rememberedTerm = term
-                reply.rememberedSpan = .milliseconds((now - (heard[peer] ?? start)).milliseconds)
+                reply.rememberedSpan = .milliseconds(
+                    (now - (firstReplyTimes[peer] ?? start)).milliseconds)
             }
             return .probeReply(reply)
         default: return message
@@ -129,8 +130,8 @@ package struct MemoryKeeper: Hashable, Sendable {
     ) -> Rollback? {
         // A reply from a different disk under the same id says nothing about the member's own disk.
         let isOtherDisk = node.record?[peer].map { $0.disk != disk } ?? false
-        if message.isPromise, !isOtherDisk, memory.recordReply(from: peer, in: message.term) {
-            heard[peer] = now
+        if message.hasSavedTerm, !isOtherDisk, memory.recordReply(from: peer, in: message.term) {
+            firstReplyTimes[peer] = now
         }
         // Do not probe again right after startup, because the replies to the first probes may still
         // be in flight.
@@ -138,10 +139,11 @@ package struct MemoryKeeper: Hashable, Sendable {
             probeDeadlines[peer] = now + Self.saveDelay
         }
         switch message {
-        case .probe(let probe): return disprove(probe.rememberedTerm, for: .zero, by: peer, at: now)
+        case .probe(let probe):
+            return checkOwnDisk(probe.rememberedTerm, for: .zero, by: peer, at: now)
         case .probeReply(let reply):
             probeDeadlines[peer] = nil
-            return disprove(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
+            return checkOwnDisk(reply.rememberedTerm, for: reply.rememberedSpan, by: peer, at: now)
         case .appendEntries(let request):
             return checkForSecondLeader(.init(of: peer, in: request.term, sequence: sequence))
         default: return nil
@@ -153,19 +155,19 @@ package struct MemoryKeeper: Hashable, Sendable {
     /// The remembered term must be later than the term that was on disk at startup, and the reply
     /// must have come from an earlier process. That is certain if this process has sent no reply in
     /// that term, or if the reply's `age` is greater than this process's uptime.
-    private mutating func disprove(
+    private mutating func checkOwnDisk(
         _ remembered: Term?, for age: Duration, by peer: NodeID, at now: Instant
     ) -> Rollback? {
-        guard !isDisproved, let restoredTerm, let remembered, remembered > restoredTerm else {
+        guard !isRolledBack, let restoredTerm, let remembered, remembered > restoredTerm else {
             return nil
         }
         // The margin of 2 % allows for the rates of the two clocks, which differ by less than 1 %.
         let predatesThisProcess = age > (now - start) * 102 / 100
         let lastTermSent = lastTermsSent[peer] ?? .zero
         guard predatesThisProcess || remembered > lastTermSent else { return nil }
-        isDisproved = true
-        isUnsettled = true
-        return .own(restoredTerm, peer, remembers: remembered)
+        isRolledBack = true
+        isRollbackPending = true
+        return .ownDisk(restoredTerm, peer, remembers: remembered)
     }
 
     private mutating func checkForSecondLeader(_ leadership: ClusterMemory.ObservedLeadership)
@@ -180,13 +182,13 @@ package struct MemoryKeeper: Hashable, Sendable {
     }
 
     /// Records that the node has been informed that its disk was rolled back.
-    package mutating func settle() { isUnsettled = false }
+    package mutating func markRollbackHandled() { isRollbackPending = false }
 
     /// Updates the memory from the node's current leadership and members, and returns the memory if
     /// it should be saved now.
     ///
     /// A new set of members is saved immediately. Other changes are saved after ``saveDelay``.
-    package mutating func keep(_ node: RaftNode, at now: Instant) -> ClusterMemory? {
+    package mutating func update(from node: RaftNode, at now: Instant) -> ClusterMemory? {
         if node.isLeader { ledTerm = node.durable.term }
         let rememberedTerm = memory.leadership?.term ?? .zero
         if node.isLeader, rememberedTerm < node.durable.term {
@@ -195,11 +197,11 @@ package struct MemoryKeeper: Hashable, Sendable {
         }
         if node.leader != nil { memory.updateMembers(node.membership) }
         guard memory != saved else { return nil }
-        let since = changed ?? now
-        changed = since
+        let since = unsavedSince ?? now
+        unsavedSince = since
         guard now >= since + Self.saveDelay || memory.members != saved.members else { return nil }
         saved = memory
-        changed = nil
+        unsavedSince = nil
         return memory
     }
 }
@@ -208,7 +210,7 @@ extension Message {
     /// Whether the message's term was on the sender's disk when the message was sent.
     ///
     /// That is not guaranteed for a request, or for the reply to a pre-vote.
-    fileprivate var isPromise: Bool {
+    fileprivate var hasSavedTerm: Bool {
         if case .requestVoteReply(let reply) = self, reply.isPreVote { return false }
         return kind != .request
     }

@@ -4,7 +4,7 @@
 /// Acknowledging a heartbeat binds a peer for its minimum election timeout, even if the peer
 /// restarts with a different timeout. The saved duration must therefore be at least as long as any
 /// promise that may still be in force (see `EarlierPromise`).
-package struct SavedPromise: Hashable, Sendable {
+package struct SavedPromiseDuration: Hashable, Sendable {
     /// The duration that is on disk or is being saved, or `nil` if none has been saved.
     private var duration: Duration?
 
@@ -17,9 +17,9 @@ package struct SavedPromise: Hashable, Sendable {
     /// acknowledgement is sent. A shorter timeout is saved only after the earlier promises have
     /// expired. An empty peer has promised nothing, so its timeout is saved together with its first
     /// state, which spares a new cluster an extra flush.
-    package mutating func update(for node: RaftNode) -> DurableChange? {
+    package mutating func changeToSave(for node: RaftNode) -> DurableChange? {
         let current = node.timing.electionTimeout.lowerBound
-        guard duration != current, !node.keepsEarlierPromise, !node.durable.isEmpty else {
+        guard duration != current, !node.isBoundByEarlierPromise, !node.durable.isEmpty else {
             return nil
         }
         duration = current
