@@ -138,7 +138,7 @@ extension SocketAddress: CustomStringConvertible {
             stride(from: 24, through: 0, by: -8).map { "\(bits >> $0 & 255)" }
                 .joined(separator: ".")
         case .ipv6(let high, let low, let scope):
-            Self.text([high, low].flatMap(Self.groups)) + (scope == 0 ? "" : "%\(scope)")
+            Self.formatIPv6([high, low].flatMap(Self.groups)) + (scope == 0 ? "" : "%\(scope)")
         }
     }
 
@@ -150,7 +150,7 @@ extension SocketAddress: CustomStringConvertible {
     /// zero groups with `::`.
     ///
     /// If several runs are equally long, the first one is replaced.
-    private static func text(_ groups: [UInt64]) -> String {
+    private static func formatIPv6(_ groups: [UInt64]) -> String {
         func hexadecimal(_ groups: some Sequence<UInt64>) -> String {
             groups.map { String($0, radix: 16) }.joined(separator: ":")
         }
