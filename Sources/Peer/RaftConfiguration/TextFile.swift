@@ -80,14 +80,14 @@ extension KeyFile {
     ///   it. The error gives the line number, but never quotes the file.
     package static func load(_ path: String) throws(ConfigurationError) -> KeyRing {
         let file = try TextFile(
-            path, atMost: greatestBytes,
+            path, atMost: maximumBytes,
             ifMissing:
                 "copy it from another machine of the cluster, or make the first one with raftctl keygen",
             ifDenied: "let this user's group read it, or add SupplementaryGroups=raft to the unit"
         )
         guard !file.isCutOff else {
             throw ConfigurationError(
-                file: path, expected: "a key file of at most \(greatestBytes) bytes",
+                file: path, expected: "a key file of at most \(maximumBytes) bytes",
                 found: "a longer one")
         }
         do throws(KeyFileError) {

@@ -30,11 +30,11 @@ struct ChallengeTests {
         var two = Peer(2)
         let challenge = two.receive(one.sign(1, to: two), from: one).reply
         #expect(one.receive(challenge, from: two).result == .answeredChallenge)
-        let repeated = Reception(.dropped(.replayed), isExpectedReplay: true)
+        let repeated = ReceiveOutcome(.dropped(.replayed), isExpectedReplay: true)
         #expect(one.receive(challenge, from: two) == repeated)
         one = Peer(1, incarnation: 1)
         _ = one.sign(2, to: two)
-        #expect(one.receive(challenge, from: two) == Reception(.dropped(.replayed)))
+        #expect(one.receive(challenge, from: two) == ReceiveOutcome(.dropped(.replayed)))
     }
 
     @Test("a challenge from an earlier incarnation is dropped once a session is established")
@@ -45,7 +45,7 @@ struct ChallengeTests {
         let held = two.receive(opening, from: one).reply
         two = Peer(2, incarnation: 1)
         meet(&one, &two)
-        let late = Reception(.dropped(.replayed), isExpectedReplay: true)
+        let late = ReceiveOutcome(.dropped(.replayed), isExpectedReplay: true)
         #expect(one.receive(held, from: two) == late)
         #expect(exchange(one.sign(2, to: two), from: &one, to: &two).carried == 1)
         #expect(exchange(two.sign(3, to: one), from: &two, to: &one).carried == 1)
@@ -71,7 +71,7 @@ struct ChallengeTests {
         let one = Peer(1)
         var two = Peer(2)
         let bytes = one.authenticator.signed(Array(#"{"v":1}"#.utf8), to: 2)
-        #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
+        #expect(two.receive(bytes, from: one) == ReceiveOutcome(.dropped(.replayed)))
     }
 
     @Test("each session is challenged at most once every 50 ms")

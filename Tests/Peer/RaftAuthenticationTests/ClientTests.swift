@@ -89,7 +89,7 @@ struct ClientTests {
         let question = client.sign(question(1))
         #expect(three.receive(query: question) == .dropped(.unauthenticated))
         #expect(other.receive(query: question) == .dropped(.unauthenticated))
-        #expect(two.receive(question, from: 1) == Reception(.dropped(.unauthenticated)))
+        #expect(two.receive(question, from: 1) == ReceiveOutcome(.dropped(.unauthenticated)))
         #expect(two.receive(query: datagram(1)) == .unsigned)
         var one = Peer(1, of: 3)
         #expect(two.receive(query: one.sign(1, to: two)) == .dropped(.unauthenticated))

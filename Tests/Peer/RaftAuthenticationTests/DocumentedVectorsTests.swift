@@ -85,7 +85,7 @@ struct DocumentedVectorsTests {
             cluster: "demo", sender: vector.sender, receiver: vector.receiver)
         let key = Key(0).derived(for: direction)
         let signature = try #require(Signature(endOf: Array(vector.text.utf8)))
-        #expect(signature.isMade(with: key))
+        #expect(signature.isValid(for: key))
         let unsigned = Array((vector.text.dropLast(Signature.byteCount) + "}").utf8)
         let again = Signature.append(
             signature.claims, to: unsigned, keyID: Key(0).id, using: key)

@@ -17,7 +17,7 @@ struct KeyFileTests {
         let text = "# the first signs\n\n\(line)\n   \n#\(line)\n\(other)"
         let key = Key(bytes: [UInt8](hex: line))
         #expect(try read(text).keys == [key, Key(0xff)])
-        #expect(try read(text).signing == key)
+        #expect(try read(text).signingKey == key)
     }
 
     @Test("digits of either case, spaces around them and carriage returns make no difference")
@@ -113,7 +113,8 @@ struct KeyFileTests {
                 text.append(UInt8(ascii: "\n"))
             }
             do {
-                #expect(KeyRing.counts.contains(try KeyFile.keys(in: text, mode: 0).keys.count))
+                #expect(
+                    KeyRing.allowedCounts.contains(try KeyFile.keys(in: text, mode: 0).keys.count))
             } catch {
                 #expect(!error.description.contains("gZ"))
                 #expect(error.description.count < 120)

@@ -43,7 +43,7 @@ struct KeyTests {
                 parties.map { Direction(cluster: cluster, sender: sender, receiver: $0) }
             }
         }
-        #expect(Set(directions.map(\.label)).count == directions.count)
+        #expect(Set(directions.map(\.derivationLabel)).count == directions.count)
         let codes = directions.map { "\(Key(1).derived(for: $0).code(of: []))" }
         #expect(Set(codes).count == directions.count)
     }

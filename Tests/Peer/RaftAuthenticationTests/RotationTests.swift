@@ -37,8 +37,8 @@ struct RotationTests {
         var one = Peer(1, keys: KeyRing(of: 1, 2, 3, 4))
         var two = Peer(2, keys: KeyRing(of: 4, 1))
         meet(&one, &two)
-        #expect(one.authenticator.signingKey == Key(1).id)
-        #expect(two.authenticator.signingKey == Key(4).id)
+        #expect(one.authenticator.signingKeyID == Key(1).id)
+        #expect(two.authenticator.signingKeyID == Key(4).id)
     }
 
     @Test("a peer that was down while a key was added is back as soon as it has the new file")
@@ -61,7 +61,8 @@ struct RotationTests {
         meet(&one, &two)
         two.replaceKeys(KeyRing(of: 2))
         #expect(
-            two.receive(one.sign(1, to: two), from: one) == Reception(.dropped(.unauthenticated)))
+            two.receive(one.sign(1, to: two), from: one)
+                == ReceiveOutcome(.dropped(.unauthenticated)))
     }
 
     @Test("removing a stolen key restores a session whose counters an attacker used up")
@@ -72,7 +73,7 @@ struct RotationTests {
         // The thief signs the highest counter in peer 1's name.
         let bytes = one.sign(1, to: two)
         var claims = try #require(Signature(endOf: bytes)?.claims)
-        claims.counter = Session.firstCounterAhead - 1
+        claims.counter = Session.firstPresignedCounter - 1
         let direction = Direction(cluster: "demo", sender: .peer(1), receiver: .peer(2))
         let forged = Signature.append(
             claims, to: datagram(1), keyID: Key(1).id, using: Key(1).derived(for: direction))

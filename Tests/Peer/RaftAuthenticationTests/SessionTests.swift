@@ -105,11 +105,11 @@ struct SessionTests {
         meet(&one, &two)
         let bytes = one.sign(1, to: two)
         #expect(two.receive(bytes, from: one).result == .accepted)
-        #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
+        #expect(two.receive(bytes, from: one) == ReceiveOutcome(.dropped(.replayed)))
         for sequence in 2..<200 {
             #expect(two.receive(one.sign(sequence, to: two), from: one).result == .accepted)
         }
-        #expect(two.receive(bytes, from: one) == Reception(.dropped(.replayed)))
+        #expect(two.receive(bytes, from: one) == ReceiveOutcome(.dropped(.replayed)))
     }
 
     @Test("datagrams may overtake each other within the window")
@@ -165,7 +165,7 @@ struct SessionTests {
         let bytes = one.sign(1, to: two)
         var forged = bytes
         forged[forged.count - 3] ^= 1
-        #expect(two.receive(forged, from: one) == Reception(.dropped(.unauthenticated)))
+        #expect(two.receive(forged, from: one) == ReceiveOutcome(.dropped(.unauthenticated)))
         let far = bytes.text.replacing(/\.[0-9a-f]{12}\./, with: ".7fffffffffff.")
         #expect(two.receive(Array(far.utf8), from: one).result == .dropped(.unauthenticated))
         #expect(two.receive(bytes, from: one).result == .accepted)
@@ -177,7 +177,7 @@ struct SessionTests {
         var two = Peer(2)
         var forged = one.sign(1, to: two)
         forged[forged.count - 3] ^= 1
-        #expect(two.receive(forged, from: one) == Reception(.dropped(.unauthenticated)))
+        #expect(two.receive(forged, from: one) == ReceiveOutcome(.dropped(.unauthenticated)))
         let challenge = two.receive(one.sign(2, to: two), from: one).reply
         var forgedChallenge = challenge
         try #require(challenge.count > 40)
@@ -193,7 +193,7 @@ struct SessionTests {
         var three = Peer(3, of: 3)
         var elsewhere = Peer(2, of: 3, cluster: "demo2")
         let bytes = one.sign(1, to: two)
-        let refused = Reception(.dropped(.unauthenticated))
+        let refused = ReceiveOutcome(.dropped(.unauthenticated))
         #expect(three.receive(bytes, from: one) == refused)
         #expect(two.receive(bytes, from: three) == refused)
         #expect(elsewhere.receive(bytes, from: one) == refused)
@@ -215,6 +215,7 @@ struct SessionTests {
         var one = Peer(1)
         var two = Peer(2, keys: KeyRing(of: 1))
         #expect(
-            two.receive(one.sign(1, to: two), from: one) == Reception(.dropped(.unauthenticated)))
+            two.receive(one.sign(1, to: two), from: one)
+                == ReceiveOutcome(.dropped(.unauthenticated)))
     }
 }

@@ -28,7 +28,7 @@ struct SignatureTests {
         let signature = try #require(Signature(endOf: signed(datagram(1))))
         #expect(signature.claims == claims)
         #expect(signature.keyID == key.id)
-        #expect(signature.isMade(with: code))
+        #expect(signature.isValid(for: code))
     }
 
     @Test("an unknown session is encoded as sixteen zeros")
@@ -60,7 +60,7 @@ struct SignatureTests {
         #expect(bytes.last == 0x20)
         for padding in ["", " ", "\t\r\n  "] {
             let padded = signed(datagram(1)) + Array(padding.utf8)
-            #expect(try #require(Signature(endOf: padded)).isMade(with: code))
+            #expect(try #require(Signature(endOf: padded)).isValid(for: code))
         }
         let long = datagram(1) + [UInt8](repeating: 0x20, count: 40)
         #expect(signed(long).count == datagram(1).count + 100)
@@ -73,7 +73,7 @@ struct SignatureTests {
             var changed = bytes
             changed[bit / 8] ^= 1 << UInt8(bit % 8)
             let signature = Signature(endOf: changed)
-            #expect(signature?.isMade(with: code) != true, "bit \(bit)")
+            #expect(signature?.isValid(for: code) != true, "bit \(bit)")
         }
     }
 
@@ -81,8 +81,8 @@ struct SignatureTests {
     func everyLength() {
         let bytes = signed(datagram(1))
         for count in 0..<bytes.count {
-            #expect(Signature(endOf: Array(bytes[..<count]))?.isMade(with: code) != true)
-            #expect(Signature(endOf: Array(bytes[(count + 1)...]))?.isMade(with: code) != true)
+            #expect(Signature(endOf: Array(bytes[..<count]))?.isValid(for: code) != true)
+            #expect(Signature(endOf: Array(bytes[(count + 1)...]))?.isValid(for: code) != true)
         }
         #expect(Signature(endOf: bytes + [0x7d]) == nil)
         #expect(Signature(endOf: bytes + [0]) == nil)
@@ -122,7 +122,7 @@ struct SignatureTests {
         let genuine = Set(sources.map { $0.prefix { !whiteSpace.contains($0) } })
         for _ in 0..<rounds {
             let bytes = mutated(sources, using: &generator)
-            guard let signature = Signature(endOf: bytes), signature.isMade(with: code) else {
+            guard let signature = Signature(endOf: bytes), signature.isValid(for: code) else {
                 continue
             }
             #expect(genuine.contains(bytes.prefix { !whiteSpace.contains($0) }))

@@ -8,8 +8,8 @@ struct UnsignedTests {
     func policy() {
         var strict = Peer(2)
         var lenient = Peer(2, unsigned: .accepted)
-        #expect(strict.receive(datagram(1), from: 1) == Reception(.dropped(.unauthenticated)))
-        #expect(lenient.receive(datagram(1), from: 1) == Reception(.acceptedUnsigned))
+        #expect(strict.receive(datagram(1), from: 1) == ReceiveOutcome(.dropped(.unauthenticated)))
+        #expect(lenient.receive(datagram(1), from: 1) == ReceiveOutcome(.acceptedUnsigned))
     }
 
     @Test("a lenient peer still rejects forged and replayed signatures")

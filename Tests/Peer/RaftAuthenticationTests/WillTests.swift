@@ -27,7 +27,7 @@ struct WillTests {
         let wills = (1...3).compactMap { one.signAhead($0, to: two) }
         try #require(wills.count == 3)
         #expect(two.receive(wills[1], from: one).result == .accepted)
-        let copy = Reception(.dropped(.replayed), isExpectedReplay: true)
+        let copy = ReceiveOutcome(.dropped(.replayed), isExpectedReplay: true)
         #expect(two.receive(wills[1], from: one) == copy)
         #expect(two.receive(wills[0], from: one) == copy)
         #expect(two.receive(wills[2], from: one).result == .accepted)

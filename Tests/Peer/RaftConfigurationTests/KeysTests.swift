@@ -84,7 +84,7 @@ struct KeysTests {
                 == "\(path): line 2: expected a key of 64 hexadecimal digits (raftctl keygen prints"
                 + " one), found 65 digits")
         #expect(
-            try message(String(repeating: "#", count: KeyFile.greatestBytes + 1), mode: 0o600)
+            try message(String(repeating: "#", count: KeyFile.maximumBytes + 1), mode: 0o600)
                 == "\(path): expected a key file of at most 65536 bytes, found a longer one")
         for (other, found) in [
             (

@@ -16,7 +16,7 @@ struct ClientKeyTests {
             #expect(answers.count == 1)
             #expect(answers[0].count <= bytes.count)
         }
-        #expect(keyed.rig.state()?.key == "\(KeyRing.test(1).signing.id)")
+        #expect(keyed.rig.state()?.key == "\(KeyRing.test(1).signingKey.id)")
         var rig = Rig()
         #expect(rig.state()?.key == nil)
     }

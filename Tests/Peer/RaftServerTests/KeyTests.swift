@@ -100,7 +100,7 @@ struct KeyTests {
             keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
             let bytes = keyed.signed(KeyedRig.heartbeat(from: 2), from: 2)
             var text = String(decoding: bytes, as: UTF8.self)
-            let key = "\(KeyRing.test(1).signing.id)"
+            let key = "\(KeyRing.test(1).signingKey.id)"
             let other = String(name + 0x1000_0000, radix: 16)
             text = text.replacing(".\(key).", with: ".\(other).")
             keyed.deliver(Array(text.utf8), from: 2)
@@ -182,7 +182,7 @@ struct KeyTests {
             var keyed = KeyedRig(policy, ring: .test(1, 2))
             keyed.rig.take(.started(Startup(at: Rig.endpoint(1))))
             #expect(keyed.rig.log.map(\.event) == events)
-            let names = [1, 2].map { KeyRing.test($0).signing.id }
+            let names = [1, 2].map { KeyRing.test($0).signingKey.id }
             #expect(
                 keyed.rig.messages(of: "keysRead") == [
                     "signs with key \(names[0]), verifies with \(names[0]), \(names[1])"
@@ -198,9 +198,9 @@ struct KeyTests {
             keyed.rig.messages(of: "keysRefused") == [
                 "key file refused, the old keys stay: cluster.key: line 2: expected a key"
             ])
-        #expect(keyed.rig.state()?.key == "\(KeyRing.test(1).signing.id)")
+        #expect(keyed.rig.state()?.key == "\(KeyRing.test(1).signingKey.id)")
         keyed.rig.take(.keysRead(.test(2, 1)))
-        #expect(keyed.rig.state()?.key == "\(KeyRing.test(2).signing.id)")
+        #expect(keyed.rig.state()?.key == "\(KeyRing.test(2).signingKey.id)")
         keyed.converse(keyed.signed(KeyedRig.heartbeat(from: 2), from: 2), with: 2)
         #expect(keyed.rig.server.node.leader == NodeID(2))
     }

@@ -43,51 +43,51 @@ struct ClientAuthenticator: Hashable, Sendable {
     /// An attacker can cause challenges by replaying recorded queries. Even at the rate limit for
     /// unknown addresses (2,000 datagrams a second), replays need more than an eighth of a second
     /// to evict a real client's challenge.
-    static let openCount = 256
+    static let maximumOpenChallenges = 256
     /// The maximum number of client sessions.
     ///
     /// Only a client that has the key can establish one.
-    static let sessionCount = 256
+    static let maximumSessions = 256
     /// How long a client may take to respond to a challenge, or to send its next query, before the
     /// peer forgets it.
     static let idleTimeout = Duration.seconds(10)
 
     /// The state of a client's session, from the challenge that offers the session until it
     /// expires.
-    private struct Open: Hashable {
+    private struct SessionState: Hashable {
         /// The session id that this peer offered in the challenge.
-        let name: SessionID
+        let offeredID: SessionID
         /// The session id that the client chose.
-        let client: SessionID
-        var time: Duration
+        let clientID: SessionID
+        var lastActivityTime: Duration
         var window = ReplayWindow()
 
-        func isMeant(by claims: Signature.Claims) -> Bool {
-            name == claims.receiver && client == claims.sender
+        func matches(_ claims: Signature.Claims) -> Bool {
+            offeredID == claims.receiver && clientID == claims.sender
         }
     }
 
     /// The session id that this peer puts in the sender field of every signed reply.
     ///
     /// It only fills the field, and no client has to send it back.
-    private let name: SessionID
-    private var keys: PairKeys
+    private let replySessionID: SessionID
+    private var keys: PairwiseKeys
     /// The challenges that no client has responded to yet, oldest first.
-    private var open: [Open] = []
+    private var openChallenges: [SessionState] = []
     /// The sessions of the clients that have responded to a challenge, least recently used first.
-    private var sessions: [Open] = []
+    private var sessions: [SessionState] = []
     private var limiter = ChallengeLimiter()
     private var handshakes = RecentHandshakes()
 
-    init(_ keys: PairKeys, using generator: inout some RandomNumberGenerator) {
+    init(_ keys: PairwiseKeys, using generator: inout some RandomNumberGenerator) {
         self.keys = keys
-        name = .drawn(using: &generator)
+        replySessionID = .random(using: &generator)
     }
 
     /// Switches to new keys, and forgets all challenges and sessions.
-    mutating func replaceKeys(_ keys: PairKeys) {
+    mutating func replaceKeys(_ keys: PairwiseKeys) {
         self.keys = keys
-        open = []
+        openChallenges = []
         sessions = []
     }
 
@@ -100,8 +100,8 @@ struct ClientAuthenticator: Hashable, Sendable {
         }
         let sender = QuerySender(
             session: claims.sender, counter: claims.counter, bytes: query.count)
-        open.removeAll { $0.time + Self.idleTimeout <= now }
-        sessions.removeAll { $0.time + Self.idleTimeout <= now }
+        openChallenges.removeAll { $0.lastActivityTime + Self.idleTimeout <= now }
+        sessions.removeAll { $0.lastActivityTime + Self.idleTimeout <= now }
         return acceptIfFresh(claims, at: now) ? .fresh(sender) : .signed(sender)
     }
 
@@ -110,20 +110,20 @@ struct ClientAuthenticator: Hashable, Sendable {
     ///
     /// The first such query in an offered session establishes that session.
     private mutating func acceptIfFresh(_ claims: Signature.Claims, at now: Duration) -> Bool {
-        var session: Open
-        if let known = sessions.firstIndex(where: { $0.isMeant(by: claims) }) {
+        var session: SessionState
+        if let known = sessions.firstIndex(where: { $0.matches(claims) }) {
             guard sessions[known].window.isFresh(claims.counter) else { return false }
             session = sessions.remove(at: known)
-        } else if let answered = open.firstIndex(where: { $0.isMeant(by: claims) }),
-            open[answered].window.isFresh(claims.counter)
+        } else if let answered = openChallenges.firstIndex(where: { $0.matches(claims) }),
+            openChallenges[answered].window.isFresh(claims.counter)
         {
-            session = open.remove(at: answered)
-            if sessions.count == Self.sessionCount { sessions.removeFirst() }
+            session = openChallenges.remove(at: answered)
+            if sessions.count == Self.maximumSessions { sessions.removeFirst() }
         } else {
             return false
         }
         session.window.markUsed(claims.counter)
-        session.time = now
+        session.lastActivityTime = now
         sessions.append(session)
         return true
     }
@@ -135,14 +135,17 @@ struct ClientAuthenticator: Hashable, Sendable {
     mutating func challenge(
         _ sender: QuerySender, at now: Duration, using generator: inout some RandomNumberGenerator
     ) -> [UInt8]? {
-        guard sender.bytes >= keys.challengeBytes, limiter.allows(sender.session, at: now) else {
+        guard sender.bytes >= keys.challengeBytes,
+            limiter.admitChallenge(for: sender.session, at: now)
+        else {
             return nil
         }
         handshakes.add(sender.session, at: now)
-        let offered = SessionID.drawn(using: &generator)
-        if open.count == Self.openCount { open.removeFirst() }
-        open.append(Open(name: offered, client: sender.session, time: now))
-        return keys.challenge(sender.session, counter: sender.counter, offering: offered)
+        let offered = SessionID.random(using: &generator)
+        if openChallenges.count == Self.maximumOpenChallenges { openChallenges.removeFirst() }
+        openChallenges.append(
+            SessionState(offeredID: offered, clientID: sender.session, lastActivityTime: now))
+        return keys.makeChallenge(for: sender.session, counter: sender.counter, offering: offered)
     }
 
     func isInHandshake(_ sender: QuerySender, at now: Duration) -> Bool {
@@ -152,6 +155,8 @@ struct ClientAuthenticator: Hashable, Sendable {
     func sign(_ reply: [UInt8], to sender: QuerySender) -> [UInt8] {
         keys.sign(
             reply,
-            .init(kind: .message, sender: name, receiver: sender.session, counter: sender.counter))
+            .init(
+                kind: .message, sender: replySessionID, receiver: sender.session,
+                counter: sender.counter))
     }
 }

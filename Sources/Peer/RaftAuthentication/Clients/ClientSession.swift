@@ -18,12 +18,12 @@ package struct ClientSession: Hashable, Sendable {
         case dropped(DropReason)
     }
 
-    private let keys: PairKeys
-    private let mine: SessionID
+    private let keys: PairwiseKeys
+    private let localID: SessionID
     /// The session id that the peer offered in its latest challenge.
     ///
     /// It is `nil` until the peer has sent a challenge.
-    private var theirs: SessionID?
+    private var remoteID: SessionID?
     private var counter: UInt64 = 0
 
     /// Starts a session with a peer.
@@ -34,8 +34,8 @@ package struct ClientSession: Hashable, Sendable {
         with peer: UInt64, cluster: String, ring: KeyRing,
         using generator: inout some RandomNumberGenerator
     ) {
-        keys = PairKeys(ring, cluster: cluster, me: .client, other: .peer(peer))
-        mine = .drawn(using: &generator)
+        keys = PairwiseKeys(ring, cluster: cluster, me: .client, other: .peer(peer))
+        localID = .random(using: &generator)
     }
 
     /// Returns the query with a signature that uses the next counter.
@@ -45,7 +45,7 @@ package struct ClientSession: Hashable, Sendable {
     package mutating func sign(_ query: [UInt8]) -> [UInt8] {
         counter += 1
         return keys.sign(
-            query, .init(kind: .message, sender: mine, receiver: theirs, counter: counter))
+            query, .init(kind: .message, sender: localID, receiver: remoteID, counter: counter))
     }
 
     /// Verifies a datagram from the peer.
@@ -54,12 +54,12 @@ package struct ClientSession: Hashable, Sendable {
     package mutating func receive(_ datagram: [UInt8]) -> ReplyAuthenticationResult {
         guard let signature = Signature(endOf: datagram) else { return .unsigned }
         let claims = signature.claims
-        guard claims.receiver == mine, claims.counter <= counter,
+        guard claims.receiver == localID, claims.counter <= counter,
             counter - claims.counter < ReplayWindow.width
         else { return .dropped(.replayed) }
         guard keys.verify(signature) else { return .dropped(.unauthenticated) }
         guard claims.kind == .challenge else { return .reply }
-        theirs = claims.sender
+        remoteID = claims.sender
         return .challenged
     }
 }

@@ -24,7 +24,7 @@ extension SHA256 {
     /// sixteen words, and needs no bounds checks.
     static func compressPortably(_ block: Span<UInt8>, _ state: inout SIMD8<UInt32>) {
         var schedule = InlineArray<16, UInt32>(repeating: 0)
-        for index in 0..<16 { schedule[index] = word(block, index * 4) }
+        for index in 0..<16 { schedule[index] = bigEndianWord(block, index * 4) }
         var a = state[0]
         var b = state[1]
         var c = state[2]
@@ -35,29 +35,29 @@ extension SHA256 {
         var h = state[7]
         var start = 0
         while start < 64 {
-            round(a, b, c, &d, e, f, g, &h, next(start, 0, &schedule))
-            round(h, a, b, &c, d, e, f, &g, next(start, 1, &schedule))
-            round(g, h, a, &b, c, d, e, &f, next(start, 2, &schedule))
-            round(f, g, h, &a, b, c, d, &e, next(start, 3, &schedule))
-            round(e, f, g, &h, a, b, c, &d, next(start, 4, &schedule))
-            round(d, e, f, &g, h, a, b, &c, next(start, 5, &schedule))
-            round(c, d, e, &f, g, h, a, &b, next(start, 6, &schedule))
-            round(b, c, d, &e, f, g, h, &a, next(start, 7, &schedule))
-            round(a, b, c, &d, e, f, g, &h, next(start, 8, &schedule))
-            round(h, a, b, &c, d, e, f, &g, next(start, 9, &schedule))
-            round(g, h, a, &b, c, d, e, &f, next(start, 10, &schedule))
-            round(f, g, h, &a, b, c, d, &e, next(start, 11, &schedule))
-            round(e, f, g, &h, a, b, c, &d, next(start, 12, &schedule))
-            round(d, e, f, &g, h, a, b, &c, next(start, 13, &schedule))
-            round(c, d, e, &f, g, h, a, &b, next(start, 14, &schedule))
-            round(b, c, d, &e, f, g, h, &a, next(start, 15, &schedule))
+            round(a, b, c, &d, e, f, g, &h, nextRoundInput(start, 0, &schedule))
+            round(h, a, b, &c, d, e, f, &g, nextRoundInput(start, 1, &schedule))
+            round(g, h, a, &b, c, d, e, &f, nextRoundInput(start, 2, &schedule))
+            round(f, g, h, &a, b, c, d, &e, nextRoundInput(start, 3, &schedule))
+            round(e, f, g, &h, a, b, c, &d, nextRoundInput(start, 4, &schedule))
+            round(d, e, f, &g, h, a, b, &c, nextRoundInput(start, 5, &schedule))
+            round(c, d, e, &f, g, h, a, &b, nextRoundInput(start, 6, &schedule))
+            round(b, c, d, &e, f, g, h, &a, nextRoundInput(start, 7, &schedule))
+            round(a, b, c, &d, e, f, g, &h, nextRoundInput(start, 8, &schedule))
+            round(h, a, b, &c, d, e, f, &g, nextRoundInput(start, 9, &schedule))
+            round(g, h, a, &b, c, d, e, &f, nextRoundInput(start, 10, &schedule))
+            round(f, g, h, &a, b, c, d, &e, nextRoundInput(start, 11, &schedule))
+            round(e, f, g, &h, a, b, c, &d, nextRoundInput(start, 12, &schedule))
+            round(d, e, f, &g, h, a, b, &c, nextRoundInput(start, 13, &schedule))
+            round(c, d, e, &f, g, h, a, &b, nextRoundInput(start, 14, &schedule))
+            round(b, c, d, &e, f, g, h, &a, nextRoundInput(start, 15, &schedule))
             start += 16
         }
         state = state &+ SIMD8(a, b, c, d, e, f, g, h)
     }
 
     @inline(__always)
-    private static func word(_ block: Span<UInt8>, _ start: Int) -> UInt32 {
+    private static func bigEndianWord(_ block: Span<UInt8>, _ start: Int) -> UInt32 {
         UInt32(block[start]) << 24 | UInt32(block[start + 1]) << 16
             | UInt32(block[start + 2]) << 8 | UInt32(block[start + 3])
     }
@@ -71,9 +71,9 @@ extension SHA256 {
         _ a: UInt32, _ b: UInt32, _ c: UInt32, _ d: inout UInt32,
         _ e: UInt32, _ f: UInt32, _ g: UInt32, _ h: inout UInt32, _ term: UInt32
     ) {
-        let sum1 = rotated(e, 6) ^ rotated(e, 11) ^ rotated(e, 25)
+        let sum1 = rotatedRight(e, 6) ^ rotatedRight(e, 11) ^ rotatedRight(e, 25)
         let choice = g ^ (e & (f ^ g))
-        let sum0 = rotated(a, 2) ^ rotated(a, 13) ^ rotated(a, 22)
+        let sum0 = rotatedRight(a, 2) ^ rotatedRight(a, 13) ^ rotatedRight(a, 22)
         let majority = (a & b) | (c & (a | b))
         h = h &+ sum1 &+ choice &+ term
         d = d &+ h
@@ -85,20 +85,20 @@ extension SHA256 {
     ///
     /// It also replaces that word in `schedule` with the word that is needed sixteen rounds later.
     @inline(__always)
-    private static func next(
+    private static func nextRoundInput(
         _ start: Int, _ index: Int, _ schedule: inout InlineArray<16, UInt32>
     ) -> UInt32 {
         let current = schedule[index]
         let early = schedule[(index + 1) & 15]
         let late = schedule[(index + 14) & 15]
-        let sigma0 = rotated(early, 7) ^ rotated(early, 18) ^ (early >> 3)
-        let sigma1 = rotated(late, 17) ^ rotated(late, 19) ^ (late >> 10)
+        let sigma0 = rotatedRight(early, 7) ^ rotatedRight(early, 18) ^ (early >> 3)
+        let sigma1 = rotatedRight(late, 17) ^ rotatedRight(late, 19) ^ (late >> 10)
         schedule[index] = current &+ sigma0 &+ schedule[(index + 9) & 15] &+ sigma1
         return current &+ constants[start + index]
     }
 
     @inline(__always)
-    private static func rotated(_ word: UInt32, _ bits: UInt32) -> UInt32 {
+    private static func rotatedRight(_ word: UInt32, _ bits: UInt32) -> UInt32 {
         word >> bits | word << (32 &- bits)
     }
 

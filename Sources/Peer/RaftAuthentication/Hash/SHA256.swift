@@ -8,7 +8,7 @@ package struct SHA256: Sendable {
     private var state = initialState
     /// A buffer for the bytes that do not fill a whole block yet.
     private var block = InlineArray<64, UInt8>(repeating: 0)
-    private var waiting = 0
+    private var bufferedCount = 0
     private var messageBytes: UInt64 = 0
 
     init() {}
@@ -28,7 +28,7 @@ package struct SHA256: Sendable {
         messageBytes &+= UInt64(piece.count)
         var next = 0
         while next < piece.count {
-            if waiting == 0, piece.count - next >= Self.blockBytes {
+            if bufferedCount == 0, piece.count - next >= Self.blockBytes {
                 let end = piece.count - (piece.count - next) % Self.blockBytes
                 Self.compress(piece.extracting(next..<end), &state)
                 next = end
@@ -49,7 +49,7 @@ package struct SHA256: Sendable {
     func digest() -> Digest {
         var padded = self
         padded.add(0x80)
-        while padded.waiting != Self.blockBytes - 8 { padded.add(0) }
+        while padded.bufferedCount != Self.blockBytes - 8 { padded.add(0) }
         for shift in stride(from: 56, through: 0, by: -8) {
             padded.add(UInt8(truncatingIfNeeded: (messageBytes &* 8) >> UInt64(shift)))
         }
@@ -57,11 +57,11 @@ package struct SHA256: Sendable {
     }
 
     private mutating func add(_ byte: UInt8) {
-        block[waiting] = byte
-        waiting += 1
-        if waiting == Self.blockBytes {
+        block[bufferedCount] = byte
+        bufferedCount += 1
+        if bufferedCount == Self.blockBytes {
             Self.compress(block.span, &state)
-            waiting = 0
+            bufferedCount = 0
         }
     }
 

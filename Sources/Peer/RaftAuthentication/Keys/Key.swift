@@ -24,7 +24,7 @@ package struct Key: Sendable {
     /// Using a separate key for each direction binds a signature to the cluster, the sender and the
     /// receiver, before any byte of the datagram is parsed.
     func derived(for direction: Direction) -> HMAC {
-        HMAC(key: HMAC(key: bytes).code(of: direction.label).bytes)
+        HMAC(key: HMAC(key: bytes).code(of: direction.derivationLabel).bytes)
     }
 }
 
@@ -60,14 +60,14 @@ package struct KeyID: Hashable, Sendable, CustomStringConvertible {
 /// The keys that sign and verify datagrams between this process and one other party.
 ///
 /// Each ``Key`` of the cluster yields one derived key for each direction.
-struct PairKeys: Hashable, Sendable {
-    private struct Pair: Hashable {
+struct PairwiseKeys: Hashable, Sendable {
+    private struct DerivedKeyPair: Hashable {
         let id: KeyID
         let outgoing: HMAC
         let incoming: HMAC
     }
 
-    private let pairs: [Pair]
+    private let pairs: [DerivedKeyPair]
     private let challengeText: [UInt8]
 
     /// Derives the keys for the datagrams between `me` and `other` from each key in the ring.
@@ -75,7 +75,8 @@ struct PairKeys: Hashable, Sendable {
         let out = Direction(cluster: cluster, sender: me, receiver: other)
         let back = Direction(cluster: cluster, sender: other, receiver: me)
         pairs = ring.keys.map { key in
-            Pair(id: key.id, outgoing: key.derived(for: out), incoming: key.derived(for: back))
+            DerivedKeyPair(
+                id: key.id, outgoing: key.derived(for: out), incoming: key.derived(for: back))
         }
         challengeText = out.challengeText
     }
@@ -92,7 +93,8 @@ struct PairKeys: Hashable, Sendable {
 
     /// Returns a signed challenge, which tells a sender that its session is unknown and offers an
     /// id for a new session.
-    func challenge(_ session: SessionID, counter: UInt64, offering offeredID: SessionID) -> [UInt8]
+    func makeChallenge(for session: SessionID, counter: UInt64, offering offeredID: SessionID)
+        -> [UInt8]
     {
         sign(
             challengeText,
@@ -101,7 +103,7 @@ struct PairKeys: Hashable, Sendable {
 
     /// Returns whether the other party made the signature with any of these keys.
     func verify(_ signature: Signature) -> Bool {
-        pairs.contains { $0.id == signature.keyID && signature.isMade(with: $0.incoming) }
+        pairs.contains { $0.id == signature.keyID && signature.isValid(for: $0.incoming) }
     }
 }
 
@@ -126,7 +128,7 @@ struct Direction: Hashable, Sendable {
     /// The bytes from which the key for this direction is derived.
     ///
     /// A cluster's name cannot contain a line feed, so no two directions have the same label.
-    var label: [UInt8] { Array("raft auth 1\n\(cluster)\n\(sender)\n\(receiver)".utf8) }
+    var derivationLabel: [UInt8] { Array("raft auth 1\n\(cluster)\n\(sender)\n\(receiver)".utf8) }
 
     /// The JSON of a challenge in this direction, before it is signed.
     ///
@@ -146,7 +148,7 @@ struct Direction: Hashable, Sendable {
 /// then move it to the front on every machine, and finally remove the old key from every machine.
 @usableFromInline
 package struct KeyRing: Hashable, Sendable {
-    static let counts = 1...4
+    static let allowedCounts = 1...4
 
     /// All keys, starting with the signing key.
     package let keys: [Key]
@@ -155,14 +157,14 @@ package struct KeyRing: Hashable, Sendable {
     ///
     /// - Precondition: There are one to four keys.
     package init(_ keys: [Key]) {
-        precondition(Self.counts.contains(keys.count), "one to four keys")
+        precondition(Self.allowedCounts.contains(keys.count), "one to four keys")
         self.keys = keys
     }
 
-    package var signing: Key { keys[0] }
+    package var signingKey: Key { keys[0] }
 
     /// The ids of all keys, separated by commas, starting with the signing key.
-    package var names: String { keys.map { "\($0.id)" }.joined(separator: ", ") }
+    package var idList: String { keys.map { "\($0.id)" }.joined(separator: ", ") }
 
     /// Returns whether this ring contains every key of `other`.
     func isSuperset(of other: KeyRing) -> Bool { other.keys.allSatisfy(keys.contains) }
@@ -170,6 +172,6 @@ package struct KeyRing: Hashable, Sendable {
 
 extension KeyRing: CustomStringConvertible {
     @usableFromInline package var description: String {
-        "signs with key \(signing.id), verifies with \(names)"
+        "signs with key \(signingKey.id), verifies with \(idList)"
     }
 }

@@ -5,7 +5,7 @@ package enum KeyFile {
     /// The maximum size of a key file in bytes.
     ///
     /// It is many times what four keys and their comments need.
-    package static let greatestBytes = 1 << 16
+    package static let maximumBytes = 1 << 16
 
     /// The advice that an error message gives when a key is missing or invalid.
     private static let remedy = "raftctl keygen prints one"
@@ -33,12 +33,12 @@ package enum KeyFile {
         for (index, line) in lines(of: text).enumerated() {
             let content = trimmed(line)
             if content.isEmpty || content.first == UInt8(ascii: "#") { continue }
-            guard keys.count < KeyRing.counts.upperBound else {
+            guard keys.count < KeyRing.allowedCounts.upperBound else {
                 throw KeyFileError(
                     line: index + 1, expected: "at most 4 keys (remove those that are not used)",
                     found: "a fifth")
             }
-            keys.append(try key(content, line: index + 1))
+            keys.append(try parseKey(content, line: index + 1))
         }
         return keys
     }
@@ -50,11 +50,13 @@ package enum KeyFile {
         }
     }
 
-    private static func key(_ digits: ArraySlice<UInt8>, line: Int) throws(KeyFileError) -> Key {
+    private static func parseKey(_ digits: ArraySlice<UInt8>, line: Int) throws(KeyFileError) -> Key
+    {
         let expected = "a key of 64 hexadecimal digits (\(remedy))"
         let values = digits.compactMap(value(of:))
         if let other = digits.first(where: { value(of: $0) == nil }) {
-            throw KeyFileError(line: line, expected: expected, found: Self.kind(of: other))
+            throw KeyFileError(
+                line: line, expected: expected, found: Self.describeInvalidCharacter(other))
         }
         guard values.count == Key.byteCount * 2 else {
             throw KeyFileError(line: line, expected: expected, found: "\(values.count) digits")
@@ -66,7 +68,7 @@ package enum KeyFile {
 
     /// Describes an invalid character for an error message, without revealing any content of the
     /// key file.
-    private static func kind(of byte: UInt8) -> String {
+    private static func describeInvalidCharacter(_ byte: UInt8) -> String {
         switch byte {
         case UInt8(ascii: "\""), UInt8(ascii: "'"): "a quotation mark"
         case UInt8(ascii: " "), UInt8(ascii: "\t"): "a space"

@@ -7,7 +7,7 @@ package enum UnsignedPolicy: String, CaseIterable, Sendable {
     case accepted
 
     /// The kind of signature that a peer with this policy puts on its messages.
-    var kind: Signature.Kind {
+    var signatureKind: Signature.Kind {
         switch self {
         case .refused: .message
         case .accepted: .messageOfLenientSender
@@ -54,7 +54,7 @@ package struct Authenticator: Hashable, Sendable {
         self.policy = policy
         self.ring = ring
         clients = ClientAuthenticator(
-            PairKeys(ring, cluster: cluster, me: .peer(id), other: .client), using: &generator)
+            PairwiseKeys(ring, cluster: cluster, me: .peer(id), other: .client), using: &generator)
         peers = []
         replacePeers(others, using: &generator)
     }
@@ -63,9 +63,9 @@ package struct Authenticator: Hashable, Sendable {
     package static var signatureBytes: Int { Signature.byteCount - 1 }
 
     /// Returns whether the key ring contains a key with the given id.
-    package func knows(_ key: KeyID) -> Bool { ring.keys.contains { $0.id == key } }
+    package func hasKey(_ key: KeyID) -> Bool { ring.keys.contains { $0.id == key } }
 
-    package var signingKey: KeyID { ring.signing.id }
+    package var signingKeyID: KeyID { ring.signingKey.id }
 
     /// Replaces the set of peers that this peer exchanges datagrams with.
     ///
@@ -75,7 +75,7 @@ package struct Authenticator: Hashable, Sendable {
     ) {
         peers.removeAll { !others.contains($0.peer) }
         for other in others.sorted() where index(of: other) == nil {
-            peers.append(newSessions(with: other, using: &generator))
+            peers.append(makeSessions(with: other, using: &generator))
         }
     }
 
@@ -84,14 +84,14 @@ package struct Authenticator: Hashable, Sendable {
     package func makeSession(
         withForeignPeer other: UInt64, using generator: inout some RandomNumberGenerator
     ) -> ForeignPeerSession {
-        ForeignPeerSession(newSessions(with: other, using: &generator))
+        ForeignPeerSession(makeSessions(with: other, using: &generator))
     }
 
-    private func newSessions(
+    private func makeSessions(
         with other: UInt64, using generator: inout some RandomNumberGenerator
     ) -> PeerSessions {
-        let keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
-        return PeerSessions(with: other, keys, sending: policy.kind, using: &generator)
+        let keys = PairwiseKeys(ring, cluster: cluster, me: .peer(id), other: .peer(other))
+        return PeerSessions(with: other, keys, sending: policy.signatureKind, using: &generator)
     }
 
     /// Switches to a new key ring.
@@ -104,11 +104,11 @@ package struct Authenticator: Hashable, Sendable {
     ) {
         let isRemoving = !ring.isSuperset(of: self.ring)
         self.ring = ring
-        clients.replaceKeys(PairKeys(ring, cluster: cluster, me: .peer(id), other: .client))
+        clients.replaceKeys(PairwiseKeys(ring, cluster: cluster, me: .peer(id), other: .client))
         for index in peers.indices {
             let other = Direction.Party.peer(peers[index].peer)
-            peers[index].keys = PairKeys(ring, cluster: cluster, me: .peer(id), other: other)
-            if isRemoving { peers[index].forget(using: &generator) }
+            peers[index].keys = PairwiseKeys(ring, cluster: cluster, me: .peer(id), other: other)
+            if isRemoving { peers[index].resetSession(using: &generator) }
         }
     }
 }
@@ -146,10 +146,11 @@ extension Authenticator {
     package mutating func receive(
         _ datagram: [UInt8], from peer: UInt64, at now: Duration,
         using generator: inout some RandomNumberGenerator
-    ) -> Reception {
-        guard let index = index(of: peer) else { return Reception(.dropped(.unauthenticated)) }
+    ) -> ReceiveOutcome {
+        guard let index = index(of: peer) else { return ReceiveOutcome(.dropped(.unauthenticated)) }
         guard let signature = Signature(endOf: datagram) else {
-            return Reception(policy == .accepted ? .acceptedUnsigned : .dropped(.unauthenticated))
+            return ReceiveOutcome(
+                policy == .accepted ? .acceptedUnsigned : .dropped(.unauthenticated))
         }
         return peers[index].receive(signature, of: datagram.count, at: now, using: &generator)
     }
@@ -168,7 +169,7 @@ extension Authenticator {
 
     /// Returns the number of sessions with a peer that have begun so far.
     package func sessionCount(with peer: UInt64) -> UInt64 {
-        index(of: peer).map { peers[$0].count } ?? 0
+        index(of: peer).map { peers[$0].sessionCount } ?? 0
     }
 
     private func index(of peer: UInt64) -> Int? { peers.firstIndex { $0.peer == peer } }
@@ -206,7 +207,7 @@ extension Authenticator {
 
 /// The outcome of verifying a peer's datagram: whether to accept it, and which datagrams to send
 /// back.
-package struct Reception: Hashable, Sendable {
+package struct ReceiveOutcome: Hashable, Sendable {
     package let result: AuthenticationResult
 
     /// The signed datagrams to send back to the sender's address, in this order.

@@ -17,9 +17,9 @@ package struct ForeignPeerSession: Hashable, Sendable {
     /// Checks a datagram as ``Authenticator/receive(_:from:at:using:)`` does.
     package mutating func receive(
         _ datagram: [UInt8], at now: Duration, using generator: inout some RandomNumberGenerator
-    ) -> Reception {
+    ) -> ReceiveOutcome {
         guard let signature = Signature(endOf: datagram) else {
-            return Reception(.dropped(.unauthenticated))
+            return ReceiveOutcome(.dropped(.unauthenticated))
         }
         return sessions.receive(signature, of: datagram.count, at: now, using: &generator)
     }

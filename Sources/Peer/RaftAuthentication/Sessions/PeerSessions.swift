@@ -20,7 +20,7 @@ struct PeerSessions: Hashable, Sendable {
     /// The number of sent datagrams that are kept for resending.
     ///
     /// A peer may send this many before the first response can arrive.
-    private static let keptCount = 4
+    private static let resendCapacity = 4
     /// The maximum age of a datagram that is resent after a challenge.
     ///
     /// The receiver would treat an older datagram as if it were current.
@@ -28,15 +28,15 @@ struct PeerSessions: Hashable, Sendable {
 
     /// A sent datagram, kept without its signature so that it can be signed again for a new
     /// session.
-    private struct Sent: Hashable {
+    private struct SentDatagram: Hashable {
         let bytes: [UInt8]
         let counter: UInt64
         /// The time at which the datagram was first sent, which resending does not change.
-        let time: Duration
+        let firstSendTime: Duration
     }
 
     let peer: UInt64
-    var keys: PairKeys
+    var keys: PairwiseKeys
     private let kind: Signature.Kind
     private var current: Session
     /// The session id that this process has offered in its challenges for the next session.
@@ -46,7 +46,7 @@ struct PeerSessions: Hashable, Sendable {
     /// The most recently sent datagrams.
     ///
     /// If the peer challenges them, they are resent in the next session.
-    private var sent: [Sent] = []
+    private var sent: [SentDatagram] = []
     private var limiter = ChallengeLimiter()
     /// The session ids for which replays are expected for a short time.
     ///
@@ -59,25 +59,25 @@ struct PeerSessions: Hashable, Sendable {
     /// It is `nil` if none has arrived in the current session.
     private var lastWillAcceptTime: Duration?
     /// The number of sessions with the peer that have begun so far.
-    private(set) var count: UInt64 = 0
+    private(set) var sessionCount: UInt64 = 0
 
     init(
-        with peer: UInt64, _ keys: PairKeys, sending kind: Signature.Kind,
+        with peer: UInt64, _ keys: PairwiseKeys, sending kind: Signature.Kind,
         using generator: inout some RandomNumberGenerator
     ) {
         self.peer = peer
         self.keys = keys
         self.kind = kind
-        current = Session(mine: .drawn(using: &generator), theirs: nil)
+        current = Session(localID: .random(using: &generator), remoteID: nil)
     }
 
     /// Signs a datagram, and keeps it in case the peer challenges it.
     ///
-    /// `time` is when the datagram was first sent, which is in the past if it is being resent.
-    mutating func sign(_ datagram: [UInt8], at time: Duration) -> [UInt8] {
+    /// `firstSendTime` is when the datagram was first sent, which is in the past if it is being resent.
+    mutating func sign(_ datagram: [UInt8], at firstSendTime: Duration) -> [UInt8] {
         let counter = current.nextCounter()
-        if sent.count == Self.keptCount { sent.removeFirst() }
-        sent.append(Sent(bytes: datagram, counter: counter, time: time))
+        if sent.count == Self.resendCapacity { sent.removeFirst() }
+        sent.append(SentDatagram(bytes: datagram, counter: counter, firstSendTime: firstSendTime))
         return keys.sign(datagram, claims(counter))
     }
 
@@ -85,45 +85,45 @@ struct PeerSessions: Hashable, Sendable {
     ///
     /// Returns `nil` if the peer's session id is not known yet.
     mutating func signAhead(_ datagram: [UInt8]) -> [UInt8]? {
-        guard current.theirs != nil else { return nil }
-        return keys.sign(datagram, claims(current.nextCounterAhead()))
+        guard current.remoteID != nil else { return nil }
+        return keys.sign(datagram, claims(current.nextPresignedCounter()))
     }
 
     /// Abandons the current session and any offered one.
     ///
     /// The session count and the times of recent challenges are kept.
-    mutating func forget(using generator: inout some RandomNumberGenerator) {
-        replaceCurrent(by: Session(mine: .drawn(using: &generator), theirs: nil))
+    mutating func resetSession(using generator: inout some RandomNumberGenerator) {
+        replaceCurrent(by: Session(localID: .random(using: &generator), remoteID: nil))
     }
 
     private func claims(_ counter: UInt64) -> Signature.Claims {
-        .init(kind: kind, sender: current.mine, receiver: current.theirs, counter: counter)
+        .init(kind: kind, sender: current.localID, receiver: current.remoteID, counter: counter)
     }
 
     private mutating func replaceCurrent(by session: Session) {
         // The peer may still challenge the datagrams that were sent under the old session id.
-        if let last = sent.last { handshakes.add(current.mine, at: last.time) }
+        if let last = sent.last { handshakes.add(current.localID, at: last.firstSendTime) }
         lastWillAcceptTime = nil
         current = session
         offered = nil
         sent = []
-        count += 1
+        sessionCount += 1
     }
 }
 
 // Incoming datagrams.
 extension PeerSessions {
     /// How an incoming datagram relates to the known sessions, judging by its unverified signature.
-    private enum Relation {
+    private enum SessionRelation {
         /// The datagram belongs to the current session, and has an unused counter.
         case fresh
         /// The datagram is the first of the session that this process offered in a challenge.
-        case begins(Session)
+        case beginsSession(Session)
         /// The datagram belongs to an unknown session, because one of the two processes does not
         /// know the current run of the other.
-        case unknown
+        case unknownSession
         /// The datagram is the peer's challenge to the current session.
-        case challenges
+        case challenge
     }
 
     /// Decides what to do with a datagram of `bytes` bytes whose signature is well formed but not
@@ -133,37 +133,40 @@ extension PeerSessions {
     mutating func receive(
         _ signature: Signature, of bytes: Int, at now: Duration,
         using generator: inout some RandomNumberGenerator
-    ) -> Reception {
+    ) -> ReceiveOutcome {
         let claims = signature.claims
         guard let relation = relation(of: claims) else { return dropReplay(signature, at: now) }
-        guard keys.verify(signature) else { return Reception(.dropped(.unauthenticated)) }
+        guard keys.verify(signature) else { return ReceiveOutcome(.dropped(.unauthenticated)) }
         switch relation {
         case .fresh:
             current.markUsed(claims.counter)
-            if claims.counter >= Session.firstCounterAhead { lastWillAcceptTime = now }
-            return Reception(.accepted)
-        case .begins(var session):
+            if claims.counter >= Session.firstPresignedCounter { lastWillAcceptTime = now }
+            return ReceiveOutcome(.accepted)
+        case .beginsSession(var session):
             session.markUsed(claims.counter)
             // A peer that did not know this process cannot have accepted any of its datagrams.
-            let lost = current.theirs == nil ? sent : []
-            return Reception(.accepted, replies: begin(session, resending: lost, at: now))
-        case .challenges:
+            let lost = current.remoteID == nil ? sent : []
+            return ReceiveOutcome(.accepted, replies: begin(session, resending: lost, at: now))
+        case .challenge:
             // If the two peers challenge each other at the same time, each uses the id that it
             // offered, so they end up in the same session.
-            let session = Session(mine: offered ?? .drawn(using: &generator), theirs: claims.sender)
+            let session = Session(
+                localID: offered ?? .random(using: &generator), remoteID: claims.sender)
             let lost = sent.filter { $0.counter >= claims.counter }
-            return Reception(.answeredChallenge, replies: begin(session, resending: lost, at: now))
-        case .unknown:
-            guard bytes >= keys.challengeBytes, limiter.allows(claims.sender, at: now) else {
+            return ReceiveOutcome(
+                .answeredChallenge, replies: begin(session, resending: lost, at: now))
+        case .unknownSession:
+            guard bytes >= keys.challengeBytes, limiter.admitChallenge(for: claims.sender, at: now)
+            else {
                 let isExpected = handshakes.contains(claims.sender, at: now)
-                return Reception(.dropped(.replayed), isExpectedReplay: isExpected)
+                return ReceiveOutcome(.dropped(.replayed), isExpectedReplay: isExpected)
             }
             handshakes.add(claims.sender, at: now)
-            let offeredID = offered ?? .drawn(using: &generator)
+            let offeredID = offered ?? .random(using: &generator)
             offered = offeredID
-            let challenge = keys.challenge(
-                claims.sender, counter: claims.counter, offering: offeredID)
-            return Reception(.challenged, replies: [challenge])
+            let challenge = keys.makeChallenge(
+                for: claims.sender, counter: claims.counter, offering: offeredID)
+            return ReceiveOutcome(.challenged, replies: [challenge])
         }
     }
 
@@ -171,19 +174,19 @@ extension PeerSessions {
     ///
     /// Returns `nil` if the counter was already used, or if the datagram challenges a session that
     /// has ended.
-    private func relation(of claims: Signature.Claims) -> Relation? {
+    private func relation(of claims: Signature.Claims) -> SessionRelation? {
         switch claims.kind {
         case .challenge:
             // A challenge cannot be replayed, because this process uses a different id in the
             // session that the challenge begins.
-            return claims.receiver == current.mine ? .challenges : nil
+            return claims.receiver == current.localID ? .challenge : nil
         case .message, .messageOfLenientSender:
-            if claims.receiver == current.mine, claims.sender == current.theirs {
+            if claims.receiver == current.localID, claims.sender == current.remoteID {
                 return current.isFresh(claims.counter) ? .fresh : nil
             }
-            guard let offered, claims.receiver == offered else { return .unknown }
-            let session = Session(mine: offered, theirs: claims.sender)
-            return session.isFresh(claims.counter) ? .begins(session) : nil
+            guard let offered, claims.receiver == offered else { return .unknownSession }
+            let session = Session(localID: offered, remoteID: claims.sender)
+            return session.isFresh(claims.counter) ? .beginsSession(session) : nil
         }
     }
 
@@ -201,15 +204,15 @@ extension PeerSessions {
     /// challenge would give peer 1 a new session, and the followers would accept its messages
     /// although they hold another entry with the same index and term. That would break the Log
     /// Matching Property.
-    private func dropReplay(_ signature: Signature, at now: Duration) -> Reception {
+    private func dropReplay(_ signature: Signature, at now: Duration) -> ReceiveOutcome {
         let claims = signature.claims
         var isExpected = false
         if claims.kind == .challenge {
             isExpected = handshakes.contains(claims.receiver, at: now)
-        } else if claims.counter >= Session.firstCounterAhead, let lastWillAcceptTime {
+        } else if claims.counter >= Session.firstPresignedCounter, let lastWillAcceptTime {
             isExpected = now - lastWillAcceptTime < RecentHandshakes.gracePeriod
         }
-        return Reception(
+        return ReceiveOutcome(
             .dropped(.replayed), isExpectedReplay: isExpected && keys.verify(signature))
     }
 
@@ -218,8 +221,9 @@ extension PeerSessions {
     func repeatsCounter(_ signature: Signature) -> Bool {
         let claims = signature.claims
         let isOrdinaryMessage =
-            claims.kind != .challenge && claims.counter < Session.firstCounterAhead
-        let isInCurrentSession = claims.receiver == current.mine && claims.sender == current.theirs
+            claims.kind != .challenge && claims.counter < Session.firstPresignedCounter
+        let isInCurrentSession =
+            claims.receiver == current.localID && claims.sender == current.remoteID
         guard isOrdinaryMessage, isInCurrentSession else { return false }
         return !current.isFresh(claims.counter) && keys.verify(signature)
     }
@@ -228,11 +232,11 @@ extension PeerSessions {
     ///
     /// Datagrams that are too old to resend are left out.
     private mutating func begin(
-        _ session: Session, resending lost: [Sent], at now: Duration
+        _ session: Session, resending lost: [SentDatagram], at now: Duration
     ) -> [[UInt8]] {
         replaceCurrent(by: session)
-        return lost.filter { now - $0.time <= Self.maximumResendAge }.map {
-            sign($0.bytes, at: $0.time)
+        return lost.filter { now - $0.firstSendTime <= Self.maximumResendAge }.map {
+            sign($0.bytes, at: $0.firstSendTime)
         }
     }
 }

@@ -18,7 +18,7 @@ struct RecentHandshakes: Hashable, Sendable {
     static let capacity = 16
 
     private struct Handshake: Hashable {
-        let name: SessionID
+        let id: SessionID
         let start: Duration
     }
 
@@ -29,13 +29,13 @@ struct RecentHandshakes: Hashable, Sendable {
     /// Otherwise, a handshake that never succeeds would extend its grace period with every
     /// challenge.
     mutating func add(_ id: SessionID, at start: Duration) {
-        guard !handshakes.contains(where: { $0.name == id }) else { return }
+        guard !handshakes.contains(where: { $0.id == id }) else { return }
         if handshakes.count == Self.capacity { handshakes.removeFirst() }
-        handshakes.append(Handshake(name: id, start: start))
+        handshakes.append(Handshake(id: id, start: start))
     }
 
     /// Returns whether the session id is still in its grace period.
     func contains(_ id: SessionID?, at now: Duration) -> Bool {
-        handshakes.contains { $0.name == id && now - $0.start < Self.gracePeriod }
+        handshakes.contains { $0.id == id && now - $0.start < Self.gracePeriod }
     }
 }

@@ -7,34 +7,34 @@ struct Session: Hashable, Sendable {
     ///
     /// These datagrams use a separate range of counters, outside the replay window. That keeps them
     /// acceptable however many ordinary datagrams are sent after they were signed.
-    static let firstCounterAhead: UInt64 = 1 << 47
+    static let firstPresignedCounter: UInt64 = 1 << 47
 
     /// The id that this process chose for the session.
-    let mine: SessionID
+    let localID: SessionID
     /// The id that the other process chose for the session.
     ///
     /// It is `nil` until this process has learned it.
-    let theirs: SessionID?
+    let remoteID: SessionID?
 
-    private var lastCounter: UInt64 = 0
-    private var lastCounterAhead = firstCounterAhead - 1
+    private var lastSentCounter: UInt64 = 0
+    private var lastPresignedCounter = firstPresignedCounter - 1
     private var window = ReplayWindow()
-    private var lastTakenAhead = firstCounterAhead - 1
+    private var lastAcceptedPresignedCounter = firstPresignedCounter - 1
 
-    init(mine: SessionID, theirs: SessionID?) {
-        self.mine = mine
-        self.theirs = theirs
+    init(localID: SessionID, remoteID: SessionID?) {
+        self.localID = localID
+        self.remoteID = remoteID
     }
 
     mutating func nextCounter() -> UInt64 {
-        lastCounter += 1
-        precondition(lastCounter < Self.firstCounterAhead, "a session has fewer datagrams")
-        return lastCounter
+        lastSentCounter += 1
+        precondition(lastSentCounter < Self.firstPresignedCounter, "a session has fewer datagrams")
+        return lastSentCounter
     }
 
-    mutating func nextCounterAhead() -> UInt64 {
-        lastCounterAhead += 1
-        return lastCounterAhead
+    mutating func nextPresignedCounter() -> UInt64 {
+        lastPresignedCounter += 1
+        return lastPresignedCounter
     }
 
     /// Returns whether a datagram with this counter can still be accepted.
@@ -42,7 +42,8 @@ struct Session: Hashable, Sendable {
     /// Datagrams that were signed in advance have no replay window. Once one of them is accepted,
     /// all earlier ones are rejected.
     func isFresh(_ counter: UInt64) -> Bool {
-        counter >= Self.firstCounterAhead ? counter > lastTakenAhead : window.isFresh(counter)
+        counter >= Self.firstPresignedCounter
+            ? counter > lastAcceptedPresignedCounter : window.isFresh(counter)
     }
 
     /// Marks an unused counter as used.
@@ -50,8 +51,8 @@ struct Session: Hashable, Sendable {
     /// Call this only after the datagram's signature has been verified.
     mutating func markUsed(_ counter: UInt64) {
         precondition(isFresh(counter), "a counter is taken once")
-        if counter >= Self.firstCounterAhead {
-            lastTakenAhead = counter
+        if counter >= Self.firstPresignedCounter {
+            lastAcceptedPresignedCounter = counter
         } else {
             window.markUsed(counter)
         }
@@ -66,7 +67,7 @@ struct Session: Hashable, Sendable {
 struct SessionID: Hashable, Sendable {
     let number: UInt64
 
-    static func drawn(using generator: inout some RandomNumberGenerator) -> SessionID {
+    static func random(using generator: inout some RandomNumberGenerator) -> SessionID {
         SessionID(number: UInt64.random(in: 1...UInt64.max, using: &generator))
     }
 }
@@ -141,7 +142,7 @@ struct ChallengeLimiter: Hashable, Sendable {
     /// The maximum number of sessions that are remembered.
     ///
     /// The oldest is forgotten first.
-    static let count = 8
+    static let capacity = 8
 
     private struct Challenge: Hashable {
         let session: SessionID
@@ -152,10 +153,10 @@ struct ChallengeLimiter: Hashable, Sendable {
     private var recent: [Challenge] = []
 
     /// Returns whether the session may be challenged now, and if so records the challenge.
-    mutating func allows(_ session: SessionID, at now: Duration) -> Bool {
+    mutating func admitChallenge(for session: SessionID, at now: Duration) -> Bool {
         recent.removeAll { $0.time + Self.minimumInterval <= now }
         guard !recent.contains(where: { $0.session == session }) else { return false }
-        if recent.count == Self.count { recent.removeFirst() }
+        if recent.count == Self.capacity { recent.removeFirst() }
         recent.append(Challenge(session: session, time: now))
         return true
     }

@@ -36,8 +36,8 @@ struct Signature: Sendable {
     static let byteCount = 101
     /// The number of hexadecimal digits in the 48-bit counter.
     private static let counterDigits = 12
-    private static let name = Array(#","auth":""#.utf8)
-    private static let end = Array(#""}"#.utf8)
+    private static let memberPrefix = Array(#","auth":""#.utf8)
+    private static let memberSuffix = Array(#""}"#.utf8)
     private static let tagDigits = 32
     private static let dot = UInt8(ascii: ".")
 
@@ -58,14 +58,15 @@ extension Signature {
     init?(endOf datagram: [UInt8]) {
         let count = Self.unpaddedCount(datagram)
         guard count > Self.byteCount else { return nil }
-        var reader = FieldReader(rest: datagram[(count - Self.byteCount)..<count])
-        guard reader.consume(Self.name), let letter = reader.rest.popFirst(),
+        var reader = SignatureReader(rest: datagram[(count - Self.byteCount)..<count])
+        guard reader.consume(Self.memberPrefix), let letter = reader.rest.popFirst(),
             let kind = Kind(rawValue: Unicode.Scalar(letter)),
             let keyID: UInt32 = reader.readNumber(digits: 8),
             let sender: UInt64 = reader.readNumber(digits: 16), sender != 0,
             let receiver: UInt64 = reader.readNumber(digits: 16),
             let counter: UInt64 = reader.readNumber(digits: Self.counterDigits),
-            let tag: UInt128 = reader.readNumber(digits: Self.tagDigits), reader.consume(Self.end)
+            let tag: UInt128 = reader.readNumber(digits: Self.tagDigits),
+            reader.consume(Self.memberSuffix)
         else { return nil }
         claims = Claims(
             kind: kind, sender: SessionID(number: sender),
@@ -73,13 +74,13 @@ extension Signature {
         self.keyID = KeyID(number: keyID)
         self.tag = tag
         self.datagram = datagram
-        signedCount = count - Self.end.count - Self.tagDigits
+        signedCount = count - Self.memberSuffix.count - Self.tagDigits
     }
 
     /// Returns whether the tag is the key's HMAC of all the bytes before it.
     ///
     /// The comparison takes constant time.
-    func isMade(with key: HMAC) -> Bool {
+    func isValid(for key: HMAC) -> Bool {
         let code = key.code(of: datagram.span.extracting(first: signedCount))
         let differences = code.leading128Bits ^ tag
         return UInt64(truncatingIfNeeded: differences | differences >> 64) == 0
@@ -98,7 +99,7 @@ extension Signature {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(max(datagram.count, count + byteCount))
         bytes += datagram[..<(count - 1)]
-        bytes += name
+        bytes += memberPrefix
         bytes.append(UInt8(ascii: claims.kind.rawValue))
         func appendField(_ number: UInt64, digits: Int) {
             bytes.append(dot)
@@ -111,7 +112,7 @@ extension Signature {
         bytes.append(dot)
         let tag = key.code(of: bytes.span).leading128Bits
         Hexadecimal.append(tag, count: tagDigits, to: &bytes)
-        bytes += end
+        bytes += memberSuffix
         bytes += repeatElement(UInt8(ascii: " "), count: max(0, datagram.count - bytes.count))
         return bytes
     }
@@ -126,7 +127,7 @@ extension Signature {
 }
 
 /// Reads the fields of a signature from left to right.
-private struct FieldReader {
+private struct SignatureReader {
     var rest: ArraySlice<UInt8>
 
     /// Skips the given bytes if they come next, and returns whether they did.

@@ -113,7 +113,7 @@ struct PeerTrust: Hashable, Sendable {
         return [.keysInUse(authenticator.ring)] + (acceptsUnsigned ? [.unsignedAccepted] : [])
     }
 
-    var signingKey: KeyID? { authenticator?.signingKey }
+    var signingKey: KeyID? { authenticator?.signingKeyID }
 
     /// Signs a datagram for a peer, or returns it unchanged if there are no keys.
     mutating func sign(_ bytes: [UInt8], to peer: NodeID, at now: Instant) -> [UInt8] {
@@ -133,7 +133,7 @@ struct PeerTrust: Hashable, Sendable {
     /// `nil` if there are no keys.
     func basis(with peer: NodeID) -> SigningBasis? {
         authenticator.map {
-            SigningBasis(key: $0.signingKey, sessions: $0.sessionCount(with: peer.number))
+            SigningBasis(key: $0.signingKeyID, sessions: $0.sessionCount(with: peer.number))
         }
     }
 

@@ -31,7 +31,7 @@ extension LogLine {
     static func keysInUse(_ ring: KeyRing) -> LogLine {
         LogLine(
             .info, "keysRead",
-            [.text("key", "\(ring.signing.id)"), .text("keys", ring.names)], "\(ring)")
+            [.text("key", "\(ring.signingKey.id)"), .text("keys", ring.idList)], "\(ring)")
     }
 
     static func keysRefused(_ reason: String, _ key: KeyID?) -> LogLine {

@@ -62,7 +62,7 @@ extension RaftServer {
             countExpectedReplay()
             return nil
         case .dropped(let reason):
-            if trust.authenticator?.knows(claimed.key) == false {
+            if trust.authenticator?.hasKey(claimed.key) == false {
                 turn.log(trust.reportProblem(.otherKey(peer, claimed.key), at: turn.now))
             }
             if reason == .replayed { checkForRevert(datagram, from: peer, &turn) }

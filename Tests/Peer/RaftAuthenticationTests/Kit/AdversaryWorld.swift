@@ -188,7 +188,7 @@ extension AdversaryWorld {
     }
 
     private mutating func check(
-        _ reception: Reception, of bytes: [UInt8], from sender: UInt64, to receiver: UInt64
+        _ reception: ReceiveOutcome, of bytes: [UInt8], from sender: UInt64, to receiver: UInt64
     ) {
         switch reception.result {
         case .accepted: checkAccepted(bytes, from: sender, to: receiver)

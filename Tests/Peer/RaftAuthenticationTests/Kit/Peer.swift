@@ -30,11 +30,11 @@ struct Peer {
         authenticator.signAhead(datagram(sequence, from: id, to: peer.id), to: peer.id)
     }
 
-    mutating func receive(_ bytes: [UInt8], from id: UInt64, at time: Int = 0) -> Reception {
+    mutating func receive(_ bytes: [UInt8], from id: UInt64, at time: Int = 0) -> ReceiveOutcome {
         authenticator.receive(bytes, from: id, at: .milliseconds(time), using: &generator)
     }
 
-    mutating func receive(_ bytes: [UInt8], from peer: Peer, at time: Int = 0) -> Reception {
+    mutating func receive(_ bytes: [UInt8], from peer: Peer, at time: Int = 0) -> ReceiveOutcome {
         receive(bytes, from: peer.id, at: time)
     }
 
@@ -73,7 +73,7 @@ func exchange(
     return (believed, carried)
 }
 
-extension Reception {
+extension ReceiveOutcome {
     /// The reply if there is exactly one; otherwise empty.
     var reply: [UInt8] { replies.count == 1 ? replies[0] : [] }
 }
