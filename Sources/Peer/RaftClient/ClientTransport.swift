@@ -6,7 +6,7 @@ internal import RaftWire
 
 /// A reference-counted wrapper around a UDP socket, which closes the socket when the last reference
 /// is released.
-private final class UDPSocketOwner {
+private final class SharedUDPSocket {
     let socket: UDPSocket
 
     init(boundTo address: SocketAddress) throws(SystemError) {
@@ -29,14 +29,14 @@ package struct ClientTransport: ~Copyable {
     private let codec: DatagramCodec
     private let configuration: ClusterConfiguration
     var peerAddresses: PeerAddresses
-    private var requests: SignedRequests
-    private var sockets: [UDPSocketOwner] = []
-    private let own: [SocketAddress]
+    private var requests: RequestSigner
+    private var sockets: [SharedUDPSocket] = []
+    private let machineAddresses: [SocketAddress]
     /// The requests that are waiting for their peer's host name to be resolved, keyed by the peer's
     /// index.
     private var undelivered: [Int: [UInt8]] = [:]
     /// The most recent control request (such as Drain) for each peer, keyed by the peer's index.
-    private var orders: [Int: Order] = [:]
+    private var controlRequests: [Int: ControlRequest] = [:]
     /// The events that the next call of `receive` returns.
     ///
     /// Some of them arise while requests are being sent.
@@ -44,11 +44,11 @@ package struct ClientTransport: ~Copyable {
 
     /// The earliest time at which to check again whether a peer on this machine has announced a
     /// different address (see `LocalRedirect`).
-    private var nextSearch = Instant.zero
+    private var nextRedirectCheckTime = Instant.zero
 
     /// How long a peer must leave a request unanswered before the client checks whether the peer
     /// listens at another address on this machine.
-    private static let silence = Duration.milliseconds(20)
+    private static let redirectCheckDelay = Duration.milliseconds(20)
 
     /// A request such as Drain, which changes the peer that receives it and so must reach the right
     /// peer.
@@ -60,7 +60,7 @@ package struct ClientTransport: ~Copyable {
     /// Suppose that an operator drains peer 2, but the client's cluster file lists the address
     /// where peer 3 is listening. Sent directly, the request would drain peer 3. Instead, the reply
     /// to GetState carries id 3, and the client reports the mismatch without sending the request.
-    private struct Order {
+    private struct ControlRequest {
         let sequence: UInt64
         /// The encoded request, while it waits for the reply to GetState.
         ///
@@ -78,11 +78,11 @@ package struct ClientTransport: ~Copyable {
     init(_ configuration: ClusterConfiguration, _ keys: KeyRing? = nil) throws(SystemError) {
         let own = try SocketAddress.ownAddresses()
         let peerAddresses = try PeerAddresses(
-            configuration.peers, own: own, hostName: ThisProcess.hostName, at: .now)
+            configuration.peers, machineAddresses: own, hostName: ThisProcess.hostName, at: .now)
         codec = DatagramCodec(cluster: configuration.cluster)
         self.configuration = configuration
-        requests = SignedRequests(configuration, keys)
-        self.own = own
+        requests = RequestSigner(configuration, keys)
+        self.machineAddresses = own
         self.peerAddresses = peerAddresses
     }
 
@@ -95,15 +95,20 @@ package struct ClientTransport: ~Copyable {
         let sequence = request.sequence
         var bytes = encode(request.query, sequence, in: request.bytes)
         if request.query.changesReceiver {
-            let receiver = orders[index]?.sequence == sequence ? orders[index]?.receiver : nil
-            orders[index] = Order(sequence: sequence, bytes: bytes, receiver: receiver)
+            let receiver =
+                controlRequests[index]?.sequence == sequence
+                ? controlRequests[index]?.receiver : nil
+            controlRequests[index] = ControlRequest(
+                sequence: sequence, bytes: bytes, receiver: receiver)
             bytes = encode(.state, sequence, in: Query.state.datagramBytes)
         }
         try peerAddresses.refresh(index, at: .now)
-        if peerAddresses.recordRequest(to: index, at: .now) >= Self.silence { readSignposts() }
+        if peerAddresses.recordRequest(to: index, at: .now) >= Self.redirectCheckDelay {
+            checkLocalRedirects()
+        }
         let signed = requests.sign(bytes, to: index)
         send(signed, to: index)
-        if let receiver = formerReceiver(of: index), orders[index]?.sequence == sequence {
+        if let receiver = formerReceiver(of: index), controlRequests[index]?.sequence == sequence {
             _ = send(signed, at: receiver)
         }
     }
@@ -114,7 +119,7 @@ package struct ClientTransport: ~Copyable {
     /// A name lookup may replace the address in the meantime. The request must not go to a second
     /// address, so its reply can only come from the old one.
     private func formerReceiver(of index: Int) -> SocketAddress? {
-        orders[index]?.receiver.flatMap {
+        controlRequests[index]?.receiver.flatMap {
             peerAddresses.addresses(of: index).contains($0) ? nil : $0
         }
     }
@@ -128,12 +133,12 @@ package struct ClientTransport: ~Copyable {
     }
 
     private mutating func send(_ bytes: [UInt8], to index: Int) {
-        if peerAddresses.failure(of: index) != nil { readSignposts() }
+        if peerAddresses.lookupFailure(of: index) != nil { checkLocalRedirects() }
         let addresses = peerAddresses.addresses(of: index)
-        if let failure = peerAddresses.failure(of: index) {
+        if let failure = peerAddresses.lookupFailure(of: index) {
             events.append(.unreachable(failure, index))
         }
-        if peerAddresses.isUnknown(index) { undelivered[index] = bytes }
+        if peerAddresses.isAwaitingLookup(index) { undelivered[index] = bytes }
         guard !addresses.isEmpty else { return }
         var wasSent = false
         for address in addresses where send(bytes, at: address) { wasSent = true }
@@ -152,9 +157,9 @@ package struct ClientTransport: ~Copyable {
     /// cluster file lists.
     ///
     /// The check runs at most once a second.
-    private mutating func readSignposts() {
-        guard .now >= nextSearch else { return }
-        nextSearch = .now + .seconds(1)
+    private mutating func checkLocalRedirects() {
+        guard .now >= nextRedirectCheckTime else { return }
+        nextRedirectCheckTime = .now + .seconds(1)
         for redirect in Signpost.all(for: configuration) {
             guard let index = configuration.peers.firstIndex(where: { $0.id == redirect.id })
             else { continue }
@@ -168,14 +173,14 @@ package struct ClientTransport: ~Copyable {
     /// Requests to a peer on this machine are always sent from a loopback address. A peer without
     /// keys obeys control requests only from such an address, because no datagram from another
     /// machine can have it as its source.
-    private mutating func socket(to address: SocketAddress) -> UDPSocketOwner? {
+    private mutating func socket(to address: SocketAddress) -> SharedUDPSocket? {
         let local: SocketAddress =
-            address.isLocal(among: own)
+            address.isLocal(among: machineAddresses)
             ? .loopback(address.family, port: 0) : .wildcard(address.family, port: 0)
         if let socket = sockets.first(where: { $0.socket.localAddress.withPort(0) == local }) {
             return socket
         }
-        guard let socket = try? UDPSocketOwner(boundTo: local) else { return nil }
+        guard let socket = try? SharedUDPSocket(boundTo: local) else { return nil }
         sockets.append(socket)
         return socket
     }
@@ -196,22 +201,22 @@ extension ClientTransport {
         if events.isEmpty {
             _ = try Poll.wait(
                 for: self.descriptors + descriptors, hangUpOf: output, until: deadline)
-            deliverWhatCanBe()
-            for owner in sockets { try empty(owner) }
+            sendUndeliveredRequests()
+            for owner in sockets { try readDatagrams(from: owner) }
         }
         defer { events = [] }
         return events
     }
 
     /// Sends the requests that were waiting for name lookups that have now finished.
-    private mutating func deliverWhatCanBe() {
+    private mutating func sendUndeliveredRequests() {
         for index in peerAddresses.finishLookups() {
             guard let bytes = undelivered.removeValue(forKey: index) else { continue }
             send(bytes, to: index)
         }
     }
 
-    private mutating func empty(_ owner: UDPSocketOwner) throws(SystemError) {
+    private mutating func readDatagrams(from owner: SharedUDPSocket) throws(SystemError) {
         for _ in 0..<Self.maximumDatagramsPerRead {
             guard let datagram = try owner.socket.receive(maximumBytes: Limits.datagramBytes)
             else { break }
@@ -226,7 +231,7 @@ extension ClientTransport {
     private mutating func handleDatagram(_ datagram: RaftPOSIX.Datagram) {
         guard !datagram.isTruncated else { return }
         let source = datagram.source
-        let former = orders.keys.filter { formerReceiver(of: $0) == source }.sorted()
+        let former = controlRequests.keys.filter { formerReceiver(of: $0) == source }.sorted()
         for index in peerAddresses.indices(of: source) + former {
             switch requests.receive(datagram.bytes, from: index) {
             case .accepted: handleReply(datagram.bytes, from: index, at: source)
@@ -246,16 +251,19 @@ extension ClientTransport {
         }
         peerAddresses.recordReply(index, from: source, at: .now)
         events.append(.reply(reply, from: index, sequence: sequence))
-        if case .state = reply { sendOrder(sequence, to: index, at: source) }
+        if case .state = reply { sendControlRequest(sequence, to: index, at: source) }
     }
 
     /// Sends the control request that was waiting for the peer to confirm its id at `source`, if
     /// there is such a request.
-    private mutating func sendOrder(_ sequence: UInt64, to index: Int, at source: SocketAddress) {
-        guard let request = orders[index], request.sequence == sequence, let bytes = request.bytes
+    private mutating func sendControlRequest(
+        _ sequence: UInt64, to index: Int, at source: SocketAddress
+    ) {
+        guard let request = controlRequests[index], request.sequence == sequence,
+            let bytes = request.bytes
         else { return }
         if let receiver = request.receiver, receiver != source { return }
-        orders[index] = Order(sequence: sequence, bytes: nil, receiver: source)
+        controlRequests[index] = ControlRequest(sequence: sequence, bytes: nil, receiver: source)
         _ = send(requests.sign(bytes, to: index), at: source)
     }
 
@@ -277,7 +285,7 @@ extension ClientTransport {
     private mutating func recordUnreachable(
         _ reason: UnreachableReason, of index: Int, at address: SocketAddress
     ) {
-        readSignposts()
+        checkLocalRedirects()
         guard let reason = peerAddresses.recordFailure(of: index, at: address, reason) else {
             return
         }

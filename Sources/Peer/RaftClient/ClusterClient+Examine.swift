@@ -16,8 +16,8 @@ extension ClusterClient {
         until deadline: Instant, settlingTime: Duration = .milliseconds(500),
         isGood: (ClusterView) -> Bool
     ) throws(SystemError) -> (view: ClusterView, roundTrips: [Duration?]) {
-        let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: .milliseconds(25))
-        var query = query(.paths, policy)
+        let policy = RetryPolicy(retries: RetryPolicy.once.retries, pollInterval: .milliseconds(25))
+        var query = makeQuery(.paths, policy)
         var start = Instant.now
         var nextDiscoveryTime = start
         func view(of query: PeerQuery) -> ClusterView {
@@ -27,7 +27,7 @@ extension ClusterClient {
             try run(&query, until: deadline) { query in
                 let view = view(of: query)
                 if view.hasUnknownMembers, .now >= nextDiscoveryTime { return true }
-                guard view.isComplete, !view.isTryingPaths else { return false }
+                guard view.isComplete, !view.isProbingPaths else { return false }
                 return isGood(view) || .now >= start + settlingTime
             }
             guard view(of: query).hasUnknownMembers, .now >= nextDiscoveryTime, .now < deadline
@@ -35,21 +35,21 @@ extension ClusterClient {
                 break
             }
             nextDiscoveryTime = .now + .seconds(1)
-            if followMembers(in: view(of: query), until: min(deadline, nextDiscoveryTime)) {
-                query = self.query(.paths, policy)
+            if discoverMembers(in: view(of: query), until: min(deadline, nextDiscoveryTime)) {
+                query = self.makeQuery(.paths, policy)
                 start = .now
             }
         }
         var last = view(of: query)
-        last.giveUpPaths(of: query, since: start)
+        last.markUnconfirmedPathsAsCut(of: query, since: start)
         return (last, query.targets.map(\.roundTrip))
     }
 
     /// Asks the leader what is blocking a membership change, and stores the reply in the view.
     ///
     /// It does nothing unless the view shows that a change is in progress or due.
-    package func addWait(to view: inout ClusterView, until deadline: Instant) throws {
-        guard let leader = view.leaderReport, leader.isChanging || view.hasOtherMembers,
+    package func addMembershipBlocker(to view: inout ClusterView, until deadline: Instant) throws {
+        guard let leader = view.leaderReport, leader.isChanging || view.membersDifferFromFile,
             let index = index(of: leader.id)
         else { return }
         view.waitingFor = try membersReports(ofPeersAt: [index], until: deadline).first?.waitingFor
@@ -59,7 +59,7 @@ extension ClusterClient {
 extension ClusterView {
     /// Whether any peer is still probing its network path to another peer that this client can
     /// reach.
-    fileprivate var isTryingPaths: Bool {
+    fileprivate var isProbingPaths: Bool {
         reports.contains { $0.untried.contains { report(of: $0) != nil } }
     }
 
@@ -71,7 +71,7 @@ extension ClusterView {
     ///
     /// A path to or from the leader needs no probing, because heartbeats have already failed on it.
     /// It counts as cut even if a slow peer has left no time for several round trips.
-    package mutating func giveUpPaths(of query: PeerQuery, since start: Instant) {
+    package mutating func markUnconfirmedPathsAsCut(of query: PeerQuery, since start: Instant) {
         let slowestRoundTrip = query.targets.compactMap(\.roundTrip).max() ?? .zero
         let probeDuration = .milliseconds(200) + slowestRoundTrip * 3
         for (index, target) in query.targets.enumerated() {
@@ -86,5 +86,5 @@ extension ClusterView {
 }
 
 extension PeerQuery.Target {
-    fileprivate var roundTrip: Duration? { replies.last.map { $0.at - $0.requestTime } }
+    fileprivate var roundTrip: Duration? { replies.last.map { $0.arrivalTime - $0.requestTime } }
 }

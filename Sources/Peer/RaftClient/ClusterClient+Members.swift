@@ -9,7 +9,7 @@ package struct MembersReport: Hashable, Sendable {
 
     /// The digest of the peer's cluster file, together with the peer's disk id, cluster id and
     /// membership version.
-    package let file: ConfigurationDigest
+    package let digest: ConfigurationDigest
 
     /// A description of what is blocking a membership change.
     ///
@@ -50,7 +50,8 @@ extension ClusterClient {
                 if case .members(.piece(let piece)) = received.reply { piece.data } else { [] }
             }
             return MembersReport(
-                id: peer.id, file: file, waitingFor: reason, record: MembershipRecord(bytes: bytes),
+                id: peer.id, digest: file, waitingFor: reason,
+                record: MembershipRecord(bytes: bytes),
                 foreignPeer: foreignPeer)
         }
     }
@@ -59,27 +60,27 @@ extension ClusterClient {
     ///
     /// Returns whether any were added. Existing peer indices stay valid, but the caller must
     /// restart any query that is in progress.
-    package func followMembers(of id: NodeID, until deadline: Instant) -> Bool {
+    package func discoverMembers(from id: NodeID, until deadline: Instant) -> Bool {
         guard let index = index(of: id),
             let record = try? membersReports(ofPeersAt: [index], until: deadline).first?.record
         else { return false }
-        return follow(record)
+        return addMembers(from: record)
     }
 
     /// Adds the members that the peers in a view report but this client does not know yet.
     ///
     /// Returns whether any were added.
-    package func followMembers(in view: ClusterView, until deadline: Instant) -> Bool {
-        guard view.hasUnknownMembers, let id = view.newestMembers?.id else { return false }
-        return followMembers(of: id, until: deadline)
+    package func discoverMembers(in view: ClusterView, until deadline: Instant) -> Bool {
+        guard view.hasUnknownMembers, let id = view.newestMembershipReport?.id else { return false }
+        return discoverMembers(from: id, until: deadline)
     }
 
     /// Switches to a new cluster file.
     ///
     /// Peers on this machine are kept even if the new file omits them, because one of them may
     /// still be the leader.
-    package func follow(file: ClusterConfiguration) throws {
-        let here = try peersHere().map { configuration.peers[$0] }
+    package func switchTo(file: ClusterConfiguration) throws {
+        let here = try localPeerIndices().map { configuration.peers[$0] }
         try use(file.including(here))
     }
 
@@ -89,9 +90,9 @@ extension ClusterClient {
     /// A peer is kept if it is known to run on this machine, either from the caller or from a
     /// `LocalRedirect`. The caller must restart any query that is in progress.
     package func dropFormerMembers(in view: ClusterView) -> Bool {
-        guard let members = view.newestMembers?.members else { return false }
+        guard let members = view.newestMembershipReport?.members else { return false }
         let kept = configuration.peers.indices.filter { index in
-            members.contains(configuration.peers[index].id) || index == expected
+            members.contains(configuration.peers[index].id) || index == designatedLocalPeer
                 || transport.peerAddresses.isPinned(index)
         }
         let narrower = configuration.asListed.including(kept.map { configuration.peers[$0] })
@@ -101,7 +102,7 @@ extension ClusterClient {
     /// Adds the voting members of a membership record that this client does not know yet.
     ///
     /// Returns whether any were added.
-    package func follow(_ record: MembershipRecord) -> Bool {
+    package func addMembers(from record: MembershipRecord) -> Bool {
         var wider = configuration
         for member in record.members where member.isVoting && wider.peer(member.id) == nil {
             guard let address = try? PeerAddress(member.address) else { continue }

@@ -11,8 +11,8 @@ extension ClusterClient {
     package func peersLosingLongDatagrams(among indices: [Int], timeout: Duration) throws
         -> [Int]
     {
-        var long = RetryPolicy(retries: [.milliseconds(100)], repetition: nil)
-        long.shortens = false
+        var long = RetryPolicy(retries: [.milliseconds(100)], pollInterval: nil)
+        long.shortensRetries = false
         let silent = Set(indices).subtracting(try respondingPeers(among: indices, long, timeout))
         return try respondingPeers(among: indices.filter(silent.contains), .once, timeout)
     }
@@ -21,7 +21,7 @@ extension ClusterClient {
         among indices: [Int], _ policy: RetryPolicy, _ timeout: Duration
     ) throws -> [Int] {
         guard !indices.isEmpty else { return [] }
-        var query = query(.metrics(after: 0), policy)
+        var query = makeQuery(.metrics(after: 0), policy)
         query.limit(to: indices)
         try run(&query, until: .now + timeout) { query in
             indices.allSatisfy { !query.targets[$0].replies.isEmpty }

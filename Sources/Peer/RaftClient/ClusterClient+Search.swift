@@ -18,8 +18,8 @@ extension ClusterClient {
     /// Returns whether a peer currently runs on this machine.
     ///
     /// The result can change, because a peer may move to another machine.
-    package func isHere(_ id: NodeID) -> Bool {
-        (try? peersHere())?.contains { configuration.peers[$0].id == id } ?? false
+    package func isLocalPeer(_ id: NodeID) -> Bool {
+        (try? localPeerIndices())?.contains { configuration.peers[$0].id == id } ?? false
     }
 
     /// Records the new addresses of moved peers that a state report mentions, and returns the
@@ -52,8 +52,9 @@ extension ClusterClient {
     ///
     /// Returns whether any peer replies at a different address than the cluster file lists.
     package func findMovedPeers(until deadline: Instant) throws(SystemError) -> Bool {
-        var search = query(.state)
-        try run(&search, until: min(deadline, .now + Self.searchTimeout), isEnough: isOver)
+        var search = makeQuery(.state)
+        try run(
+            &search, until: min(deadline, .now + Self.searchTimeout), isEnough: isSearchFinished)
         return configuration.peers.indices.contains { otherAddress(ofPeerAt: $0) != nil }
     }
 
@@ -64,11 +65,11 @@ extension ClusterClient {
     func runSearching(_ query: inout PeerQuery, until deadline: Instant) throws(SystemError) {
         repeat {
             try advance(&query, until: deadline)
-        } while !query.isFinished && !query.missesPeer && .now < deadline
-        if query.missesPeer {
-            var queries = [query, self.query(.state)]
+        } while !query.isFinished && !query.hasMissingPeer && .now < deadline
+        if query.hasMissingPeer {
+            var queries = [query, self.makeQuery(.state)]
             let limit = min(deadline, .now + Self.searchTimeout)
-            while !queries[1].isFinished, !isOver(queries[1]), .now < limit {
+            while !queries[1].isFinished, !isSearchFinished(queries[1]), .now < limit {
                 try advance(&queries, until: limit)
             }
             query = queries[0]
@@ -81,10 +82,11 @@ extension ClusterClient {
     ///
     /// A search waits for the first reply, and then for the peers that are reported at new
     /// addresses. It never waits for a peer that is simply dead.
-    private func isOver(_ search: PeerQuery) -> Bool {
+    private func isSearchFinished(_ search: PeerQuery) -> Bool {
         let hasReply = search.targets.contains { !$0.replies.isEmpty }
         let isWaitingForMovedPeer = search.targets.indices.contains {
-            search.targets[$0].next != nil && transport.peerAddresses.mayBeElsewhere($0)
+            search.targets[$0].nextSendTime != nil
+                && transport.peerAddresses.hasAlternateAddress($0)
         }
         return hasReply && !isWaitingForMovedPeer
     }
@@ -93,7 +95,7 @@ extension ClusterClient {
     /// otherwise, and sends their requests there from now on.
     ///
     /// This may add peers, in which case the caller must restart any query that is in progress.
-    package func followSignposts() throws(SystemError) {
+    package func followLocalRedirects() throws(SystemError) {
         for redirect in Signpost.all(for: configuration) {
             if index(of: redirect.id) == nil, let address = try? PeerAddress("\(redirect.address)")
             {
@@ -109,8 +111,8 @@ extension ClusterClient {
     /// so that ``localPeerIndices()`` includes them.
     ///
     /// The search uses at most half of the time that is left until the deadline.
-    package func searchHere(until deadline: Instant) throws(SystemError) {
-        try followSignposts()
+    package func searchForLocalPeers(until deadline: Instant) throws(SystemError) {
+        try followLocalRedirects()
         let now = Instant.now
         guard now < deadline else { return }
         let limit = now + min((deadline - now) / 2, Self.searchTimeout * 4)

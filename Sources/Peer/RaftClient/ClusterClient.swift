@@ -32,7 +32,7 @@ package final class ClusterClient {
     /// The index of the peer that the caller has declared to run on this machine.
     ///
     /// It is `nil` if the caller has not named one.
-    private(set) var expected: Int?
+    private(set) var designatedLocalPeer: Int?
 
     /// Creates a client for a cluster.
     ///
@@ -48,14 +48,14 @@ package final class ClusterClient {
     ///
     /// The caller must restart any query that is in progress.
     package func use(_ other: ClusterConfiguration) throws(SystemError) {
-        let localPeer = expected.map { configuration.peers[$0] }
+        let localPeer = designatedLocalPeer.map { configuration.peers[$0] }
         let other = other.including(localPeer.map { [$0] } ?? [])
         let known = transport.peerAddresses
         transport = try ClientTransport(other, keys)
         transport.peerAddresses.inherit(from: known)
         configuration = other
-        expected = localPeer.flatMap { index(of: $0.id) }
-        if let index = expected { transport.peerAddresses.markAsLocal(index) }
+        designatedLocalPeer = localPeer.flatMap { index(of: $0.id) }
+        if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
     }
 
     /// Switches to other keys.
@@ -76,7 +76,7 @@ package final class ClusterClient {
     /// Creates a query to all peers.
     ///
     /// Nothing is sent until the caller runs or advances the query.
-    package func query(_ query: Query, _ policy: RetryPolicy = .once) -> PeerQuery {
+    package func makeQuery(_ query: Query, _ policy: RetryPolicy = .once) -> PeerQuery {
         // The sequence number is random, so that only a program that sees the request can forge a
         // reply.
         let sequence = UInt64.random(in: 1..<1 << 52)
@@ -132,7 +132,7 @@ package final class ClusterClient {
     /// ends now can say why the peer did not reply.
     func markUnresolvedPeers(in query: inout PeerQuery) {
         for index in query.targets.indices {
-            if let reason = transport.peerAddresses.silence(of: index, at: .now) {
+            if let reason = transport.peerAddresses.pendingLookupReason(of: index, at: .now) {
                 query.handle(.unreachable(reason, index), at: .now)
             }
         }
@@ -144,7 +144,7 @@ package final class ClusterClient {
     package func replies(
         to query: Query, ofPeersAt indices: [Int]? = nil, until deadline: Instant
     ) throws(SystemError) -> [PeerQuery.Target] {
-        var query = self.query(query)
+        var query = self.makeQuery(query)
         if let indices { query.limit(to: indices) }
         try runSearching(&query, until: deadline)
         return query.targets
@@ -156,7 +156,7 @@ package final class ClusterClient {
     package func view(
         ofPeersAt indices: [Int], until deadline: Instant
     ) throws(SystemError) -> ClusterView {
-        var query = query(.state)
+        var query = makeQuery(.state)
         query.limit(to: indices)
         if !indices.isEmpty { try run(&query, until: deadline) }
         return query.view(of: configuration, at: .now)
@@ -170,15 +170,15 @@ package final class ClusterClient {
         asking request: Query = .state, until deadline: Instant,
         isEnough: (ClusterView) -> Bool = { _ in false }
     ) throws(SystemError) -> ClusterView {
-        var query = query(request)
+        var query = makeQuery(request)
         try run(&query, until: deadline) { query in
             let view = query.view(of: configuration, at: .now)
             return view.hasUnknownMembers || isEnough(view)
         }
         let first = query.view(of: configuration, at: .now)
         guard first.hasUnknownMembers, .now < deadline else { return first }
-        _ = followMembers(in: first, until: deadline)
-        query = self.query(request)
+        _ = discoverMembers(in: first, until: deadline)
+        query = self.makeQuery(request)
         try run(&query, until: deadline) { isEnough($0.view(of: configuration, at: .now)) }
         return query.view(of: configuration, at: .now)
     }
@@ -193,7 +193,7 @@ package final class ClusterClient {
         _ id: NodeID, until deadline: Instant
     ) throws(SystemError) -> Bool {
         guard let index = index(of: id) else { return false }
-        var query = query(.lease)
+        var query = makeQuery(.lease)
         query.limit(to: [index])
         try run(&query, until: deadline)
         return query.targets[index].hasLease(at: .now)
@@ -207,16 +207,16 @@ package final class ClusterClient {
         until deadline: Instant,
         where isWanted: (LeaderAndTerm, ClusterView) -> Bool = { _, _ in true }
     ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {
-        var query = query(.state, .quick)
+        var query = makeQuery(.state, .fastPolling)
         while true {
             try advance(&query, until: deadline)
             let view = query.recentView(of: configuration, at: .now)
-            if let leadership = view.agreement.leadership, isWanted(leadership, view) {
-                return (leadership, view)
+            if let agreedLeader = view.agreement.agreedLeader, isWanted(agreedLeader, view) {
+                return (agreedLeader, view)
             }
             if .now >= deadline { return (nil, view) }
-            if followMembers(in: view, until: min(deadline, .now + .milliseconds(500))) {
-                query = self.query(.state, .quick)
+            if discoverMembers(in: view, until: min(deadline, .now + .milliseconds(500))) {
+                query = self.makeQuery(.state, .fastPolling)
             }
         }
     }
@@ -231,7 +231,7 @@ extension ClusterClient {
     /// Returns a peer's IP address without the port, or `nil` if its host name has not been
     /// resolved.
     package func address(ofPeerAt index: Int) -> String? {
-        transport.peerAddresses.ownAddresses(of: index).first?.hostText
+        transport.peerAddresses.resolvedAddresses(of: index).first?.hostText
     }
 
     /// Returns the indices of the peers that run on this machine.
@@ -239,8 +239,8 @@ extension ClusterClient {
     /// If the caller has named the local peer, the result is just that peer. Otherwise it is every
     /// peer that has one of this machine's addresses, which leaves out peers whose host names are
     /// not resolved yet.
-    package func peersHere() throws(SystemError) -> [Int] {
-        if let index = expected { return [index] }
+    package func localPeerIndices() throws(SystemError) -> [Int] {
+        if let index = designatedLocalPeer { return [index] }
         let own = try SocketAddress.ownAddresses()
         return configuration.peers.indices.filter { index in
             transport.peerAddresses.addresses(of: index).contains { $0.isLocal(among: own) }
@@ -268,7 +268,7 @@ extension ClusterClient {
     package func lookupProblem(ofPeerAt index: Int) -> UnreachableReason? {
         let peers = transport.peerAddresses
         guard peers.addresses(of: index).isEmpty else { return nil }
-        return peers.failure(of: index) ?? peers.silence(of: index, at: .now)
+        return peers.lookupFailure(of: index) ?? peers.pendingLookupReason(of: index, at: .now)
     }
 
     /// Sentences that explain why some peers cannot reach each other at their configured addresses,
@@ -276,7 +276,7 @@ extension ClusterClient {
     package var addressProblems: [String] {
         configuration.addressProblems { peer in
             guard let index = index(of: peer.id) else { return [] }
-            let addresses = transport.peerAddresses.ownAddresses(of: index)
+            let addresses = transport.peerAddresses.resolvedAddresses(of: index)
             // The name might resolve to loopback only on this machine, as with Debian's /etc/hosts.
             let isOrdinaryName = peer.address.isName && !peer.address.isLocalhost
             return isOrdinaryName && addresses.allSatisfy(\.isLoopback) ? [] : addresses
@@ -288,9 +288,9 @@ extension ClusterClient {
     ///
     /// The peer's configured address may belong to a NAT router that does not forward datagrams
     /// back to the machine they came from.
-    package func expectHere(_ id: NodeID) {
-        expected = index(of: id)
-        if let index = expected { transport.peerAddresses.markAsLocal(index) }
+    package func designateLocalPeer(_ id: NodeID) {
+        designatedLocalPeer = index(of: id)
+        if let index = designatedLocalPeer { transport.peerAddresses.markAsLocal(index) }
     }
 
     /// Finds the leader, without waiting for a majority if a peer on this machine leads and holds
@@ -299,25 +299,25 @@ extension ClusterClient {
     /// A lease needs no confirmation from other peers. If no local peer holds one, the result is
     /// the leader that a majority agrees on. If there is still no agreement when all peers have
     /// replied or the deadline passes, the result is the leader that the local peer knows.
-    package func leaderHere(
+    package func leaderPreferringLocalPeer(
         until deadline: Instant
     ) throws(SystemError) -> (leadership: LeaderAndTerm?, view: ClusterView) {
-        if try peersHere().isEmpty { try followSignposts() }
-        var query = query(.state)
+        if try localPeerIndices().isEmpty { try followLocalRedirects() }
+        var query = makeQuery(.state)
         while true {
             try advance(&query, until: deadline)
             let view = query.view(of: configuration, at: .now)
-            let reports = try peersHere().compactMap { view.peers[$0].report }
+            let reports = try localPeerIndices().compactMap { view.peers[$0].report }
             let leader = reports.first { $0.isLeader && $0.holdsLease }
-            if let leadership = leader?.leadership ?? view.agreement.leadership {
-                return (leadership, view)
+            if let agreedLeader = leader?.leaderAndTerm ?? view.agreement.agreedLeader {
+                return (agreedLeader, view)
             }
-            if followMembers(in: view, until: deadline) {
-                query = self.query(.state)
+            if discoverMembers(in: view, until: deadline) {
+                query = self.makeQuery(.state)
                 continue
             }
             guard !query.isFinished, .now < deadline else {
-                return (reports.compactMap(\.leadership).first, view)
+                return (reports.compactMap(\.leaderAndTerm).first, view)
             }
         }
     }

@@ -78,7 +78,7 @@ package struct ClusterView: Hashable, Sendable {
     ///
     /// It is `nil` if no peer reports members, as in a cluster whose members are fixed by the
     /// cluster file.
-    package var newestMembers: StateReport? {
+    package var newestMembershipReport: StateReport? {
         func version(_ report: StateReport) -> MembershipRecord.Version {
             report.configuration?.membershipHeader?.version ?? .init(.zero, 0)
         }
@@ -89,7 +89,7 @@ package struct ClusterView: Hashable, Sendable {
     ///
     /// They come from the newest membership record that a peer reports, or from the client's
     /// configuration if there is none.
-    package var members: [NodeID] { newestMembers?.members ?? peers.map(\.id) }
+    package var members: [NodeID] { newestMembershipReport?.members ?? peers.map(\.id) }
 
     /// Whether the peers report a member for which the client has no address.
     package var hasUnknownMembers: Bool { members.contains { address(of: $0) == nil } }
@@ -99,25 +99,27 @@ package struct ClusterView: Hashable, Sendable {
         peers.prefix(configuration?.peerCount ?? peers.count).map(\.id)
     }
 
-    package var hasOtherMembers: Bool { newestMembers != nil && Set(members) != Set(listedIDs) }
+    package var membersDifferFromFile: Bool {
+        newestMembershipReport != nil && Set(members) != Set(listedIDs)
+    }
 
     /// The report of the leader that a majority agrees on.
     ///
     /// It is `nil` if there is no such leader.
     package var leaderReport: StateReport? {
-        agreement.leadership.flatMap { report(of: $0.leader) }
+        agreement.agreedLeader.flatMap { report(of: $0.leader) }
     }
 
     /// The number of members that form a majority.
     package var quorum: Int { members.count / 2 + 1 }
 
     /// Whether every peer has either replied or is known to be unreachable.
-    package var isComplete: Bool { ids(.noAnswer).isEmpty }
+    package var isComplete: Bool { ids(unreachableBecause: .noAnswer).isEmpty }
 
     package func report(of id: NodeID) -> StateReport? { peers.first { $0.id == id }?.report }
 
     /// Returns the ids of the peers that are unreachable for the given reason.
-    package func ids(_ reason: UnreachableReason) -> [NodeID] {
+    package func ids(unreachableBecause reason: UnreachableReason) -> [NodeID] {
         peers.filter { $0.status == .unreachable(reason) }.map(\.id)
     }
 
@@ -176,7 +178,7 @@ package enum UnreachableReason: Hashable, Sendable {
     /// A peer with a different id replies at the peer's address.
     case otherPeer(NodeID)
     /// The peer's reply does not end, because every page announces another one.
-    case endless
+    case tooManyPages
 }
 
 extension UnreachableReason: CustomStringConvertible {
@@ -184,11 +186,11 @@ extension UnreachableReason: CustomStringConvertible {
         switch self {
         case .noAnswer: "no answer in time"
         case .refused: "connection refused: no process listens, or a firewall rejects"
-        case .endless: "its reply does not end"
+        case .tooManyPages: "its reply does not end"
         case .noRoute: "no route to that host"
         case .unknownHost(let reason): "its name cannot be looked up: \(reason)"
         case .unresolved(let name, let timeout):
-            "\(name) was not resolved within \(timeout.inTenths): is the name server reachable?"
+            "\(name) was not resolved within \(timeout.roundedDescription): is the name server reachable?"
         case .unsigned: "its replies are not signed: does it have the key file?"
         case .otherPeer(let id): "peer \(id) answers there: was it started with another file?"
         }
@@ -199,7 +201,7 @@ extension Duration {
     /// The duration rounded to tenths of a second, such as `0.5 s`.
     ///
     /// A duration that would round to zero is given in milliseconds.
-    fileprivate var inTenths: String {
+    fileprivate var roundedDescription: String {
         let tenths = (milliseconds + 50) / 100
         guard tenths > 0 else { return "\(milliseconds) ms" }
         return tenths % 10 == 0 ? "\(tenths / 10) s" : "\(tenths / 10).\(tenths % 10) s"

@@ -15,15 +15,15 @@ struct PeerAddresses {
     /// How long a peer must have been silent before its host name is resolved again.
     private static let lookupRefreshInterval = Duration.seconds(5)
 
-    private var entries: [Entry]
+    private var entries: [PeerEntry]
     /// The IP addresses of this machine, with the port set to 0.
-    private let own: [SocketAddress]
+    private let machineAddresses: [SocketAddress]
 
     /// How long after a peer's last reply the client ignores reports that the peer is at another
     /// address.
-    private static let loyalty = Duration.seconds(1)
+    private static let recentReplyPeriod = Duration.seconds(1)
 
-    private struct Entry {
+    private struct PeerEntry {
         let id: NodeID
         let address: PeerAddress
         var addresses: [SocketAddress] = []
@@ -31,50 +31,52 @@ struct PeerAddresses {
         /// An address at which the peer is reported to be, other than the one in the cluster file.
         ///
         /// It is reset to `nil` when the peer replies at the address in the file.
-        var elsewhere: SocketAddress?
+        var alternateAddress: SocketAddress?
         /// Whether requests go only to `alternateAddress`, because the peer is known to run there
         /// on this machine.
         var isPinned = false
         /// The address that the peer's latest reply came from.
         ///
         /// It is `nil` if the peer has not replied, or has since become unreachable there.
-        var source: SocketAddress?
+        var lastReplyAddress: SocketAddress?
         /// The time at which the oldest unanswered request was sent.
         ///
         /// It is `nil` if no request is outstanding.
         var awaitedSince: Instant?
         /// Whether the peer's host name is this machine's name, so that the client can find the
         /// peer without a name server.
-        var hasOwnName = false
+        var hasLocalHostName = false
         /// Whether the caller has declared that the peer runs on this machine.
-        var isHere = false
+        var isDeclaredLocal = false
         /// The time at which the first lookup of the peer's host name began.
-        let began: Instant
+        let firstLookupTime: Instant
         /// The reason why the peer's host name could not be resolved.
         ///
         /// It is `nil` if the peer has addresses, or if no lookup has failed.
-        var failure: String?
+        var lookupError: String?
         /// The time of the peer's latest reply or of the latest lookup of its host name, whichever
         /// is later.
         var lastContact: Instant
         /// The addresses at which the latest request failed to reach the peer, each with the
         /// reason.
-        var misses: [SocketAddress: UnreachableReason] = [:]
+        var failedAddresses: [SocketAddress: UnreachableReason] = [:]
     }
 
     /// Starts resolving the host names of the given peers.
     ///
     /// This machine's addresses and host name serve to recognize the peers that run on it.
     init(
-        _ peers: [ClusterConfiguration.Peer], own: [SocketAddress] = [], hostName: String? = nil,
+        _ peers: [ClusterConfiguration.Peer], machineAddresses: [SocketAddress] = [],
+        hostName: String? = nil,
         at now: Instant
     ) throws(SystemError) {
         entries = []
-        self.own = own.filter { !$0.isLinkLocal }
-        let localPeerID = hostName.flatMap { peers.namesake(of: $0) }
+        self.machineAddresses = machineAddresses.filter { !$0.isLinkLocal }
+        let localPeerID = hostName.flatMap { peers.uniquePeer(withHostName: $0) }
         for peer in peers {
-            var entry = Entry(id: peer.id, address: peer.address, began: now, lastContact: now)
-            entry.hasOwnName = peer.id == localPeerID
+            var entry = PeerEntry(
+                id: peer.id, address: peer.address, firstLookupTime: now, lastContact: now)
+            entry.hasLocalHostName = peer.id == localPeerID
             if let address = peer.address.literal {
                 entry.addresses = [address]
             } else {
@@ -94,47 +96,49 @@ struct PeerAddresses {
     /// be down. Such a peer is also tried at this machine's own addresses.
     func addresses(of index: Int) -> [SocketAddress] {
         let usual = usualAddresses(of: entries[index])
-        guard let alternate = entries[index].elsewhere else { return usual }
+        guard let alternate = entries[index].alternateAddress else { return usual }
         if entries[index].isPinned { return [alternate] }
         return usual.filter { $0 != alternate } + [alternate]
     }
 
-    private func usualAddresses(of entry: Entry) -> [SocketAddress] {
+    private func usualAddresses(of entry: PeerEntry) -> [SocketAddress] {
         let needsMachineAddresses =
-            if entry.isHere {
-                !entry.addresses.contains { $0.isLocal(among: own) }
+            if entry.isDeclaredLocal {
+                !entry.addresses.contains { $0.isLocal(among: machineAddresses) }
             } else {
-                entry.hasOwnName && entry.addresses.isEmpty
+                entry.hasLocalHostName && entry.addresses.isEmpty
             }
         guard needsMachineAddresses else { return entry.addresses }
-        return entry.addresses + own.map { $0.withPort(entry.address.port) }
+        return entry.addresses + machineAddresses.map { $0.withPort(entry.address.port) }
     }
 
     /// Returns the socket addresses to which a peer's configured address resolves.
-    func ownAddresses(of index: Int) -> [SocketAddress] { entries[index].addresses }
+    func resolvedAddresses(of index: Int) -> [SocketAddress] { entries[index].addresses }
 
     /// Returns whether a peer has no address yet because its host name is still being resolved.
-    func isUnknown(_ index: Int) -> Bool {
+    func isAwaitingLookup(_ index: Int) -> Bool {
         entries[index].addresses.isEmpty && entries[index].lookup != nil
     }
 
     /// Records that a peer runs on this machine.
-    mutating func markAsLocal(_ index: Int) { entries[index].isHere = true }
+    mutating func markAsLocal(_ index: Int) { entries[index].isDeclaredLocal = true }
 
     /// Returns an `unresolved` reason if the client is still waiting for a name server to resolve
     /// the peer's host name.
     ///
     /// Returns `nil` otherwise.
-    func silence(of index: Int, at now: Instant) -> UnreachableReason? {
-        guard isUnknown(index) else { return nil }
-        return .unresolved(entries[index].address.host, within: now - entries[index].began)
+    func pendingLookupReason(of index: Int, at now: Instant) -> UnreachableReason? {
+        guard isAwaitingLookup(index) else { return nil }
+        return .unresolved(
+            entries[index].address.host, within: now - entries[index].firstLookupTime)
     }
 
     /// Returns the reason why a peer's host name could not be resolved.
     ///
     /// Returns `nil` if no lookup has failed, or if the peer has an alternate address to try.
-    func failure(of index: Int) -> UnreachableReason? {
-        entries[index].elsewhere == nil ? entries[index].failure.map { .unknownHost($0) } : nil
+    func lookupFailure(of index: Int) -> UnreachableReason? {
+        entries[index].alternateAddress == nil
+            ? entries[index].lookupError.map { .unknownHost($0) } : nil
     }
 
     /// Returns the indices of the peers that may be at an address.
@@ -150,18 +154,18 @@ struct PeerAddresses {
     /// - Returns: How long the oldest unanswered request to that peer has been waiting.
     mutating func recordRequest(to index: Int, at now: Instant) -> Duration {
         let since = entries[index].awaitedSince ?? now
-        entries[index].misses = [:]
+        entries[index].failedAddresses = [:]
         entries[index].awaitedSince = since
         return now - since
     }
 
     /// Records that a peer has replied from the given address.
-    mutating func recordReply(_ index: Int, from source: SocketAddress, at now: Instant) {
+    mutating func recordReply(_ index: Int, from lastReplyAddress: SocketAddress, at now: Instant) {
         entries[index].lastContact = now
-        entries[index].source = source
-        entries[index].misses = [:]
+        entries[index].lastReplyAddress = lastReplyAddress
+        entries[index].failedAddresses = [:]
         entries[index].awaitedSince = nil
-        if entries[index].addresses.contains(source) { forgetElsewhere(index) }
+        if entries[index].addresses.contains(lastReplyAddress) { clearAlternateAddress(index) }
     }
 
     /// Records that a request did not reach a peer at one of its addresses.
@@ -172,11 +176,11 @@ struct PeerAddresses {
     mutating func recordFailure(
         of index: Int, at address: SocketAddress, _ reason: UnreachableReason
     ) -> UnreachableReason? {
-        entries[index].misses[address] = reason
-        if entries[index].source == address { entries[index].source = nil }
-        if entries[index].elsewhere == address { forgetElsewhere(index) }
-        let reasons = addresses(of: index).map { entries[index].misses[$0] }
-        guard !isUnknown(index), !reasons.contains(nil) else { return nil }
+        entries[index].failedAddresses[address] = reason
+        if entries[index].lastReplyAddress == address { entries[index].lastReplyAddress = nil }
+        if entries[index].alternateAddress == address { clearAlternateAddress(index) }
+        let reasons = addresses(of: index).map { entries[index].failedAddresses[$0] }
+        guard !isAwaitingLookup(index), !reasons.contains(nil) else { return nil }
         return reasons.first ?? reason
     }
 
@@ -198,8 +202,8 @@ struct PeerAddresses {
 
     mutating func setResolvedAddresses(_ addresses: [SocketAddress], of index: Int) {
         entries[index].addresses = addresses
-        entries[index].failure = nil
-        entries[index].misses = [:]
+        entries[index].lookupError = nil
+        entries[index].failedAddresses = [:]
     }
 
     /// Applies the result of a peer's name lookup if it has finished, and returns whether it has.
@@ -211,7 +215,7 @@ struct PeerAddresses {
         switch answer {
         case .success(let addresses): setResolvedAddresses(addresses, of: index)
         case .failure(let error):
-            entries[index].failure = entries[index].addresses.isEmpty ? error.reason : nil
+            entries[index].lookupError = entries[index].addresses.isEmpty ? error.reason : nil
         }
         return true
     }
@@ -222,16 +226,17 @@ extension PeerAddresses {
     /// Returns the address from which a peer last replied, if that is its alternate address rather
     /// than the one in the cluster file.
     func otherAddress(of index: Int) -> SocketAddress? {
-        entries[index].source == entries[index].elsewhere ? entries[index].source : nil
+        entries[index].lastReplyAddress == entries[index].alternateAddress
+            ? entries[index].lastReplyAddress : nil
     }
 
-    func mayBeElsewhere(_ index: Int) -> Bool { entries[index].elsewhere != nil }
+    func hasAlternateAddress(_ index: Int) -> Bool { entries[index].alternateAddress != nil }
 
     func isPinned(_ index: Int) -> Bool { entries[index].isPinned }
 
     /// Returns whether a peer's latest reply came from an address of this machine.
     func lastRepliedLocally(_ index: Int) -> Bool {
-        entries[index].source?.isLocal(among: own) ?? false
+        entries[index].lastReplyAddress?.isLocal(among: machineAddresses) ?? false
     }
 
     /// Records another address at which to try a peer, and returns whether that changed anything.
@@ -242,11 +247,12 @@ extension PeerAddresses {
         -> Bool
     {
         let entry = entries[index]
-        let hasRepliedRecently = entry.source != nil && now - entry.lastContact < Self.loyalty
+        let hasRepliedRecently =
+            entry.lastReplyAddress != nil && now - entry.lastContact < Self.recentReplyPeriod
         guard !hasRepliedRecently, !entry.isPinned, !addresses(of: index).contains(address) else {
             return false
         }
-        entries[index].elsewhere = address
+        entries[index].alternateAddress = address
         return true
     }
 
@@ -256,7 +262,7 @@ extension PeerAddresses {
     /// A replacement machine may already reply under the same peer id while the service is still
     /// running on this one.
     mutating func pin(_ index: Int, to address: SocketAddress) {
-        entries[index].elsewhere = address
+        entries[index].alternateAddress = address
         entries[index].isPinned = true
     }
 
@@ -265,19 +271,19 @@ extension PeerAddresses {
     mutating func inherit(from earlier: PeerAddresses) {
         for (index, entry) in entries.enumerated() {
             guard let old = earlier.entries.first(where: { $0.id == entry.id }) else { continue }
-            entries[index].elsewhere = old.elsewhere
+            entries[index].alternateAddress = old.alternateAddress
             entries[index].isPinned = old.isPinned
             if old.address == entry.address {
                 entries[index].addresses = old.addresses
-            } else if let source = old.source {
-                entries[index].elsewhere = source
-                entries[index].isPinned = source.isLocal(among: own)
+            } else if let lastReplyAddress = old.lastReplyAddress {
+                entries[index].alternateAddress = lastReplyAddress
+                entries[index].isPinned = lastReplyAddress.isLocal(among: machineAddresses)
             }
         }
     }
 
-    private mutating func forgetElsewhere(_ index: Int) {
-        entries[index].elsewhere = nil
+    private mutating func clearAlternateAddress(_ index: Int) {
+        entries[index].alternateAddress = nil
         entries[index].isPinned = false
     }
 }
@@ -287,7 +293,7 @@ extension [ClusterConfiguration.Peer] {
     /// does.
     ///
     /// The names also match if one of them lacks the domain.
-    fileprivate func namesake(of hostName: String) -> NodeID? {
+    fileprivate func uniquePeer(withHostName hostName: String) -> NodeID? {
         func parts(_ name: String) -> [Substring] { name.lowercased().split(separator: ".") }
         let own = parts(hostName)
         let matches = filter { peer in

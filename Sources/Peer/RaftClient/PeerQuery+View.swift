@@ -46,8 +46,10 @@ extension PeerQuery.Target {
         if let unreachable { return .unreachable(unreachable) }
         guard let received = replies.last, case .state(var report) = received.reply
         else { return .unreachable(.noAnswer) }
-        if let limit, now - received.at > limit { return .unreachable(.noAnswer) }
-        report.electionTimer = report.electionTimer.map { max(.zero, $0 - (now - received.at)) }
+        if let limit, now - received.arrivalTime > limit { return .unreachable(.noAnswer) }
+        report.electionTimer = report.electionTimer.map {
+            max(.zero, $0 - (now - received.arrivalTime))
+        }
         report.lease = report.lease.map { max(.zero, $0 - (now - received.requestTime)) }
         return .answered(report)
     }

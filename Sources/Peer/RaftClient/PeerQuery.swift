@@ -20,17 +20,17 @@ package struct PeerQuery: Sendable {
 
         /// Whether requests to this peer, and thus its replies, are kept short because a long
         /// request got no reply.
-        fileprivate(set) var isNarrow = false
+        fileprivate(set) var usesShortDatagrams = false
 
         /// Whether the peer had to shorten a state report to make it fit.
         ///
         /// From then on, the first attempt of each request is padded to the maximum length.
-        fileprivate(set) var isWide = false
+        fileprivate(set) var needsLongReplies = false
 
         /// The time at which to send the next request.
         ///
         /// It is `nil` if there is nothing more to ask this peer.
-        fileprivate(set) var next: Instant?
+        fileprivate(set) var nextSendTime: Instant?
 
         /// The time at which the current request was first sent.
         ///
@@ -41,7 +41,7 @@ package struct PeerQuery: Sendable {
         ///
         /// These are all pages for a one-time query, and only the newest reply for a query that
         /// keeps polling.
-        package fileprivate(set) var replies: [Received] = []
+        package fileprivate(set) var replies: [ReceivedReply] = []
 
         /// The reason why the peer cannot be reached.
         ///
@@ -49,25 +49,27 @@ package struct PeerQuery: Sendable {
         package fileprivate(set) var unreachable: UnreachableReason?
 
         /// Returns the request to send now, and schedules its retry.
-        fileprivate mutating func request(to index: Int, _ policy: RetryPolicy, at now: Instant)
+        fileprivate mutating func makeRequest(to index: Int, _ policy: RetryPolicy, at now: Instant)
             -> Request
         {
             if attempt == 0 { firstSendTime = now }
             // Some network paths lose only long datagrams, so a long request is retried as a short
             // one.
-            if query.asksForPage, attempt > 0, policy.shortens { isNarrow = true }
-            var bytes = isNarrow ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
-            if isWide, attempt == 0 { bytes = Limits.datagramBytes }
-            next = now + policy.retry(after: attempt)
+            if query.asksForPage, attempt > 0, policy.shortensRetries { usesShortDatagrams = true }
+            var bytes =
+                usesShortDatagrams
+                ? min(query.datagramBytes, Limits.queryBytes) : query.datagramBytes
+            if needsLongReplies, attempt == 0 { bytes = Limits.datagramBytes }
+            nextSendTime = now + policy.retryDelay(after: attempt)
             attempt += 1
             return Request(peerIndex: index, query: query, sequence: sequence, bytes: bytes)
         }
     }
 
     /// A peer's reply, with the times at which its request was first sent and the reply arrived.
-    package struct Received: Hashable, Sendable {
+    package struct ReceivedReply: Hashable, Sendable {
         package let reply: Reply
-        package let at: Instant
+        package let arrivalTime: Instant
         package let requestTime: Instant
     }
 
@@ -106,7 +108,7 @@ package struct PeerQuery: Sendable {
     /// The time since which the caller has seen no leader.
     ///
     /// It is `nil` while there is a leader, or if the caller is not watching for one.
-    private var lostAt: Instant?
+    private var leaderLossTime: Instant?
 
     /// Creates a query to the given number of peers.
     ///
@@ -114,7 +116,9 @@ package struct PeerQuery: Sendable {
     init(of peers: Int, _ query: Query, _ policy: RetryPolicy, sequence: UInt64, at now: Instant) {
         self.policy = policy
         targets = (0..<peers).map { index in
-            Target(query: query, sequence: sequence + UInt64(index), next: now, firstSendTime: now)
+            Target(
+                query: query, sequence: sequence + UInt64(index), nextSendTime: now,
+                firstSendTime: now)
         }
         lastSequence = sequence + UInt64(peers) - 1
     }
@@ -122,16 +126,18 @@ package struct PeerQuery: Sendable {
     /// The time at which the next request is due, unless an event arrives first.
     ///
     /// It is `nil` if the query has finished.
-    package var deadline: Instant? { targets.compactMap(\.next).min() }
+    package var deadline: Instant? { targets.compactMap(\.nextSendTime).min() }
 
     /// Whether every peer has either sent its complete reply or turned out to be unreachable.
-    package var isFinished: Bool { targets.allSatisfy { $0.next == nil } }
+    package var isFinished: Bool { targets.allSatisfy { $0.nextSendTime == nil } }
 
     /// Returns the requests that are due now, and schedules their retries.
     mutating func requests(at now: Instant) -> [Request] {
         targets.indices.compactMap { index in
-            guard let next = targets[index].next, next <= now else { return nil }
-            return targets[index].request(to: index, policy, at: now)
+            guard let nextSendTime = targets[index].nextSendTime, nextSendTime <= now else {
+                return nil
+            }
+            return targets[index].makeRequest(to: index, policy, at: now)
         }
     }
 
@@ -142,7 +148,7 @@ package struct PeerQuery: Sendable {
         switch event {
         case .reply(let reply, let index, let sequence):
             guard targets[index].sequence == sequence, targets[index].attempt > 0,
-                targets[index].next != nil, reply.matches(targets[index].query)
+                targets[index].nextSendTime != nil, reply.matches(targets[index].query)
             else { return }
             handle(reply, from: index, at: now)
         case .unreachable(let reason, let index): handle(reason, of: index, at: now)
@@ -155,12 +161,13 @@ package struct PeerQuery: Sendable {
     }
 
     private mutating func handle(_ reply: Reply, from index: Int, at now: Instant) {
-        if case .state(let report) = reply, report.isShortened, !targets[index].isWide {
-            targets[index].isWide = true
+        if case .state(let report) = reply, report.isShortened, !targets[index].needsLongReplies {
+            targets[index].needsLongReplies = true
             return schedule(targets[index].query, index, at: now)
         }
-        let received = Received(reply: reply, at: now, requestTime: targets[index].firstSendTime)
-        if policy.repetition == nil {
+        let received = ReceivedReply(
+            reply: reply, arrivalTime: now, requestTime: targets[index].firstSendTime)
+        if policy.pollInterval == nil {
             targets[index].replies.append(received)
         } else {
             targets[index].replies = [received]
@@ -169,7 +176,7 @@ package struct PeerQuery: Sendable {
         if let query = reply.nextPage {
             guard targets[index].replies.count < Limits.pages else {
                 targets[index].replies = []
-                return handle(.endless, of: index, at: now)
+                return handle(.tooManyPages, of: index, at: now)
             }
             schedule(query, index, at: now)
         } else {
@@ -178,46 +185,48 @@ package struct PeerQuery: Sendable {
     }
 
     private mutating func handle(_ reason: UnreachableReason, of index: Int, at now: Instant) {
-        guard targets[index].next != nil else { return }
+        guard targets[index].nextSendTime != nil else { return }
         // A peer on this machine can reply before its host name has been resolved.
         if case .unresolved = reason, !targets[index].replies.isEmpty { return }
         targets[index].unreachable = reason
-        if policy.repetition != nil { targets[index].replies = [] }
+        if policy.pollInterval != nil { targets[index].replies = [] }
         repeatOrEnd(index, now)
     }
 
     /// Whether any peer that has not replied is unreachable or has left two requests unanswered.
-    var missesPeer: Bool {
+    var hasMissingPeer: Bool {
         targets.contains { $0.replies.isEmpty && ($0.unreachable != nil || $0.attempt > 2) }
     }
 
     /// Returns whether the query is waiting for a reply with the given sequence number from the
     /// peer at `index`.
     func awaits(_ sequence: UInt64, from index: Int) -> Bool {
-        targets[index].sequence == sequence && targets[index].next != nil
+        targets[index].sequence == sequence && targets[index].nextSendTime != nil
     }
 
     /// Schedules an immediate retry for a peer that has not replied yet, because the client has
     /// learned a new address for it.
     mutating func askAgain(_ index: Int, at now: Instant) {
         let target = targets[index]
-        let wasAsked = target.next != nil || target.unreachable != nil
+        let wasAsked = target.nextSendTime != nil || target.unreachable != nil
         guard target.replies.isEmpty, wasAsked else { return }
         targets[index].unreachable = nil
-        targets[index].next = now
+        targets[index].nextSendTime = now
     }
 
     /// Restricts the query to the peers at the given indices.
     package mutating func limit(to indices: [Int]) {
-        for other in targets.indices where !indices.contains(other) { targets[other].next = nil }
+        for other in targets.indices where !indices.contains(other) {
+            targets[other].nextSendTime = nil
+        }
     }
 
     private mutating func repeatOrEnd(_ index: Int, _ now: Instant) {
-        guard let repetition = policy.repetition else {
-            targets[index].next = nil
+        guard let pollInterval = policy.pollInterval else {
+            targets[index].nextSendTime = nil
             return
         }
-        schedule(targets[index].query, index, at: now + repetition)
+        schedule(targets[index].query, index, at: now + pollInterval)
     }
 
     private mutating func schedule(_ query: Query, _ index: Int, at instant: Instant) {
@@ -225,35 +234,37 @@ package struct PeerQuery: Sendable {
         targets[index].query = query
         targets[index].sequence = lastSequence
         targets[index].attempt = 0
-        targets[index].next = instant
+        targets[index].nextSendTime = instant
     }
 
     /// How long the query polls quickly after the leader is lost.
-    private static let hurry = Duration.seconds(2)
+    private static let fastPollingPeriod = Duration.seconds(2)
 
     /// Makes the query poll quickly for a while after the leader is lost, and slowly at all other
     /// times.
     ///
     /// Call this each time you have examined the replies.
-    package mutating func change(toFindLeader isLost: Bool, at now: Instant) {
+    package mutating func adjustPollingRate(isLeaderLost isLost: Bool, at now: Instant) {
         if !isLost {
-            lostAt = nil
-        } else if lostAt == nil {
-            lostAt = now
+            leaderLossTime = nil
+        } else if leaderLossTime == nil {
+            leaderLossTime = now
         }
-        let isQuick = lostAt.map { now - $0 < Self.hurry } ?? false
-        change(to: isQuick ? .quick : .calm, at: now)
+        let isQuick = leaderLossTime.map { now - $0 < Self.fastPollingPeriod } ?? false
+        setPolicy(isQuick ? .fastPolling : .slowPolling, at: now)
     }
 
     /// Switches to another retry policy.
     ///
     /// If the new policy polls more often, polls that are already scheduled are moved forward.
-    mutating func change(to policy: RetryPolicy, at now: Instant) {
+    mutating func setPolicy(_ policy: RetryPolicy, at now: Instant) {
         guard policy != self.policy else { return }
         self.policy = policy
-        guard let repetition = policy.repetition else { return }
+        guard let pollInterval = policy.pollInterval else { return }
         for index in targets.indices where targets[index].attempt == 0 {
-            targets[index].next = targets[index].next.map { min($0, now + repetition) }
+            targets[index].nextSendTime = targets[index].nextSendTime.map {
+                min($0, now + pollInterval)
+            }
         }
     }
 }
@@ -270,34 +281,37 @@ package struct RetryPolicy: Hashable, Sendable {
     /// How long to wait after a reply before asking again.
     ///
     /// If it is `nil`, each peer is asked for only one reply.
-    package let repetition: Duration?
+    package let pollInterval: Duration?
 
     /// Whether a long request that gets no reply is retried as a short one.
-    var shortens = true
+    var shortensRetries = true
 
     /// Creates a policy with the given retry delays and polling interval.
     ///
     /// - Precondition: `retries` is not empty.
-    package init(retries: [Duration], repetition pollInterval: Duration?) {
+    package init(retries: [Duration], pollInterval: Duration?) {
         precondition(!retries.isEmpty, "a request that is lost must be sent again")
         self.retries = retries
-        self.repetition = pollInterval
+        self.pollInterval = pollInterval
     }
 
     /// The policy for getting a single reply from each peer.
     package static let once = RetryPolicy(
-        retries: [.milliseconds(50), .milliseconds(100), .milliseconds(200)], repetition: nil)
+        retries: [.milliseconds(50), .milliseconds(100), .milliseconds(200)], pollInterval: nil)
 
     /// The policy for noticing a change as soon as it happens, which polls every 10 ms.
-    package static let quick = RetryPolicy(
-        retries: [.milliseconds(25)] + once.retries, repetition: .milliseconds(10))
+    package static let fastPolling = RetryPolicy(
+        retries: [.milliseconds(25)] + once.retries, pollInterval: .milliseconds(10))
 
     /// The policy for staying up to date for hours at little cost, which polls every 100 ms.
-    package static let calm = RetryPolicy(retries: once.retries, repetition: .milliseconds(100))
+    package static let slowPolling = RetryPolicy(
+        retries: once.retries, pollInterval: .milliseconds(100))
 
     /// The longest time that this policy waits between two requests to a peer.
-    package var longest: Duration { (retries + [repetition ?? .zero]).max() ?? .zero }
+    package var longestDelay: Duration { (retries + [pollInterval ?? .zero]).max() ?? .zero }
 
     /// Returns how long to wait for a reply to the given attempt, where the first attempt is 0.
-    package func retry(after attempt: Int) -> Duration { retries[min(attempt, retries.count - 1)] }
+    package func retryDelay(after attempt: Int) -> Duration {
+        retries[min(attempt, retries.count - 1)]
+    }
 }

@@ -26,8 +26,8 @@ extension Cluster {
         until condition: (Reports) throws -> Found?
     ) throws -> Found? {
         let end = Instant.now + timeout
-        var query = client.query(
-            .state, RetryPolicy(retries: [.milliseconds(50)], repetition: interval))
+        var query = client.makeQuery(
+            .state, RetryPolicy(retries: [.milliseconds(50)], pollInterval: interval))
         if let ids { query.limit(to: ids.compactMap { self.ids.firstIndex(of: $0) }) }
         queries = [query]
         defer { queries = [] }
@@ -77,7 +77,7 @@ extension Cluster {
         let ids = ids ?? running
         let earlierTerm = term ?? .zero
         return try wait(for: "a leader that peers \(ids) agree on", upTo: limit) { reports in
-            let found = ids.compactMap { reports[$0] }.leadership(namedBy: ids.count)
+            let found = ids.compactMap { reports[$0] }.agreedLeader(namedBy: ids.count)
             guard let found, found.term > earlierTerm else { return nil }
             return found
         }

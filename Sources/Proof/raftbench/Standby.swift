@@ -82,7 +82,7 @@ struct ServiceGap {
     private func waitUntilWarm() throws -> (LeaderAndTerm, ProcessID) {
         let found = try cluster.poll(for: .seconds(120), every: .milliseconds(50)) {
             reports -> (LeaderAndTerm, ProcessID)? in
-            guard let leadership = reports.values.leadership(namedBy: cluster.ids.count),
+            guard let leadership = reports.values.agreedLeader(namedBy: cluster.ids.count),
                 reports.values.allSatisfy({ $0.command?.standby != .warming }),
                 let answer = queryService(on: leadership.leader), answer.term == leadership.term
             else { return nil }

@@ -45,7 +45,7 @@ private func launch(_ cluster: Cluster) throws -> (duration: Duration, term: Ter
     let start = Instant.now
     try cluster.startAll()
     let found = try cluster.poll(for: .seconds(30), every: .milliseconds(1)) { reports in
-        reports.values.leadership(namedBy: cluster.ids.count)
+        reports.values.agreedLeader(namedBy: cluster.ids.count)
     }
     guard let found else { throw Timeout("new peers have not agreed within 30 seconds") }
     return (Instant.now - start, found.term)

@@ -102,6 +102,6 @@ package struct StoreClient {
             if (try? client.findMovedPeers(until: deadline)) == true { return true }
             guard leader == nil else { return false }
         }
-        return client.followMembers(of: client.configuration.peers[index].id, until: deadline)
+        return client.discoverMembers(from: client.configuration.peers[index].id, until: deadline)
     }
 }

@@ -120,7 +120,7 @@ struct StoreConversation: Sendable {
         return underWay.filter { parts[$0].next <= now }.map { index in
             let query = Query.store(StoreDatagram(number: number, parts[index].content))
             parts[index].next =
-                now + roundTrip + RetryPolicy.once.retry(after: parts[index].attempt)
+                now + roundTrip + RetryPolicy.once.retryDelay(after: parts[index].attempt)
             parts[index].attempt += 1
             return PeerQuery.Request(
                 peerIndex: parts[index].peer, query: query, sequence: firstSequence + UInt64(index),

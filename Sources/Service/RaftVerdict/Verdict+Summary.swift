@@ -12,14 +12,14 @@ extension Verdict: CustomStringConvertible {
     package var summary: String { summary(printedAfter: findings) }
 
     private func summary(printedAfter printed: [Finding]) -> String {
-        guard let leadership = view.agreement.leadership else {
+        guard let agreedLeader = view.agreement.agreedLeader else {
             let majority = "a leader needs \(view.quorum) of the \(view.members.count) peers"
             let lacksMajority = first(of: [.noMajority]) != nil && view.members.count > 1
             return Self.joined(serviceSummary, Self.noLeader, lacksMajority ? majority : nil)
         }
         // "nginx runs on db2" already says who leads.
-        let namesLeader = serviceSummary != nil && serviceHosts == [leadership.leader]
-        let leader = namesLeader ? nil : view.machines.describe(leadership)
+        let namesLeader = serviceSummary != nil && serviceHosts == [agreedLeader.leader]
+        let leader = namesLeader ? nil : view.machines.describe(agreedLeader)
         return Self.joined(serviceSummary, leader, agreement, redundancy(unlessStatedIn: printed))
     }
 
@@ -27,7 +27,7 @@ extension Verdict: CustomStringConvertible {
     ///
     /// The last line of `raftctl check` is an example.
     package var summaryWithCause: String {
-        guard view.agreement.leadership == nil else {
+        guard view.agreement.agreedLeader == nil else {
             return Self.joined(summary(printedAfter: Array(findings.prefix(1))), worstCause)
         }
         return Self.joined(serviceSummary, "\(Self.noLeader): \(worstCause ?? "")")
@@ -38,11 +38,11 @@ extension Verdict: CustomStringConvertible {
     /// A command that needs a leader uses this line in its error message.
     package var description: String {
         let remedy = worst.map { ": \(sentence(for: $0).remedy)" } ?? ""
-        guard let leadership = view.agreement.leadership else {
+        guard let agreedLeader = view.agreement.agreedLeader else {
             return "\(Self.noLeader): \(worstCause ?? "")\(remedy)"
         }
         let spare = redundancy(unlessStatedIn: Array(findings.prefix(1)))
-        return Self.joined(view.machines.describe(leadership), agreement, spare, worstCause)
+        return Self.joined(view.machines.describe(agreedLeader), agreement, spare, worstCause)
             + remedy
     }
 

@@ -69,7 +69,7 @@ extension ClusterView {
             )
         case .divided(let all):
             ("the peers disagree (\(all.map(machines.describe).joined(separator: "; ")))", wait)
-        case .nobodyNamed, .leader, .tooFewReplies, .doubled:
+        case .noLeaderKnown, .leader, .tooFewReplies, .multipleLeaders:
             ("no peer that answers knows a leader", wait)
         }
     }
@@ -93,13 +93,13 @@ extension ClusterView {
         guard absent.count == members.count else {
             let advice = "bring back \(enough(of: absent))"
             if let script {
-                let command = ids(.refused).isEmpty ? "thaw" : "restart"
+                let command = ids(unreachableBecause: .refused).isEmpty ? "thaw" : "restart"
                 return "\(advice) with \(script) \(command) ID"
             }
             let lost = ", or see raftctl recover if they are gone for good"
-            return advice + (newestMembers == nil ? "" : lost)
+            return advice + (newestMembershipReport == nil ? "" : lost)
         }
-        guard ids(.noAnswer).count == peers.count else {
+        guard ids(unreachableBecause: .noAnswer).count == peers.count else {
             return "start \(absent.count == 1 ? "it" : "them")"
         }
         // A peer silently drops datagrams that carry another cluster's name, so the peers may be
@@ -114,7 +114,7 @@ extension ClusterView {
     private func explanation(of reasons: [UnreachableReason]) -> String {
         guard reasons != [.noAnswer] else { return "" }
         let parts = reasons.map { reason in
-            let affected = ids(reason)
+            let affected = ids(unreachableBecause: reason)
             return (affected.count < peers.count ? "\(machines.names(affected)): " : "")
                 + text(of: reason)
         }
@@ -149,7 +149,8 @@ extension ClusterView {
                 "\(silence) (\(text(of: reason)))",
                 isLoopback ? "bring up the loopback interface" : checkMachine
             )
-        case .unknownHost, .unresolved, .unsigned, .otherPeer, .endless: (silence, text(of: reason))
+        case .unknownHost, .unresolved, .unsigned, .otherPeer, .tooManyPages:
+            (silence, text(of: reason))
         }
     }
 

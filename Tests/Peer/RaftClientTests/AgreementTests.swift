@@ -8,7 +8,7 @@ import Testing
 struct AgreementTests {
     struct Case: CustomTestStringConvertible {
         let says: [Saying]
-        let agreement: Agreement
+        let agreement: LeaderAgreement
         var testDescription: String { "\(says)" }
     }
 
@@ -40,7 +40,7 @@ struct AgreementTests {
                 says: [.leads(5), .follows(1, 4), .follows(1, 4)],
                 agreement: .leaderDenies(leadership(1, 4), .leader, Term(5))),
             Case(
-                says: [.follows(nil, 4), .stands(5), .nothing], agreement: .nobodyNamed),
+                says: [.follows(nil, 4), .stands(5), .nothing], agreement: .noLeaderKnown),
             Case(
                 says: [.leads(4), .leads(5), .nothing],
                 agreement: .divided([leadership(1, 4), leadership(2, 5)])),
@@ -49,7 +49,7 @@ struct AgreementTests {
                 agreement: .divided([leadership(1, 4), leadership(1, 3)])),
             Case(
                 says: [.leads(4), .leads(4), .follows(1, 4)],
-                agreement: .doubled([NodeID(1), NodeID(2)], Term(4))),
+                agreement: .multipleLeaders([NodeID(1), NodeID(2)], Term(4))),
         ])
     func rule(_ example: Case) throws {
         #expect(try view(example.says).agreement == example.agreement)
@@ -58,7 +58,7 @@ struct AgreementTests {
     @Test("if enough peers name each of two leaders, the one with the newer term wins")
     func newest() throws {
         let reports = try view([.leads(4), .leads(5)]).reports
-        #expect(reports.leadership(namedBy: 1) == leadership(2, 5))
-        #expect(reports.leadership(namedBy: 2) == nil)
+        #expect(reports.agreedLeader(namedBy: 1) == leadership(2, 5))
+        #expect(reports.agreedLeader(namedBy: 2) == nil)
     }
 }

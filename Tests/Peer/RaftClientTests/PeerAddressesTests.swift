@@ -15,7 +15,7 @@ struct PeerAddressesTests {
         var addresses = try PeerAddresses(cluster.peers, at: .zero)
         try waitForLookup(&addresses)
         #expect(addresses.addresses(of: 0) == [])
-        #expect(addresses.failure(of: 0) != nil)
+        #expect(addresses.lookupFailure(of: 0) != nil)
 
         try addresses.refresh(0, at: instant(5_000))
         #expect(addresses.descriptors == [])
@@ -30,13 +30,13 @@ struct PeerAddressesTests {
         let found = SocketAddress.loopback(.ipv4, port: 7_001)
         addresses.setResolvedAddresses([found], of: 0)
         #expect(addresses.addresses(of: 0) == [found])
-        #expect(addresses.failure(of: 0) == nil)
+        #expect(addresses.lookupFailure(of: 0) == nil)
         #expect(addresses.indices(of: found) == [0])
 
         try addresses.refresh(0, at: instant(16_000))
         try waitForLookup(&addresses)
         #expect(addresses.addresses(of: 0) == [found], "what was known is not forgotten")
-        #expect(addresses.failure(of: 0) == nil)
+        #expect(addresses.lookupFailure(of: 0) == nil)
     }
 
     /// Peers with these names, on a machine that has 10.0.0.1 and is called db1.
@@ -45,7 +45,8 @@ struct PeerAddressesTests {
         let peers = hosts.enumerated().map { #"{"id":\#($0),"address":"\#($1):7001"}"# }
         let json = #"{"cluster":"demo","peers":[\#(peers.joined(separator: ","))]}"#
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
-        return try PeerAddresses(cluster.peers, own: own, hostName: hostName, at: .zero)
+        return try PeerAddresses(
+            cluster.peers, machineAddresses: own, hostName: hostName, at: .zero)
     }
 
     private let own = [
@@ -58,7 +59,7 @@ struct PeerAddressesTests {
         var addresses = try peers("db1.invalid", "db2.invalid")
         #expect(addresses.addresses(of: 0) == here)
         #expect(addresses.addresses(of: 1) == [])
-        #expect(addresses.isUnknown(0), "it is also asked where its name leads")
+        #expect(addresses.isAwaitingLookup(0), "it is also asked where its name leads")
         let reasons = here.map { addresses.recordFailure(of: 0, at: $0, .refused) }
         #expect(reasons == [nil, nil], "it may be elsewhere")
         let found = SocketAddress(.ipv4(0x0A00_0009), port: 7_001)
@@ -119,7 +120,7 @@ struct PeerAddressesTests {
     @Test("an unanswered look-up is reported with the time that it has taken")
     func silence() throws {
         let addresses = try peers("db2.invalid")
-        let reason = try #require(addresses.silence(of: 0, at: instant(512)))
+        let reason = try #require(addresses.pendingLookupReason(of: 0, at: instant(512)))
         #expect(
             "\(reason)"
                 == "db2.invalid was not resolved within 0.5 s: is the name server reachable?")

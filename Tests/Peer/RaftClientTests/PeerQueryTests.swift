@@ -75,7 +75,7 @@ struct PeerQueryTests {
         #expect(pages == 4_096)
         #expect(query.isFinished)
         #expect(query.targets[0].replies.isEmpty)
-        #expect(query.targets[0].unreachable == .endless)
+        #expect(query.targets[0].unreachable == .tooManyPages)
     }
 
     @Test("a silent peer counts as gone after 200 ms if another peer reports that it refuses")
@@ -92,7 +92,7 @@ struct PeerQueryTests {
 
     @Test("a reply counts even if the name of its peer is still being looked up at the end")
     func answeredBeforeLookup() {
-        var query = query(.paths, .quick)
+        var query = query(.paths, .fastPolling)
         _ = query.requests(at: instant(0))
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
         let silence = UnreachableReason.unresolved("db1", within: .milliseconds(2))
@@ -103,7 +103,7 @@ struct PeerQueryTests {
 
     @Test("if time runs out, a silent path of the leader is cut, and one of followers is untried")
     func pathsAtDeadline() throws {
-        var query = query(of: 3, .paths, .quick)
+        var query = query(of: 3, .paths, .fastPolling)
         _ = query.requests(at: instant(0))
         let silent: [[UInt64]] = [[3], [3], [1, 2]]
         for (index, ids) in silent.enumerated() {
@@ -115,7 +115,7 @@ struct PeerQueryTests {
                 at: instant(index == 2 ? 400 : 1))
         }
         var view = query.view(of: try cluster(of: 3), at: instant(500))
-        view.giveUpPaths(of: query, since: instant(0))
+        view.markUnconfirmedPathsAsCut(of: query, since: instant(0))
         #expect(view.reports.map(\.unheard) == [[NodeID(3)], [], [NodeID(1)]])
         #expect(view.reports.map(\.untried) == [[], [NodeID(3)], [NodeID(2)]])
     }
@@ -133,7 +133,7 @@ struct PeerQueryTests {
         query.handle(.reply(state(2), from: 0, sequence: 100), at: instant(3))
         #expect(
             query.targets[0].replies
-                == [.init(reply: state(1), at: instant(2), asked: instant(0))])
+                == [.init(reply: state(1), arrivalTime: instant(2), requestTime: instant(0))])
     }
 
     @Test("a refusal ends a one-time query, but not a repeating one")
@@ -143,24 +143,26 @@ struct PeerQueryTests {
         once.handle(.unreachable(.refused, 0), at: instant(1))
         #expect(once.isFinished)
 
-        var quick = query(of: 1, .state, .quick)
-        _ = quick.requests(at: instant(0))
-        quick.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
-        #expect(quick.deadline == instant(11))
-        _ = quick.requests(at: instant(11))
-        quick.handle(.unreachable(.refused, 0), at: instant(12))
+        var fastPolling = query(of: 1, .state, .fastPolling)
+        _ = fastPolling.requests(at: instant(0))
+        fastPolling.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
+        #expect(fastPolling.deadline == instant(11))
+        _ = fastPolling.requests(at: instant(11))
+        fastPolling.handle(.unreachable(.refused, 0), at: instant(12))
         #expect(
-            quick.view(of: try cluster(of: 1), at: instant(12)).peers[0].status
+            fastPolling.view(of: try cluster(of: 1), at: instant(12)).peers[0].status
                 == .unreachable(.refused))
-        #expect(quick.requests(at: instant(22)).map(\.sequence) == [102])
-        quick.handle(.reply(state(2), from: 0, sequence: 102), at: instant(23))
+        #expect(fastPolling.requests(at: instant(22)).map(\.sequence) == [102])
+        fastPolling.handle(.reply(state(2), from: 0, sequence: 102), at: instant(23))
         #expect(
-            quick.view(of: try cluster(of: 1), at: instant(23)).reports.map(\.term) == [Term(2)])
+            fastPolling.view(of: try cluster(of: 1), at: instant(23)).reports.map(\.term) == [
+                Term(2)
+            ])
     }
 
     @Test("a recent view ignores stale answers")
     func age() throws {
-        var query = query(of: 1, .state, .calm)
+        var query = query(of: 1, .state, .slowPolling)
         _ = query.requests(at: instant(0))
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(10))
         let cluster = try cluster(of: 1)
@@ -191,26 +193,26 @@ struct PeerQueryTests {
 
     @Test("a faster retry policy applies at once to peers that have answered")
     func hurry() {
-        var query = query(of: 1, .state, .calm)
+        var query = query(of: 1, .state, .slowPolling)
         _ = query.requests(at: instant(0))
         query.handle(.reply(state(1), from: 0, sequence: 100), at: instant(1))
         #expect(query.deadline == instant(101))
-        query.change(to: .quick, at: instant(5))
+        query.setPolicy(.fastPolling, at: instant(5))
         #expect(query.deadline == instant(15))
     }
 
     @Test("each loss of the leader starts two seconds of fast polling")
     func search() {
-        var query = query(of: 1, .state, .calm)
+        var query = query(of: 1, .state, .slowPolling)
         func pace(_ isLost: Bool, at time: UInt64) -> RetryPolicy {
-            query.change(toFindLeader: isLost, at: instant(time))
+            query.adjustPollingRate(isLeaderLost: isLost, at: instant(time))
             return query.policy
         }
-        #expect(pace(true, at: 1_000) == .quick)
-        #expect(pace(true, at: 2_999) == .quick)
-        #expect(pace(true, at: 3_000) == .calm)
-        #expect(pace(false, at: 4_000) == .calm)
-        #expect(pace(true, at: 5_000) == .quick)
+        #expect(pace(true, at: 1_000) == .fastPolling)
+        #expect(pace(true, at: 2_999) == .fastPolling)
+        #expect(pace(true, at: 3_000) == .slowPolling)
+        #expect(pace(false, at: 4_000) == .slowPolling)
+        #expect(pace(true, at: 5_000) == .fastPolling)
     }
 
     @Test("a lease counts from the first request, not from the arrival of the answer")

@@ -32,7 +32,7 @@ struct SignedRequestsTests {
 
     @Test("without keys, requests are sent unchanged and all replies are accepted")
     func withoutKeys() throws {
-        var requests = SignedRequests(try cluster(of: 3), nil)
+        var requests = RequestSigner(try cluster(of: 3), nil)
         let bytes = try request(.state)
         #expect(requests.sign(bytes, to: 0) == bytes)
         #expect(requests.receive(bytes, from: 0) == .accepted)
@@ -40,7 +40,7 @@ struct SignedRequestsTests {
 
     @Test("with keys, a request is padded for a signed reply, and only that reply is accepted")
     mutating func replies() throws {
-        var requests = SignedRequests(try cluster(of: 3), ring)
+        var requests = RequestSigner(try cluster(of: 3), ring)
         var peer = peer()
         let signed = requests.sign(try request(.state), to: 0)
         #expect(signed.count == 868)
@@ -56,7 +56,7 @@ struct SignedRequestsTests {
 
     @Test("a retried request is signed again, and the reply to an earlier copy is still accepted")
     mutating func repetition() throws {
-        var requests = SignedRequests(try cluster(of: 3), ring)
+        var requests = RequestSigner(try cluster(of: 3), ring)
         var peer = peer()
         let bytes = try request(.state)
         let first = requests.sign(bytes, to: 0)
@@ -68,7 +68,7 @@ struct SignedRequestsTests {
 
     @Test("a request that is challenged is signed again, and then its repetitions are fresh")
     mutating func challenge() throws {
-        var requests = SignedRequests(try cluster(of: 3), ring)
+        var requests = RequestSigner(try cluster(of: 3), ring)
         var peer = peer()
         let bytes = try request(.transfer(to: nil))
         let stale = try asker(

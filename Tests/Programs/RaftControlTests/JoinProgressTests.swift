@@ -27,8 +27,8 @@ struct JoinProgressTests {
             digest.membershipHeader = MembershipHeader(
                 disk: id, clusterID: 7, version: record.version)
             return MembersReport(
-                id: NodeID(id), file: digest, waitingFor: id == 1 ? leaderSays : nil,
-                record: members.contains(id) ? record : nil, stranger: nil)
+                id: NodeID(id), digest: digest, waitingFor: id == 1 ? leaderSays : nil,
+                record: members.contains(id) ? record : nil, foreignPeer: nil)
         }
         let status = MembersStatus(file, reports)
         return JoinProgress(cluster: "web", own: NodeID(2), members: status)

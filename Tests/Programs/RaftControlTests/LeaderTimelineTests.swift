@@ -201,7 +201,8 @@ struct LeaderTimelineTests {
             let page = Reply.leaderChanges(LeaderChangePage(changes: changes, hasMore: hasMore))
             return LeaderTimeline([
                 RememberedChanges(
-                    of: NodeID(1), [.init(reply: page, at: instant(1_000), asked: instant(999))])
+                    of: NodeID(1),
+                    [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
             ])
         }
         #expect(timeline(hasMore: false).leaderlessSince == instant(500))
@@ -247,7 +248,8 @@ struct LeaderTimelineTests {
             commandAge: .milliseconds(300))
         let page = Reply.leaderChanges(LeaderChangePage(changes: [change], hasMore: false))
         let history = RememberedChanges(
-            of: NodeID(1), [.init(reply: page, at: instant(1_000), asked: instant(999))])
+            of: NodeID(1),
+            [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
         #expect(history.changes.map(\.at) == [instant(100)])
         #expect(history.changes.map(\.commandSince) == [instant(700)])
     }

@@ -59,7 +59,7 @@ struct QuestionsTests {
     @Test("a result that is known early is returned at once, and cached for one heartbeat")
     func known() {
         var questions = QueryScheduler(freshness: .milliseconds(100), timeout: .milliseconds(500))
-        questions.begin(.here, query(.calm), at: instant(0))
+        questions.begin(.here, query(.slowPolling), at: instant(0))
         let answers = [(2, false), (3, true), (50, true), (101, true)].map { time, isKnown in
             questions.outcome(of: .here, isKnown: isKnown, at: instant(time)) != nil
         }
@@ -83,7 +83,7 @@ struct QuestionsTests {
     func silence() {
         var desk = Desk()
         desk.questions.begin(.here, query(), at: instant(0))
-        desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))
+        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
         #expect(desk.questions.kinds == [.here, .state])
         let answers = desk.answers(.here, at: 500) + desk.answers(.state, at: 500)
         #expect(answers == [true, true])
@@ -93,7 +93,7 @@ struct QuestionsTests {
     @Test("a repeating query has no deadline after its first result is delivered")
     func noDeadline() {
         var desk = Desk()
-        desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))
+        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
         #expect(desk.questions.deadline == instant(500))
         desk.questions.markDelivered(.state)
         #expect(desk.questions.deadline == nil)
@@ -104,8 +104,8 @@ struct QuestionsTests {
     @Test("while a query repeats for watchers, no second query is needed")
     func repetition() {
         var desk = Desk()
-        desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))
-        desk.questions.update(.state, answered(query(.calm), at: 3))
+        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
+        desk.questions.update(.state, answered(query(.slowPolling), at: 3))
         let answers = desk.answers(.state, at: 900, 900)
         #expect(answers == [true, true])
         #expect(!desk.questions.isNeeded(.state, at: instant(9_000)))
@@ -119,7 +119,7 @@ struct QuestionsTests {
         desk.questions.begin(.state, query(), at: instant(0))
         desk.questions.beginWatching()
         #expect(desk.questions.isNeeded(.state, at: instant(1)), "what is asked once is not enough")
-        desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(1))
+        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(1))
         for time in 2..<100 {
             desk.questions.beginWatching()
             #expect(!desk.questions.isNeeded(.state, at: instant(UInt64(time))))
@@ -130,7 +130,7 @@ struct QuestionsTests {
     @Test("polling stops when the last watcher leaves, but waiting clients are still answered")
     func noViewers() {
         var desk = Desk()
-        desk.questions.begin(.state, query(.calm), isRepeated: true, at: instant(0))
+        desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
         desk.questions.endWatching()
         #expect(desk.questions.kinds == [.state])
         desk.questions.markDelivered(.state)

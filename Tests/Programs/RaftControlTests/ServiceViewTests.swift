@@ -41,7 +41,7 @@ struct ServiceViewTests {
             #expect(view.verdict.summary == summary)
             #expect(view.verdict.summaryWithCause == summary + words)
             #expect(view.verdict.passesCheck == words.isEmpty)
-            #expect(view.agreement.leadership != nil, "also where the service does not run")
+            #expect(view.agreement.agreedLeader != nil, "also where the service does not run")
             let end = try #require(view.table(Paint(isOn: true)).last)
             let colour: Colour =
                 words.isEmpty ? .good : .bad

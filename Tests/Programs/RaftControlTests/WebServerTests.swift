@@ -21,7 +21,7 @@ private final class Site: Sendable {
     init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4)) throws {
         let peers = try FakePeers()
         let client = try peers.context("serve", on: Paper()).connect()
-        if let here { client.expectHere(here) }
+        if let here { client.designateLocalPeer(here) }
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let port = listener.localAddress.port
         let running = Running(

@@ -115,7 +115,7 @@ extension CommandContext {
         try client.resolveNames(until: deadline - timeout / 2)
         try searchHere(client)
         let peers = client.configuration.peers
-        let here = try client.peersHere()
+        let here = try client.localPeerIndices()
         // A host name that could not be resolved might be this machine's name.
         if here.isEmpty, let problem = peers.indices.compactMap(client.lookupProblem).first {
             throw CommandError("cannot tell whether a peer is here: \(problem)")

@@ -47,7 +47,7 @@ extension CommandContext {
             findings(in: file) + client.addressProblems.map { Finding(.badFile, detail: $0) }
         var (view, roundTrips) = try client.examine(
             until: .now + timeout, isGood: \.verdict.isSettled)
-        try client.addWait(to: &view, until: .now + timeout)
+        try client.addMembershipBlocker(to: &view, until: .now + timeout)
         view = annotated(view)
         var checklist = Checklist()
         checklist.add(

@@ -53,10 +53,10 @@ struct Drain {
             return (view, view.handOverBlocker(from: ids))
         }
         let (status, view) = try moveService(from: viewBefore, usualWait: context.timeout)
-        guard let leadership = view.agreement.leadership, status != .undecided else {
+        guard let agreedLeader = view.agreement.agreedLeader, status != .undecided else {
             throw serviceError(view)
         }
-        let outcome = "\(subject) drained; \(machines.describe(leadership))"
+        let outcome = "\(subject) drained; \(machines.describe(agreedLeader))"
         guard status == .starting else { return outcome }
         return "\(outcome); the service is still starting there: see raftctl state"
     }

@@ -176,7 +176,8 @@ extension CheckedSetup {
         // Linux sends this machine only one ICMP "port unreachable" a second. A local peer that
         // keeps calling a missing member would receive all of them, so retry much more often than a
         // peer does.
-        var query = client.query(.state, RetryPolicy(retries: [.milliseconds(3)], repetition: nil))
+        var query = client.makeQuery(
+            .state, RetryPolicy(retries: [.milliseconds(3)], pollInterval: nil))
         query.limit(to: configuration.peers.indices.filter { configuration.peers[$0].id != id })
         try client.run(&query, until: .now + .milliseconds(3_500))
         let others = query.view(of: configuration, at: .now).peers.filter { $0.id != id }

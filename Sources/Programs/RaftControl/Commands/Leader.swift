@@ -40,20 +40,20 @@ extension Command {
             throw arguments.usageError("--running needs --here")
         }
         guard arguments.has(.here) else {
-            let view = try client.view(until: context.deadline) { $0.agreement.leadership != nil }
-            guard let leadership = view.agreement.leadership else {
+            let view = try client.view(until: context.deadline) { $0.agreement.agreedLeader != nil }
+            guard let agreedLeader = view.agreement.agreedLeader else {
                 throw CommandError(context.healthSummary(of: view))
             }
-            try context.write(leadership, client)
+            try context.write(agreedLeader, client)
             return .done
         }
-        if let id = try context.id(.here, client) { client.expectHere(id) }
-        let (found, view) = try client.leaderHere(until: context.deadline)
+        if let id = try context.id(.here, client) { client.designateLocalPeer(id) }
+        let (found, view) = try client.leaderPreferringLocalPeer(until: context.deadline)
         guard let leader = found?.leader else {
             throw CommandError(context.healthSummary(of: view))
         }
         // Print nothing if a peer on another machine leads, because cron would email any output.
-        guard try client.peersHere().contains(where: { view.peers[$0].id == leader }),
+        guard try client.localPeerIndices().contains(where: { view.peers[$0].id == leader }),
             let report = view.report(of: leader), report.holdsLease
         else { return .no }
         if arguments.has(.running), report.command?.state != .running { return .no }

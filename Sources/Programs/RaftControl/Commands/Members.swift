@@ -72,14 +72,14 @@ extension ClusterClient {
     /// This takes up to three queries, each of which may last for `timeout`.
     func membersStatus(within timeout: Duration) throws -> MembersStatus {
         var status = MembersStatus(configuration, try membersReports(until: .now + timeout))
-        if let record = status.record, follow(record) {
+        if let record = status.record, addMembers(from: record) {
             status = MembersStatus(configuration, try membersReports(until: .now + timeout))
         }
         status.moved = status.answering.compactMap { id in
             index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }
         }
         guard status.needsStates else { return status }
-        var query = query(.state)
+        var query = makeQuery(.state)
         query.limit(to: status.answering.compactMap(index))
         try run(&query, until: .now + timeout)
         status.states = query.view(of: configuration, at: .now).reports

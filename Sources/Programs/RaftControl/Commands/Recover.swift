@@ -88,14 +88,14 @@ extension CommandContext {
         _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
     ) throws -> String? {
         let view = try client.view(until: .now + .milliseconds(400))
-        if let leadership = view.agreement.leadership { return "\(leadership)" }
+        if let agreedLeader = view.agreement.agreedLeader { return "\(agreedLeader)" }
         if let id = gone.first(where: { view.report(of: $0) != nil }) {
             return "peer \(id) answers"
         }
         if let id = remaining.first(where: { view.report(of: $0) == nil }) {
             return "peer \(id) does not answer"
         }
-        let localIDs = try client.peersHere().map { client.configuration.peers[$0].id }
+        let localIDs = try client.localPeerIndices().map { client.configuration.peers[$0].id }
         // Prefer a peer that is waiting for its voting rights, because only that peer knows that it
         // does not count towards a majority.
         let waiting = remaining.filter { view.report(of: $0)?.awaitedPeers.isEmpty == false }

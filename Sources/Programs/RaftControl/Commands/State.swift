@@ -44,7 +44,7 @@ extension CommandContext {
             isJSON
             ? try client.view(asking: .lease, until: deadline)
             : try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
-        try client.addWait(to: &view, until: .now + timeout)
+        try client.addMembershipBlocker(to: &view, until: .now + timeout)
         return annotated(view)
     }
 }

@@ -73,7 +73,7 @@ extension Command {
         var context = baseContext
         context.configurationPath = machine.paths.configuration
         let client = try context.connect()
-        try client.followSignposts()
+        try client.followLocalRedirects()
         let view = try client.view(until: context.waitingByDefault(.seconds(1)).restarted.deadline)
 
         let changingFlags = Layout.flags + [.without] + ServiceOptions.flags
@@ -248,7 +248,7 @@ extension CommandContext {
                 "There is no majority. Recover only if the silent machines are off, or the service runs twice."
             )
         }
-        if outcome.isChanged || outcome.needsRestart || view.hasOtherMembers {
+        if outcome.isChanged || outcome.needsRestart || view.membersDifferFromFile {
             lines += [isDryRun ? "You would then type:" : "Next, type:", ""]
             lines += rollout.commands.map { "  \($0)" }
         }

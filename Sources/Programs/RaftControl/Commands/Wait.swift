@@ -63,7 +63,7 @@ extension Command {
                 guard let localIDs else { return true }
                 return localIDs.contains(found.leader)
                     && view.report(of: found.leader)?.holdsLease == true
-                    && client.isHere(found.leader)
+                    && client.isLocalPeer(found.leader)
             }
             guard let leadership else {
                 let problem =
@@ -107,13 +107,13 @@ extension CommandContext {
             // new follower only from the follower's first reply.
             view = try examine(until: max(deadline, .now + .milliseconds(500)))
         } while !view.verdict.isReady && Instant.now < deadline
-        guard view.verdict.isReady, let leadership = view.agreement.leadership else {
-            try client.addWait(to: &view, until: .now + .milliseconds(500))
+        guard view.verdict.isReady, let agreedLeader = view.agreement.agreedLeader else {
+            try client.addMembershipBlocker(to: &view, until: .now + .milliseconds(500))
             let missing = view.verdict.rolloutBlockers.map(view.verdict.text)
             for line in missing.dropFirst() { console.printNotice(line) }
             throw CommandError("not ready after \(wait.extendedTimeout.inWords): \(missing[0])")
         }
-        try write(leadership, client)
+        try write(agreedLeader, client)
         if !isJSON {
             console.printNotice("\(view.cluster) is ready: \(view.verdict.summaryWithCause)")
         }

@@ -47,7 +47,7 @@ struct ClusterWatch {
     init(_ context: CommandContext) throws {
         self.context = context
         client = try context.connect()
-        query = client.query(.state, .calm)
+        query = client.makeQuery(.state, .slowPolling)
         watcher = Watcher(from: .now, initialTimeout: context.timeout)
     }
 
@@ -56,16 +56,16 @@ struct ClusterWatch {
     /// The wait also ends when a timer is due, when the `signals` descriptor becomes readable, or
     /// when the reader of standard output closes its pipe.
     mutating func advance(or signals: CInt) throws {
-        let limit = watcher.deadline ?? .now + RetryPolicy.calm.longest
+        let limit = watcher.deadline ?? .now + RetryPolicy.slowPolling.longestDelay
         try client.advance(
             &query, until: limit, or: [signals], hangUpOf: StandardStream.output.descriptor)
         let now = Instant.now
         let view = query.view(of: client.configuration, at: now, notOlderThan: context.timeout)
         let change = watcher.detectChange(in: view, at: now)
         try show(change, view)
-        query.change(toFindLeader: watcher.hasLostLeader, at: now)
-        if client.followMembers(in: view, until: now + context.timeout) {
-            query = client.query(.state, .calm)
+        query.adjustPollingRate(isLeaderLost: watcher.hasLostLeader, at: now)
+        if client.discoverMembers(in: view, until: now + context.timeout) {
+            query = client.makeQuery(.state, .slowPolling)
         }
     }
 

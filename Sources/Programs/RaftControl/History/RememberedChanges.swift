@@ -40,14 +40,14 @@ extension RememberedChanges {
     ///
     /// If the last page is missing, it is unknown whether the leader that was lost last came back.
     /// Any trailing changes to no leader are then left out.
-    init(of peer: NodeID, _ pages: [PeerQuery.Received]) {
+    init(of peer: NodeID, _ pages: [PeerQuery.ReceivedReply]) {
         var changes = pages.flatMap { received -> [Change] in
             guard case .leaderChanges(let page) = received.reply else { return [] }
             return page.changes.map { change in
                 Change(
                     term: change.term, leader: change.leader, cause: change.cause,
-                    at: received.at - change.age,
-                    commandSince: change.commandAge.map { received.at - $0 },
+                    at: received.arrivalTime - change.age,
+                    commandSince: change.commandAge.map { received.arrivalTime - $0 },
                     beganEarlier: change.beganEarlier, gaps: change.gaps)
             }
         }

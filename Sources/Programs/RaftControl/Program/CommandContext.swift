@@ -126,7 +126,7 @@ struct CommandContext {
                 return peer.address.host.lowercased() == argument.lowercased()
             }.map(\.id)
         }
-        if matches.isEmpty { try client.followSignposts() }
+        if matches.isEmpty { try client.followLocalRedirects() }
         // Querying the peers makes the client learn of members that the cluster file omits.
         if matches.isEmpty { _ = try? client.view(until: min(deadline, .now + .milliseconds(500))) }
         guard matches.count < 2 else {
@@ -154,15 +154,15 @@ struct CommandContext {
         _ client: ClusterClient, named id: NodeID?, by syntax: String
     ) throws -> [NodeID] {
         if let id {
-            client.expectHere(id)
+            client.designateLocalPeer(id)
             return [id]
         }
         // In case the name server does not respond, keep half of the time for querying a peer whose
         // address needs no lookup.
         try client.resolveNames(until: deadline - timeout / 2)
         try searchHere(client)
-        if try client.peersHere().isEmpty { try client.resolveNames(until: deadline) }
-        let ids = try client.peersHere().map { client.configuration.peers[$0].id }
+        if try client.localPeerIndices().isEmpty { try client.resolveNames(until: deadline) }
+        let ids = try client.localPeerIndices().map { client.configuration.peers[$0].id }
         guard !ids.isEmpty else {
             throw CommandError(
                 "no peer in \(configurationPath.printable) has an address of this machine; name the "
@@ -178,7 +178,9 @@ struct CommandContext {
     /// machine.
     func searchHere(_ client: ClusterClient) throws {
         let isDrain = arguments.command == "drain" || arguments.command == "undrain"
-        if try isDrain || client.peersHere().isEmpty { try client.searchHere(until: deadline) }
+        if try isDrain || client.localPeerIndices().isEmpty {
+            try client.searchForLocalPeers(until: deadline)
+        }
     }
 
     /// Returns a one-line summary of the cluster's health, for use in an error message.

@@ -116,19 +116,21 @@ final class ClusterSite {
     private func begin(_ kind: QueryScheduler.Kind, at now: Instant) {
         // One peer's reply may become stale while the server waits for another peer or for a
         // connectivity check, so the requests are repeated.
-        let policy = RetryPolicy(retries: RetryPolicy.once.retries, repetition: scheduler.freshness)
+        let policy = RetryPolicy(
+            retries: RetryPolicy.once.retries, pollInterval: scheduler.freshness)
         switch kind {
         case .here:
-            var query = client.query(.state, policy)
+            var query = client.makeQuery(.state, policy)
             query.limit(to: service.peersHere)
             scheduler.begin(kind, query, at: now)
         case .state:
             let isWatched = !service.watchers.isEmpty
             scheduler.begin(
-                kind, client.query(.paths, isWatched ? .calm : policy), isRepeated: isWatched,
+                kind, client.makeQuery(.paths, isWatched ? .slowPolling : policy),
+                isRepeated: isWatched,
                 at: now)
-        case .metrics: scheduler.begin(kind, client.query(.metrics(after: 0)), at: now)
-        case .history: scheduler.begin(kind, client.query(.leaderChanges(after: 0)), at: now)
+        case .metrics: scheduler.begin(kind, client.makeQuery(.metrics(after: 0)), at: now)
+        case .history: scheduler.begin(kind, client.makeQuery(.leaderChanges(after: 0)), at: now)
         }
     }
 
@@ -138,13 +140,13 @@ final class ClusterSite {
     /// addresses may change.
     private func findPeersHere(at now: Instant) {
         if let lastSearch = lastLocalPeerSearch, now - lastSearch < Self.refreshInterval { return }
-        if (try? client.peersHere())?.isEmpty == true {
-            try? client.followSignposts()
+        if (try? client.localPeerIndices())?.isEmpty == true {
+            try? client.followLocalRedirects()
             if client.configuration != service.configuration { beginAnew() }
         }
         lastLocalPeerSearch = now
         // This fails if no file descriptor is available. The previous result then stays in use.
-        if let found = try? client.peersHere() { service.peersHere = found }
+        if let found = try? client.localPeerIndices() { service.peersHere = found }
         if service.peersHere.isEmpty { try? client.refreshNameLookups() }
     }
 
@@ -185,7 +187,7 @@ final class ClusterSite {
         nextReading = now + Self.refreshInterval
         if let file = try? ClusterConfiguration.load(context.configurationPath),
             file.cluster == client.configuration.cluster, file != client.configuration.asListed,
-            (try? client.follow(file: file)) != nil
+            (try? client.switchTo(file: file)) != nil
         {
             beginAnew()
         }
@@ -204,7 +206,7 @@ final class ClusterSite {
         guard !client.dropFormerMembers(in: view) else { return beginAnew() }
         guard view.hasUnknownMembers, now >= nextFollowing else { return }
         nextFollowing = now + Self.refreshInterval
-        if client.followMembers(in: view, until: now + scheduler.timeout) { beginAnew() }
+        if client.discoverMembers(in: view, until: now + scheduler.timeout) { beginAnew() }
     }
 
     /// Discards all queries and the list of local peers, because the client's peers or keys have
@@ -278,11 +280,12 @@ final class ClusterSite {
         guard round.isRepeated else {
             var view = round.query.view(of: client.configuration, at: now)
             let isKnown =
-                view.isComplete && view.ids(.unsigned).isEmpty && view.pathFindings.isEmpty
+                view.isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
+                && view.pathFindings.isEmpty
             guard scheduler.outcome(of: .state, isKnown: isKnown, at: now) != nil else {
                 return nil
             }
-            view.giveUpPaths(of: round.query, since: round.began)
+            view.markUnconfirmedPathsAsCut(of: round.query, since: round.began)
             _ = service.answer(view: view, at: now)
             return view
         }
@@ -293,7 +296,7 @@ final class ClusterSite {
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
         if service.answer(view: view, asked: requestTime, at: now) { isHistoryOld = true }
         var query = round.query
-        query.change(toFindLeader: view.agreement.leadership == nil, at: now)
+        query.adjustPollingRate(isLeaderLost: view.agreement.agreedLeader == nil, at: now)
         scheduler.update(.state, query)
         return view
     }

@@ -27,12 +27,12 @@ extension ClusterView {
     /// leader and its term, and whether the leader holds the lease.
     var verdictEventJSON: String {
         JSONWriter.line { json in
-            let leadership = agreement.leadership
+            let agreedLeader = agreement.agreedLeader
             let verdict = verdict
             json.write(verdict.summaryWithCause, "text")
             json.write(verdict.colour.tone.rawValue, "tone")
-            json.write(leadership?.leader.number, "leader")
-            json.write(leadership?.term.number, "term")
+            json.write(agreedLeader?.leader.number, "leader")
+            json.write(agreedLeader?.term.number, "term")
             json.write(leaderReport?.holdsLease == true, "holdsLease")
         }
     }

@@ -99,10 +99,12 @@ extension Command {
     /// it.
     private static func findPeerHere(_ client: ClusterClient, _ context: CommandContext) throws {
         if let id = try context.id(.here, client) {
-            client.expectHere(id)
+            client.designateLocalPeer(id)
         } else {
             try client.resolveNames(until: context.deadline)
-            if try client.peersHere().isEmpty { try client.searchHere(until: context.deadline) }
+            if try client.localPeerIndices().isEmpty {
+                try client.searchForLocalPeers(until: context.deadline)
+            }
         }
     }
 

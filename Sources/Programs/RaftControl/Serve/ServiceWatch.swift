@@ -114,7 +114,7 @@ struct ServiceWatch {
         }
         // A silent peer may only be unreachable from here. The outage is certain only if the peers
         // that refuse datagrams leave too few for a majority.
-        let refusing = view.ids(.refused).filter(absent.contains)
+        let refusing = view.ids(unreachableBecause: .refused).filter(absent.contains)
         guard view.members.count - refusing.count >= view.quorum else {
             return down(verdict, "start raftd on \(view.enough(of: absent))")
         }

@@ -83,7 +83,7 @@ struct InitRequest {
             switch other.status {
             case .unreachable(.refused): break
             case .answered, .unreachable(.otherPeer), .unreachable(.unsigned),
-                .unreachable(.endless):
+                .unreachable(.tooManyPages):
                 return "a peer of this cluster runs at \(other.peer.address) already; type raftctl "
                     + "invite there, and raftctl join here"
             case .unreachable(let reason): silent.append("\(other.peer.address) (\(reason))")

@@ -112,7 +112,7 @@ struct Traces {
     /// A peer that has missed its own removal still finds itself in its saved record, so the other
     /// peers may know better.
     func members(_ view: ClusterView?) -> [NodeID] {
-        if let report = view?.newestMembers,
+        if let report = view?.newestMembershipReport,
             let version = report.configuration?.membershipHeader?.version
         {
             guard let record else { return report.members }

@@ -40,7 +40,7 @@ extension ClusterView {
     /// current situation.
     private var sharedCause: String? {
         guard causes.count == 1, let cause = causes.first else { return nil }
-        guard agreement.leadership == nil else { return "elected because \(cause.causeInWords)" }
+        guard agreement.agreedLeader == nil else { return "elected because \(cause.causeInWords)" }
         // Peers that still name a lost leader report the cause of that leader's election, which is
         // outdated.
         guard reports.allSatisfy({ $0.leader == nil }), cause != ElectionCause.firstStart.rawValue

@@ -68,7 +68,7 @@ struct MembersStatus {
 
     /// Returns whether the reporting peer's cluster file lists the same peer ids as this machine's.
     private func hasSameIDs(_ report: MembersReport) -> Bool {
-        report.file.hasSameIDs(as: file.digest)
+        report.digest.hasSameIDs(as: file.digest)
     }
 
     /// Whether the members have never changed, which means that the cluster may have just been
@@ -124,7 +124,7 @@ struct MembersStatus {
         }
         let newDisks = reports.filter(hasNewDisk)
         let isCommitted = record.membership().isQuorum { id in
-            guard let header = report(of: id)?.file.membershipHeader else { return false }
+            guard let header = report(of: id)?.digest.membershipHeader else { return false }
             return header.clusterID == record.clusterID && !header.isUnsaved
                 && header.version?.number == record.version.number
         }
@@ -192,14 +192,14 @@ struct MembersStatus {
     private var hasMajority: Bool {
         guard let record else { return false }
         return record.membership().isQuorum {
-            record.hasVoter($0, disk: report(of: $0)?.file.membershipHeader?.disk)
+            record.hasVoter($0, disk: report(of: $0)?.digest.membershipHeader?.disk)
         }
     }
 
     /// Returns whether a voting member answers with a different disk than the membership record
     /// names, as it does after its disk was replaced.
     private func hasNewDisk(_ report: MembersReport) -> Bool {
-        record?[report.id].map { $0.isVoting && $0.disk != report.file.membershipHeader?.disk }
+        record?[report.id].map { $0.isVoting && $0.disk != report.digest.membershipHeader?.disk }
             ?? false
     }
 
@@ -243,7 +243,7 @@ struct MembersStatus {
     private func part(of id: NodeID) -> String {
         guard let record else { return isFixed ? "member" : "-" }
         guard let member = record[id], member.isVoting else { return "no member" }
-        if let disk = report(of: id)?.file.membershipHeader?.disk, disk != member.disk {
+        if let disk = report(of: id)?.digest.membershipHeader?.disk, disk != member.disk {
             return "new disk"
         }
         return member.status == .voter ? "member" : member.status.rawValue
@@ -258,7 +258,8 @@ struct MembersStatus {
                 case nil: .init("no answer", .bad)
                 case let report? where !hasSameIDs(report): .init("other ids", .doubtful)
                 case let report?
-                where report.file.difference(from: (file.digest.safety, file.digest.layout)) != nil:
+                where report.digest.difference(from: (file.digest.safety, file.digest.layout))
+                    != nil:
                     .init("same ids", .doubtful)
                 case _?: "same"
                 }
@@ -293,8 +294,8 @@ struct MembersStatus {
                 json.write(report(of: peer.id) != nil, "reachable")
                 guard let report = report(of: peer.id) else { return }
                 json.write(hasSameIDs(report), "sameIds")
-                json.write(report.file.membershipHeader?.disk, "disk")
-                json.write(report.file.membershipHeader?.clusterID, "history")
+                json.write(report.digest.membershipHeader?.disk, "disk")
+                json.write(report.digest.membershipHeader?.clusterID, "history")
                 if let remark = report.waitingFor { json.write(remark, "remark") }
             }
         }

@@ -86,11 +86,11 @@ final class DatagramStore: StoreAccess {
     private func silence(_ prefix: String) throws -> StoreProblem {
         var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
         view.replyTimeout = store.timeout
-        guard let leadership = view.agreement.leadership else {
+        guard let agreedLeader = view.agreement.agreedLeader else {
             return StoreProblem(
                 .busy, "\(prefix) within \(store.timeout.inWords): \(view.verdict)")
         }
-        if !store.client.isSigning, view.report(of: leadership.leader)?.key != nil {
+        if !store.client.isSigning, view.report(of: agreedLeader.leader)?.key != nil {
             return StoreProblem(
                 .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
         }
@@ -98,10 +98,10 @@ final class DatagramStore: StoreAccess {
             return StoreProblem(.busy, "\(prefix) within \(store.timeout.inWords): \(cause)")
         }
         // Releases of `raftd` that have no store do not report their version either.
-        let isOld = view.report(of: leadership.leader)?.version == nil
+        let isOld = view.report(of: agreedLeader.leader)?.version == nil
         return StoreProblem(
             .busy,
-            "\(prefix) within \(store.timeout.inWords): \(leadership), and does not answer questions about the "
+            "\(prefix) within \(store.timeout.inWords): \(agreedLeader), and does not answer questions about the "
                 + "store; "
                 + (isOld
                     ? "if its raftd is an earlier version, upgrade it" : "try a longer --timeout"))

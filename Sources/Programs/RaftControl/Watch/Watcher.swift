@@ -43,17 +43,17 @@ struct Watcher {
 
     /// Records a new view of the cluster, and returns the leader change that it shows, if any.
     mutating func detectChange(in view: ClusterView, at now: Instant) -> LeaderChangeNotice? {
-        guard let leadership = view.agreement.leadership else { return miss(view, now) }
+        guard let agreedLeader = view.agreement.agreedLeader else { return miss(view, now) }
         defer {
-            last = leadership
+            last = agreedLeader
             lost = nil
         }
-        guard leadership != last || lost?.isReported == true else { return nil }
+        guard agreedLeader != last || lost?.isReported == true else { return nil }
         var gap: Duration?
         if last != nil, let lost, now - lost.at >= Self.blink { gap = now - lost.at }
         return LeaderChangeNotice(
-            leadership: leadership, address: view.address(of: leadership.leader),
-            cause: view.report(of: leadership.leader)?.cause, gap: gap)
+            leadership: agreedLeader, address: view.address(of: agreedLeader.leader),
+            cause: view.report(of: agreedLeader.leader)?.cause, gap: gap)
     }
 
     /// Records a view without an agreed leader, and returns a notice once that state has lasted

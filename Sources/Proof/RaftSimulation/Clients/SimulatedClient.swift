@@ -59,7 +59,7 @@ struct SimulatedClient: Sendable {
     /// The datagram exchange for the current operation, or `nil` if there is none.
     var exchange: StoreExchange?
     /// The signer for the requests of `exchange`, or `nil` before the first exchange.
-    var requests: SignedRequests?
+    var requests: RequestSigner?
     /// The time at which the client next checks `exchange` for retries and timeouts.
     var wakeTime = TrueTime.never
 

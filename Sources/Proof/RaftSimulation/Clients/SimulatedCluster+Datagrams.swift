@@ -33,7 +33,7 @@ extension SimulatedCluster {
         clients[client].machines = machines
         let guessedLeader =
             generators.clients.oneIn(4) ? generators.clients.below(machines.count) : nil
-        clients[client].requests = SignedRequests(
+        clients[client].requests = RequestSigner(
             to: machines.map { peers[$0].id }, of: Wire.cluster, ring(of: 0, for: file),
             using: &generators.clients)
         clients[client].exchange = StoreExchange(

@@ -10,7 +10,7 @@ extension ClusterView {
     /// The cluster can do without them if another peer leads and the remaining peers form a working
     /// majority.
     package func reasonNotToStop(_ ids: [NodeID]) -> String? {
-        guard let leader = agreement.leadership?.leader else { return "there is \(verdict)" }
+        guard let leader = agreement.agreedLeader?.leader else { return "there is \(verdict)" }
         guard !ids.contains(leader) else { return "this machine still leads; see raftctl state" }
         let otherPeers = peers.filter { !ids.contains($0.id) }
         let problems = otherPeers.compactMap { peer in

@@ -20,8 +20,9 @@ extension ClusterView {
         }
         return switch agreement {
         case .tooFewReplies: [Finding(.noMajority, members.filter { report(of: $0) == nil })]
-        case .doubled(let leaders, let term): [Finding(.twoLeaders, leaders, detail: "\(term)")]
-        case .leader, .nobodyNamed, .leaderSilent, .leaderDenies, .divided: [Finding(.noLeader)]
+        case .multipleLeaders(let leaders, let term):
+            [Finding(.twoLeaders, leaders, detail: "\(term)")]
+        case .leader, .noLeaderKnown, .leaderSilent, .leaderDenies, .divided: [Finding(.noLeader)]
         }
     }
 
@@ -32,7 +33,7 @@ extension ClusterView {
     private var restraint: Finding? {
         let empty = ids(where: \.waitsToJoin)
         if !empty.isEmpty, reports.allSatisfy(\.isEmpty) { return Finding(.nothingToJoin, empty) }
-        guard newestMembers != nil, empty.isEmpty,
+        guard newestMembershipReport != nil, empty.isEmpty,
             !reports.contains(where: \.isLeader), listedIDs.allSatisfy({ report(of: $0) != nil }),
             reports.count(where: { $0.mayVote == true }) < quorum,
             reports.contains(where: { !$0.mayBootstrap })
@@ -52,7 +53,7 @@ extension ClusterView {
         var found =
             ForeignPeer.findings(heard) + splitClusterFindings
             + find(.waitsToJoin, where: \.waitsToJoin)
-        if hasOtherMembers { found.append(Finding(.otherMembers, members)) }
+        if membersDifferFromFile { found.append(Finding(.otherMembers, members)) }
         if leaderReport?.isChanging == true { found.append(Finding(.membersChanging)) }
         let earlier = ids(where: \.isEarlierVersion)
         if earlier.count == 1, outdatedPeers.isEmpty, reports.count == peers.count {

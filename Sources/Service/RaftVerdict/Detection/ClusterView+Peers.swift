@@ -10,7 +10,9 @@ extension ClusterView {
     /// is still catching up.
     var peerFindings: [Finding] {
         let parts: [[Finding]] = [
-            peers.compactMap(\.unreachableReason).distinct.map { Finding(.unreachable, ids($0)) },
+            peers.compactMap(\.unreachableReason).distinct.map {
+                Finding(.unreachable, ids(unreachableBecause: $0))
+            },
             find(.outdated) { outdatedPeers.contains($0.id) },
             find(.logDamaged) { $0.diskFault == .damaged },
             find(.diskReadOnly) { $0.diskFault == .readOnly },
@@ -98,7 +100,7 @@ extension ClusterView {
         guard !outdatedPeers.contains(own.id) else { return .outdatedRelease }
         guard own.canWriteToDisk else { return .diskNotWritable }
         guard own.mayVote != false else { return .notAllowedToVote }
-        guard let leader = leaderReport, own.leadership == leader.leadership else {
+        guard let leader = leaderReport, own.leaderAndTerm == leader.leaderAndTerm else {
             return .notFollowingAgreedLeader
         }
         if leader.suspectsRevert(of: own.id) { return .revertedToSnapshot }

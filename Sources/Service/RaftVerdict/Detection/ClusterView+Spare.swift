@@ -28,11 +28,11 @@ extension ClusterView {
     /// If the path between two peers is cut, one of the two is left out, but never the leader. The
     /// peer with more cut paths goes first. In a tie, a peer that is unwilling to lead goes first.
     private func voters(without lost: [NodeID] = []) -> [StateReport] {
-        guard let leadership = agreement.leadership else { return [] }
+        guard let agreedLeader = agreement.agreedLeader else { return [] }
         let members = members
         let uncounted = outdatedPeers + distantPeers + lost
         var voters = reports.filter { report in
-            report.leadership == leadership && report.mayVote != false && !report.isDiskHung
+            report.leaderAndTerm == agreedLeader && report.mayVote != false && !report.isDiskHung
                 && members.contains(report.id) && !uncounted.contains(report.id)
         }
         func rank(_ report: StateReport) -> (cuts: Int, Int) {

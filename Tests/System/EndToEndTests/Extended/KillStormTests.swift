@@ -74,7 +74,7 @@ private struct KillStorm {
         let cluster = cluster
         return try cluster.poll(for: .milliseconds(600)) { reports in
             noteEverything(reports)
-            return reports.values.leadership(namedBy: 3)?.leader
+            return reports.values.agreedLeader(namedBy: 3)?.leader
         }
     }
 

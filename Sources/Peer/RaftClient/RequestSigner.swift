@@ -7,7 +7,7 @@ internal import RaftWire
 /// Signs a client's requests, and verifies the signatures of the peers' replies.
 ///
 /// If the client has no keys, it signs nothing and accepts every reply.
-package struct SignedRequests: Sendable {
+package struct RequestSigner: Sendable {
     package enum VerificationResult: Equatable {
         case accepted
         /// The peer wants proof that the request is not a replay.

@@ -13,7 +13,7 @@ package import RaftWire
 ///   counted among all members, and not just among those that reply.
 /// - Now the partition heals, and peer 3 crashes. The other four peers name it until they notice.
 ///   The result is ``leaderSilent(_:)``, because a majority alone would point to a dead leader.
-package enum Agreement: Hashable, Sendable {
+package enum LeaderAgreement: Hashable, Sendable {
     /// A majority of the members, including the leader itself, name this leader in this term.
     ///
     /// `peers` is the number of members that do.
@@ -24,7 +24,7 @@ package enum Agreement: Hashable, Sendable {
     /// The value is the number that did.
     case tooFewReplies(Int)
     /// None of the members that replied knows a leader.
-    case nobodyNamed
+    case noLeaderKnown
     /// A majority names a leader, but that leader did not reply.
     case leaderSilent(LeaderAndTerm)
     /// A majority names a leader, but that peer does not confirm it.
@@ -36,26 +36,26 @@ package enum Agreement: Hashable, Sendable {
     /// The value lists the different leaders that were named.
     case divided([LeaderAndTerm])
     /// Several peers claim to lead the same term, which no Raft election can cause.
-    case doubled([NodeID], Term)
+    case multipleLeaders([NodeID], Term)
 
-    package var leadership: LeaderAndTerm? {
+    package var agreedLeader: LeaderAndTerm? {
         if case .leader(let agreed, _) = self { agreed } else { nil }
     }
 }
 
 extension ClusterView {
     /// The leader that a majority of the members agree on, or why there is none.
-    package var agreement: Agreement {
+    package var agreement: LeaderAgreement {
         let members = members
         let reports = reports.filter { members.contains($0.id) }
         let quorum = members.count / 2 + 1
         guard reports.count >= quorum else { return .tooFewReplies(reports.count) }
-        if let conflict = doubled { return conflict }
-        let named = reports.compactMap(\.leadership)
-        if let agreed = reports.leadership(namedBy: quorum) {
+        if let conflict = multipleLeadersInOneTerm { return conflict }
+        let named = reports.compactMap(\.leaderAndTerm)
+        if let agreed = reports.agreedLeader(namedBy: quorum) {
             return .leader(agreed, peers: named.count { $0 == agreed })
         }
-        guard !named.isEmpty else { return .nobodyNamed }
+        guard !named.isEmpty else { return .noLeaderKnown }
         let majority = named.first { candidate in named.count { $0 == candidate } >= quorum }
         guard let majority else {
             var seen = Set<LeaderAndTerm>()
@@ -65,11 +65,11 @@ extension ClusterView {
         return .leaderDenies(majority, leader.role, leader.term)
     }
 
-    private var doubled: Agreement? {
+    private var multipleLeadersInOneTerm: LeaderAgreement? {
         let leaders = reports.filter { $0.role == .leader }
         let conflicting = leaders.filter { leader in leaders.count { $0.term == leader.term } > 1 }
         guard let term = conflicting.map(\.term).max() else { return nil }
-        return .doubled(conflicting.filter { $0.term == term }.map(\.id), term)
+        return .multipleLeaders(conflicting.filter { $0.term == term }.map(\.id), term)
     }
 }
 
@@ -90,7 +90,7 @@ extension StateReport {
     /// The leader that the reporting peer knows, together with the current term.
     ///
     /// It is `nil` if the peer knows no leader.
-    package var leadership: LeaderAndTerm? {
+    package var leaderAndTerm: LeaderAndTerm? {
         leader.map { LeaderAndTerm(leader: $0, term: term) }
     }
 }
@@ -105,9 +105,9 @@ extension Sequence<StateReport> {
     /// - Parameter count: A majority of the *configured* peers, so that the smaller side of a
     ///   partition never agrees on a leader.
     /// - Returns: The leader, or `nil` if the reports do not agree on one.
-    package func leadership(namedBy count: Int) -> LeaderAndTerm? {
-        filter(\.isLeader).compactMap(\.leadership)
-            .filter { candidate in self.count { $0.leadership == candidate } >= count }
+    package func agreedLeader(namedBy count: Int) -> LeaderAndTerm? {
+        filter(\.isLeader).compactMap(\.leaderAndTerm)
+            .filter { candidate in self.count { $0.leaderAndTerm == candidate } >= count }
             .max { $0.term < $1.term }
     }
 }
