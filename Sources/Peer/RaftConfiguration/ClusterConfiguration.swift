@@ -129,7 +129,7 @@ extension ClusterConfiguration {
         saysUnsigned = !policy.isDefault
         logLevel = try file["logLevel", default: .null].logLevel()
         peers = try file["peers"].peers()
-        if cluster.isKey {
+        if cluster.looksLikeSecretKey {
             warnings.append("cluster: this looks like a key, and every datagram shows it")
         }
     }
@@ -170,7 +170,7 @@ extension Item {
         let expected = "the path of a file with keys"
         let path = try text(expecting: expected)
         guard !path.isEmpty else { throw refusal(expecting: expected) }
-        guard !path.isKey else { throw refusal(expecting: expected, found: "a key") }
+        guard !path.looksLikeSecretKey else { throw refusal(expecting: expected, found: "a key") }
         guard !path.hasPrefix("/"), let slash = file.lastIndex(of: "/") else { return path }
         return file[...slash] + path
     }

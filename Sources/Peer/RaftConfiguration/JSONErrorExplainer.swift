@@ -38,7 +38,7 @@ struct JSONErrorExplainer {
         }
         let lines = bytes[start...].split { $0 == UInt8(ascii: "\n") }
         let line = lines.first { $0.first != UInt8(ascii: "#") } ?? []
-        guard !String(decoding: line, as: UTF8.self).isKey else {
+        guard !String(decoding: line, as: UTF8.self).looksLikeSecretKey else {
             return ConfigurationError(
                 file: file, expected: "the configuration of a cluster", found: "a file with keys")
         }
@@ -110,7 +110,10 @@ struct JSONErrorExplainer {
         guard let character = character(at: offset) else { return "the end of the file" }
         guard !character.isNewline else { return "the end of the line" }
         let start = bytes[..<offset].lastIndex { !$0.isWord }.map { $0 + 1 } ?? 0
-        guard !String(decoding: bytes[start...].prefix(while: \.isWord), as: UTF8.self).isKey else {
+        guard
+            !String(decoding: bytes[start...].prefix(while: \.isWord), as: UTF8.self)
+                .looksLikeSecretKey
+        else {
             return Self.key
         }
         let word = String(decoding: bytes[offset...].prefix(while: \.isWord), as: UTF8.self)

@@ -52,7 +52,7 @@ let syntax = ProgramSyntax(
         .configuration, .watchConfiguration, .id, .directory, .listen, .keyFile, .logLevel,
         .logFormat,
     ] + ServiceOptions.flags + [.check, .beforeSetup, .json],
-    rest: .init(
+    trailingArguments: .init(
         "COMMAND ARG...",
         "run while this peer leads and holds the lease, and on no other peer; its environment has "
             + "RAFT_CLUSTER, RAFT_ID, RAFT_LEADER_ADDRESS, RAFT_TERM, a fencing token, and "
@@ -83,4 +83,4 @@ let syntax = ProgramSyntax(
         "raftd --config cluster.json --id 1 -- ./scheduler --port 80",
         "raftd --unit nginx --floating-ip 10.0.1.99/24",
         "raftd --check",
-    ], manualSection: 8, reference: logEvents)
+    ], manualSection: 8, referenceSections: logEvents)

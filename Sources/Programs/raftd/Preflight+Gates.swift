@@ -24,7 +24,7 @@ extension Preflight {
             checklist.add(
                 .doubtful,
                 "the gate of \(unit.gate.unit) is out of date: run raftctl update "
-                    + "\(run.configuration.cluster.inShell), or replace its drop-in as below")
+                    + "\(run.configuration.cluster.shellQuoted), or replace its drop-in as below")
         }
         let missing = units.filter { !$0.rules.isHeld(by: $0.gate) }
         if !missing.isEmpty { checklist.add(.bad, "\(MissingGates(units: missing))") }

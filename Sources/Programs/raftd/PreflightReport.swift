@@ -8,7 +8,7 @@ struct PreflightReport {
     private var warnings: [String] = []
 
     var lines: [String] { checklist.lines }
-    var isGood: Bool { checklist.isGood }
+    var isGood: Bool { checklist.hasPassed }
 
     var json: String {
         JSONWriter.line { json in

@@ -140,7 +140,7 @@ extension ParsedArguments {
         do throws(PeerAddress.Refusal) {
             return try PeerAddress(listeningOn: text)
         } catch {
-            throw refusal(flag, error.expected, text)
+            throw invalidValueError(for: flag, expected: error.expected, found: text)
         }
     }
 }

@@ -59,7 +59,7 @@ enum Distance {
     /// Parses a time in milliseconds and returns it in microseconds, or returns `nil` unless it is
     /// positive and at most 10 s.
     private static func microseconds(_ word: String) -> Int64? {
-        guard let duration = Duration(typed: word, inUnit: .milliseconds), duration > .zero,
+        guard let duration = Duration(parsing: word, defaultUnit: .milliseconds), duration > .zero,
             duration <= .seconds(10)
         else { return nil }
         return Int64(duration / .microseconds(1))
@@ -92,7 +92,8 @@ extension ParsedArguments {
         let words = text.split { ", ".contains($0) }
         let values = words.compactMap { read(String($0)) }
         guard values.count == words.count, !values.isEmpty else {
-            throw refusal(flag, "values like its default, separated by commas", text)
+            throw invalidValueError(
+                for: flag, expected: "values like its default, separated by commas", found: text)
         }
         return values
     }

@@ -94,7 +94,8 @@ extension ParsedArguments {
             else { continue }
             return first..<last + extra
         }
-        throw refusal(flag, "a range such as 0..1000 or 0-999", text)
+        throw invalidValueError(
+            for: flag, expected: "a range such as 0..1000 or 0-999", found: text)
     }
 
     /// Maps the fault names of earlier releases to the current names.
@@ -105,7 +106,8 @@ extension ParsedArguments {
         for name in (value(flag) ?? "").split(whereSeparator: { ", ".contains($0) }) {
             guard let kind = FaultKind(rawValue: Self.renamedFaults[name] ?? String(name)) else {
                 let known = FaultKind.allCases.map { "\($0)" }.joined(separator: ", ")
-                throw refusal(flag, "kinds of faults (\(known))", String(name))
+                throw invalidValueError(
+                    for: flag, expected: "kinds of faults (\(known))", found: String(name))
             }
             kinds.append(kind)
         }

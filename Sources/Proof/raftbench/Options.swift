@@ -84,7 +84,9 @@ extension ParsedArguments {
         }
         guard let text = value(flag) else { return .signal(.kill, withGuard: has(.withGuard)) }
         guard let signal = signals.first(where: { $0.shortName == text }) else {
-            throw refusal(flag, "one of " + signals.map(\.shortName).joined(separator: ", "), text)
+            throw invalidValueError(
+                for: flag, expected: "one of " + signals.map(\.shortName).joined(separator: ", "),
+                found: text)
         }
         return .signal(signal, withGuard: has(.withGuard))
     }

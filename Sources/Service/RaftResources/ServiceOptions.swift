@@ -71,7 +71,7 @@ package struct ServiceOptions: Hashable, Sendable {
     /// - Throws: `UsageError`, which describes the first invalid or conflicting flag.
     package init(_ arguments: ParsedArguments) throws(UsageError) {
         let defaults = (plan: GuardPlan(), check: CheckPlan())
-        command = arguments.rest ?? []
+        command = arguments.trailingArguments ?? []
         units = try arguments.distinct(.unit, "a service of systemd, such as nginx", UnitName.init)
         addresses = try arguments.distinct(
             .floatingAddress, "ADDRESS[/PREFIX][%INTERFACE], such as 10.0.1.99/24",
@@ -137,7 +137,9 @@ extension ParsedArguments {
     ) throws(UsageError) -> [Value] {
         var found: [Value] = []
         for text in values(flag) {
-            guard let value = parse(text) else { throw refusal(flag, expected, text) }
+            guard let value = parse(text) else {
+                throw invalidValueError(for: flag, expected: expected, found: text)
+            }
             if !found.contains(value) { found.append(value) }
         }
         return found
@@ -161,7 +163,9 @@ extension ParsedArguments {
     fileprivate func stopSignal() throws(UsageError) -> StopSignal? {
         guard let text = value(.stopSignal) else { return nil }
         guard let signal = StopSignal(text) else {
-            throw refusal(.stopSignal, "a signal that ends programs, such as SIGQUIT", text)
+            throw invalidValueError(
+                for: .stopSignal, expected: "a signal that ends programs, such as SIGQUIT",
+                found: text)
         }
         return signal
     }

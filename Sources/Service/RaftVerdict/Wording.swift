@@ -84,7 +84,7 @@ extension Verdict {
         case .gateOutdated:
             (
                 "\(names) \(have) an outdated gate, which may give the service's account root or keep the unit from starting",
-                "run raftctl update \(view.cluster.inShell) there; it restarts nothing"
+                "run raftctl update \(view.cluster.shellQuoted) there; it restarts nothing"
             )
         case .gateExposesRoot:
             (
@@ -289,7 +289,7 @@ extension Verdict {
     /// is given.
     private func advice(_ shortestTimeout: Duration?) -> String? {
         shortestTimeout.map {
-            "type raftctl update \(view.cluster.inShell) "
+            "type raftctl update \(view.cluster.shellQuoted) "
                 + "--election-timeout \($0.milliseconds)ms, or "
                 + view.namingFile(
                     in: Observation.advice(Timing(shortestTimeout: $0).electionTimeout))

@@ -26,7 +26,7 @@ package struct CommandSyntax: Sendable {
         }
 
         /// The operand as it appears in the usage line, such as `[NAME...]`.
-        var spelling: String {
+        var synopsis: String {
             let words =
                 (choices.isEmpty ? name : choices.joined(separator: "|"))
                 + (isRepeated ? "..." : "")
@@ -51,25 +51,25 @@ package struct CommandSyntax: Sendable {
     /// The help entry for the arguments after `--`, which form a command to run.
     ///
     /// It is `nil` if those arguments are ordinary operands.
-    let rest: ProgramSyntax.Section?
+    let trailingArguments: ProgramSyntax.Section?
 
     /// The program's global flags that this subcommand rejects, because they would have no effect.
-    let excluded: [Flag]
+    let excludedFlags: [Flag]
 
     let examples: [String]
 
     package init(
         _ name: String, _ summary: String, explanation: String, flags: [Flag] = [],
-        operands: [Operand] = [], rest: ProgramSyntax.Section? = nil,
-        excluding excluded: [Flag] = [], examples: [String]
+        operands: [Operand] = [], trailingArguments: ProgramSyntax.Section? = nil,
+        excluding excludedFlags: [Flag] = [], examples: [String]
     ) {
         self.name = name
         self.summary = summary
         self.explanation = explanation
         self.flags = flags
         self.operands = operands
-        self.rest = rest
-        self.excluded = excluded
+        self.trailingArguments = trailingArguments
+        self.excludedFlags = excludedFlags
         self.examples = examples
     }
 

@@ -72,5 +72,5 @@ package struct Flag: Sendable {
 
     /// The flag and the placeholder for its value as they appear in the help, such as `--config
     /// FILE`.
-    var spelling: String { valueName.map { "\(name) \($0)" } ?? name }
+    var synopsis: String { valueName.map { "\(name) \($0)" } ?? name }
 }

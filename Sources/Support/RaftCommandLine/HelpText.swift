@@ -1,7 +1,7 @@
 internal import RaftJSON
 
 extension ProgramSyntax {
-    static let columns = 80
+    static let helpWidth = 80
 
     /// Returns the usage line of the named subcommand, or of the whole program if `name` is `nil`.
     ///
@@ -12,58 +12,64 @@ extension ProgramSyntax {
         let names = [self.name, command?.name].compactMap(\.self)
         let start = "usage: " + names.joined(separator: " ")
         let margin = String(repeating: " ", count: start.count)
-        let lines = words.filled(width: Self.columns - start.count - 1)
+        let lines = words.wrappedLines(width: Self.helpWidth - start.count - 1)
         return start + lines.map { " \($0)" }.joined(separator: "\n" + margin)
     }
 
     private var usageWords: [String] {
         let command = commands.isEmpty ? [] : [needsCommand ? "COMMAND" : "[COMMAND]"]
-        return shownFlags(of: nil).map(\.inUsage) + command
-            + (rest.map { ["[-- \($0.title)]"] } ?? [])
+        return shownFlags(of: nil).map(\.bracketedSynopsis) + command
+            + (trailingArguments.map { ["[-- \($0.title)]"] } ?? [])
     }
 
     private func usageWords(of command: CommandSyntax) -> [String] {
-        command.operands.map(\.spelling) + shownFlags(of: command).map(\.inUsage)
-            + (command.rest.map { ["[-- \($0.title)]"] } ?? [])
+        command.operands.map(\.synopsis) + shownFlags(of: command).map(\.bracketedSynopsis)
+            + (command.trailingArguments.map { ["[-- \($0.title)]"] } ?? [])
     }
 
     /// The text that `--help` prints for the whole program.
     var helpText: String {
-        let names = commands.isEmpty ? [] : [Self.pairs(commands.map { ($0.name, $0.summary) })]
+        let names =
+            commands.isEmpty ? [] : [Self.formatTwoColumns(commands.map { ($0.name, $0.summary) })]
         let parts =
-            [usage(), explanation.reflowed] + names + [Self.list(listedFlags(of: nil), rest)]
-            + sections.map { "\($0.title):\n\($0.text.indented)" } + [Self.examples(examples)]
+            [usage(), explanation.reflowed] + names + [
+                Self.formatFlags(listedFlags(of: nil), trailingArguments)
+            ]
+            + sections.map { "\($0.title):\n\($0.text.indented)" } + [Self.formatExamples(examples)]
         return parts.joined(separator: "\n\n") + "\n"
     }
 
     /// Returns the text that `--help` prints for a subcommand.
     func helpText(_ command: CommandSyntax) -> String {
-        let flags = command.shownFlags.isEmpty ? [] : [Self.list(command.shownFlags, command.rest)]
+        let flags =
+            command.shownFlags.isEmpty
+            ? [] : [Self.formatFlags(command.shownFlags, command.trailingArguments)]
         let parts =
             [usage(command.name), command.explanation.reflowed] + flags
-            + [Self.examples(command.examples)]
+            + [Self.formatExamples(command.examples)]
         return parts.joined(separator: "\n\n") + "\n"
     }
 
-    private static func examples(_ lines: [String]) -> String {
+    private static func formatExamples(_ lines: [String]) -> String {
         "\(lines.count == 1 ? "Example" : "Examples"):\n"
             + lines.map { "  \($0)" }.joined(separator: "\n")
     }
 
-    private static func list(_ flags: [Flag], _ rest: Section? = nil) -> String {
-        pairs(
-            flags.map { ($0.spelling, $0.summary) }
+    private static func formatFlags(_ flags: [Flag], _ rest: Section? = nil) -> String {
+        formatTwoColumns(
+            flags.map { ($0.synopsis, $0.summary) }
                 + (rest.map { [("-- \($0.title)", $0.text)] } ?? []))
     }
 
     /// Formats names and their descriptions as two columns, and wraps the descriptions.
     ///
     /// A name that is too wide for the first column gets a line of its own.
-    private static func pairs(_ pairs: [(String, String)]) -> String {
+    private static func formatTwoColumns(_ pairs: [(String, String)]) -> String {
         let width = min(pairs.map(\.0.count).max() ?? 0, 24)
         let margin = String(repeating: " ", count: width + 4)
         return pairs.map { name, text in
-            let body = text.filled(width: columns - width - 4).joined(separator: "\n" + margin)
+            let body = text.wrappedLines(width: helpWidth - width - 4).joined(
+                separator: "\n" + margin)
             guard name.count <= width else { return "  \(name)\n\(margin)\(body)" }
             return "  \(name.padded(to: -width))  \(body)"
         }.joined(separator: "\n")
@@ -72,7 +78,7 @@ extension ProgramSyntax {
 
 extension Flag {
     /// The flag as it appears in the usage line, where brackets show that it is optional.
-    fileprivate var inUsage: String { "[\(spelling)]" }
+    fileprivate var bracketedSynopsis: String { "[\(synopsis)]" }
 }
 
 extension String {
@@ -82,12 +88,13 @@ extension String {
     fileprivate var reflowed: String {
         parts(around: "\n\n").filter { !$0.isEmpty }.map { paragraph in
             guard !paragraph.hasPrefix(" ") else { return String(paragraph) }
-            return String(paragraph).filled(width: ProgramSyntax.columns).joined(separator: "\n")
+            return String(paragraph).wrappedLines(width: ProgramSyntax.helpWidth).joined(
+                separator: "\n")
         }.joined(separator: "\n\n")
     }
 
-    fileprivate func filled(width: Int) -> [String] {
-        split { $0 == " " || $0 == "\n" }.map(String.init).filled(width: width)
+    fileprivate func wrappedLines(width: Int) -> [String] {
+        split { $0 == " " || $0 == "\n" }.map(String.init).wrappedLines(width: width)
     }
 
     fileprivate var indented: String {
@@ -100,7 +107,7 @@ extension [String] {
     /// Joins the words into lines of at most the given width.
     ///
     /// A word that is longer than the width gets a line of its own.
-    fileprivate func filled(width: Int) -> [String] {
+    fileprivate func wrappedLines(width: Int) -> [String] {
         var lines: [String] = []
         for word in self {
             if let last = lines.last, last.count + 1 + word.count <= width {

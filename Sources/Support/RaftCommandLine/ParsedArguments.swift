@@ -15,12 +15,12 @@ package struct ParsedArguments: Hashable, Sendable {
     /// The arguments after `--`, which form a command to run.
     ///
     /// The value is `nil` if there is no `--`, or if the arguments after it count as operands.
-    package private(set) var rest: [String]?
+    package private(set) var trailingArguments: [String]?
 
     /// The index of the first operand in the command line.
     ///
     /// It is `nil` if no operand appears before `--`.
-    private(set) var wordsBeforeOperands: Int?
+    private(set) var firstOperandIndex: Int?
 
     /// The values that were given for each flag, in command-line order and keyed by the flag's
     /// name.
@@ -36,7 +36,7 @@ package struct ParsedArguments: Hashable, Sendable {
         while let argument = remaining.popFirst() {
             if argument == "--" {
                 if syntax.acceptsTrailingArguments(in: command) {
-                    rest = Array(remaining)
+                    trailingArguments = Array(remaining)
                 } else {
                     operands += remaining
                 }
@@ -45,14 +45,15 @@ package struct ParsedArguments: Hashable, Sendable {
             // In `raftd sleep --verbose`, the user has forgotten the `--`. The unknown flag belongs
             // to `sleep`, so it must not be reported as a flag of `raftd`.
             let belongsToService =
-                syntax.rest != nil && !operands.isEmpty && !syntax.isOwn(argument)
+                syntax.trailingArguments != nil && !operands.isEmpty
+                && !syntax.isFlagOrSeparator(argument)
             if argument.looksLikeFlag, !belongsToService {
                 try parseFlag(argument, from: &remaining, syntax)
             } else if command == nil, !syntax.commands.isEmpty {
                 command = argument
             } else {
-                if wordsBeforeOperands == nil {
-                    wordsBeforeOperands = arguments.count - remaining.count - 1
+                if firstOperandIndex == nil {
+                    firstOperandIndex = arguments.count - remaining.count - 1
                 }
                 operands.append(argument)
             }
@@ -68,23 +69,25 @@ package struct ParsedArguments: Hashable, Sendable {
         let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = parts[0] == "-h" ? Flag.help.name : String(parts[0])
         let own = syntax.flags(of: syntax.command(command))
-        guard let flag = (own + syntax.everyFlag).first(where: { $0.name == name }) else {
-            let mayBeNegativeNumber = Double(argument) != nil && syntax.rest == nil
+        guard let flag = (own + syntax.allFlags).first(where: { $0.name == name }) else {
+            let mayBeNegativeNumber = Double(argument) != nil && syntax.trailingArguments == nil
             let hint =
                 mayBeNegativeNumber
                 ? "; if it is a value, write -- before it" : name.flagHint(own.map(\.name))
             throw usageError("there is no flag \(name.printable)\(hint)")
         }
         let attached = parts.count == 2 ? String(parts[1]) : nil
-        let isFollowedByFlag = remaining.first.map { syntax.isOwn($0, in: command) } ?? false
+        let isFollowedByFlag =
+            remaining.first.map { syntax.isFlagOrSeparator($0, in: command) } ?? false
         let isValueLeftOut = attached == nil && isFollowedByFlag
         var following = isValueLeftOut ? [] : remaining
-        values[flag.name, default: []].append(try value(of: flag, attached, from: &following))
+        values[flag.name, default: []].append(
+            try parseValue(of: flag, attached: attached, from: &following))
         if !isValueLeftOut { remaining = following }
     }
 
-    private func value(
-        of flag: Flag, _ attached: String?, from remaining: inout ArraySlice<String>
+    private func parseValue(
+        of flag: Flag, attached: String?, from remaining: inout ArraySlice<String>
     ) throws(UsageError) -> String {
         switch flag.value {
         case .none:
@@ -125,7 +128,7 @@ extension ParsedArguments {
     package func values(_ flag: Flag) -> [String] { values[flag.name] ?? [] }
 
     /// Returns the arguments that pass the given flags on to another program, with the same values.
-    package func words(for flags: [Flag]) -> [String] {
+    package func commandLine(for flags: [Flag]) -> [String] {
         flags.flatMap { flag in
             values(flag).flatMap { value -> [String] in
                 guard flag.takesValue else { return [flag.name] }
@@ -155,8 +158,10 @@ extension ParsedArguments {
     package func number(_ flag: Flag, in range: ClosedRange<UInt64>) throws(UsageError) -> UInt64? {
         guard let text = value(flag), !text.isEmpty else { return nil }
         guard let number = UInt64(text), range.contains(number) else {
-            throw refusal(
-                flag, "a whole number from \(range.lowerBound) to \(range.upperBound)", text)
+            throw invalidValueError(
+                for: flag,
+                expected: "a whole number from \(range.lowerBound) to \(range.upperBound)",
+                found: text)
         }
         return number
     }
@@ -168,7 +173,8 @@ extension ParsedArguments {
     package func decimal(_ flag: Flag, upTo greatest: Double) throws(UsageError) -> Double? {
         guard let text = value(flag) else { return nil }
         guard let number = Double(text), number > 0, number <= greatest else {
-            throw refusal(flag, "a number above 0 and up to \(greatest)", text)
+            throw invalidValueError(
+                for: flag, expected: "a number above 0 and up to \(greatest)", found: text)
         }
         return number
     }
@@ -181,8 +187,10 @@ extension ParsedArguments {
     ) throws(UsageError) -> Choice? {
         guard let text = value(flag) else { return nil }
         guard let choice = Choice(rawValue: text) else {
-            throw refusal(
-                flag, "one of " + Choice.allCases.map(\.rawValue).joined(separator: ", "), text)
+            throw invalidValueError(
+                for: flag,
+                expected: "one of " + Choice.allCases.map(\.rawValue).joined(separator: ", "),
+                found: text)
         }
         return choice
     }
@@ -193,7 +201,7 @@ extension ParsedArguments {
     }
 
     /// Creates the usage error for a flag whose value is not of the expected kind.
-    package func refusal(_ flag: Flag, _ expected: String, _ found: String) -> UsageError {
+    package func invalidValueError(for flag: Flag, expected: String, found: String) -> UsageError {
         usageError("\(flag.name) takes \(expected), not \(found.printable)")
     }
 }

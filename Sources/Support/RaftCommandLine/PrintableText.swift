@@ -4,7 +4,9 @@ extension String {
     /// The text in a form that is safe to include in a message.
     ///
     /// It fits on one line, secret keys are redacted, and invisible characters are escaped.
-    package var printable: String { isKey ? Self.hiddenKey : withoutKeys.withEscapes }
+    package var printable: String {
+        looksLikeSecretKey ? Self.keyPlaceholder : withKeysRedacted.withEscapes
+    }
 
     /// The text with its invisible characters escaped.
     ///
@@ -27,31 +29,31 @@ extension String {
     ///
     /// Spaces, colons, hyphens and quotation marks are ignored, because people copy them along with
     /// a key.
-    package var isKey: Bool {
+    package var looksLikeSecretKey: Bool {
         let digits = utf8.filter { !" :-\"'\t\r\n".utf8.contains($0) }
-        return digits.count >= Self.keyDigits && digits.allSatisfy(\.isHexadecimalDigit)
+        return digits.count >= Self.minimumKeyDigits && digits.allSatisfy(\.isHexadecimalDigit)
     }
 
     /// The smallest number of consecutive hexadecimal digits that is treated as a secret key.
     ///
     /// A key has 64 digits. The limit catches most of a key, but not a UUID or a commit hash.
-    private static let keyDigits = 48
+    private static let minimumKeyDigits = 48
 
-    private static let hiddenKey = "(a key)"
+    private static let keyPlaceholder = "(a key)"
 
     /// The text with everything that looks like a secret key replaced by a placeholder.
     ///
     /// A component of a path is not treated as a key, because Docker names its volumes with 64
     /// hexadecimal digits.
-    package var withoutKeys: String {
+    package var withKeysRedacted: String {
         var shown: [UInt8] = []
         var rest = Array(utf8)[...]
         while !rest.isEmpty {
             let digits = rest.prefix(while: \.isHexadecimalDigit)
             rest = rest.dropFirst(digits.count)
             let isInPath = shown.last == UInt8(ascii: "/") || rest.first == UInt8(ascii: "/")
-            let isHidden = digits.count >= Self.keyDigits && !isInPath
-            shown += isHidden ? Array(Self.hiddenKey.utf8) : Array(digits)
+            let isHidden = digits.count >= Self.minimumKeyDigits && !isInPath
+            shown += isHidden ? Array(Self.keyPlaceholder.utf8) : Array(digits)
             shown += rest.prefix(1)
             rest = rest.dropFirst()
         }
@@ -84,14 +86,14 @@ package struct Checklist: Hashable, Sendable {
     package private(set) var lines: [String] = []
 
     /// Whether no check has failed.
-    package private(set) var isGood = true
+    package private(set) var hasPassed = true
 
     package init() {}
 
     /// Adds a line, after redacting secret keys and escaping invisible characters in its text.
     package mutating func add(_ mark: Mark, _ text: String) {
         lines.append("\(mark.rawValue) \(text.printable)")
-        if mark == .bad { isGood = false }
+        if mark == .bad { hasPassed = false }
     }
 
     /// Adds the warnings, the failures and the last line of another checklist, each prefixed with
@@ -101,6 +103,6 @@ package struct Checklist: Hashable, Sendable {
         lines += (notable + other.lines.suffix(1)).map {
             "\($0.prefix(2))\(name): \($0.dropFirst(2))"
         }
-        isGood = isGood && other.isGood
+        hasPassed = hasPassed && other.hasPassed
     }
 }

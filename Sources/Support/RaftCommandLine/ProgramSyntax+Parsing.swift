@@ -17,7 +17,7 @@ extension ProgramSyntax {
     package func parse(_ arguments: [String]) throws(UsageError) -> Invocation {
         let parsed = try ParsedArguments(arguments, self)
         if let text = try builtInOutput(for: parsed) { return .print(text) }
-        try check(parsed, arguments)
+        try validate(parsed, arguments: arguments)
         return .run(parsed)
     }
 
@@ -34,37 +34,40 @@ extension ProgramSyntax {
     }
 
     private func help(_ name: String?) throws(UsageError) -> String {
-        try existing(name).map(helpText(_:)) ?? helpText
+        try resolveCommand(name).map(helpText(_:)) ?? helpText
     }
 
     /// Checks that the subcommand exists, and that it accepts the given flags and operands.
-    private func check(_ parsed: ParsedArguments, _ arguments: [String]) throws(UsageError) {
+    private func validate(_ parsed: ParsedArguments, arguments: [String]) throws(UsageError) {
         guard parsed.command != nil || !needsCommand else {
             throw UsageError("a command is missing; \(commandList)")
         }
-        let command = try existing(parsed.command)
+        let command = try resolveCommand(parsed.command)
         let subject = command?.name ?? name
         let own = flags(of: command).map(\.name)
         for name in parsed.flagNames where !own.contains(name) {
             throw UsageError("\(subject) has no flag \(name)", command: command?.name)
         }
-        if let rest = parsed.rest, rest.isEmpty {
+        if let trailingArguments = parsed.trailingArguments, trailingArguments.isEmpty {
             throw parsed.usageError("there is no command after --")
         }
-        if rest != nil, parsed.rest == nil, let count = parsed.wordsBeforeOperands {
-            throw commandWithoutDashes(arguments, at: count)
+        if trailingArguments != nil, parsed.trailingArguments == nil,
+            let count = parsed.firstOperandIndex
+        {
+            throw missingSeparatorError(arguments, at: count)
         }
         let allowed = command?.operands ?? []
         guard parsed.operands.count <= allowed.count || allowed.last?.isRepeated == true else {
-            throw unexpected(parsed.operands[allowed.count], parsed.command)
+            throw unexpectedArgumentError(parsed.operands[allowed.count], command: parsed.command)
         }
         for (index, operand) in allowed.enumerated() {
-            try check(operand, parsed.operands.dropFirst(index).first, subject)
+            try validateOperand(
+                operand, value: parsed.operands.dropFirst(index).first, command: subject)
         }
     }
 
-    private func check(
-        _ operand: CommandSyntax.Operand, _ word: String?, _ subject: String
+    private func validateOperand(
+        _ operand: CommandSyntax.Operand, value word: String?, command subject: String
     ) throws(UsageError) {
         let isAllowed = word.map { operand.choices.isEmpty || operand.choices.contains($0) }
         let isValid = isAllowed ?? operand.isOptional
@@ -78,7 +81,7 @@ extension ProgramSyntax {
     /// Creates the error for a surplus argument.
     ///
     /// If the argument looks like the value of a particular flag, the message suggests that flag.
-    private func unexpected(_ word: String, _ command: String?) -> UsageError {
+    private func unexpectedArgumentError(_ word: String, command: String?) -> UsageError {
         let idFlags = self.command(command)?.flags.filter {
             $0.valueName?.contains(text: "ID") == true
         }
@@ -92,24 +95,25 @@ extension ProgramSyntax {
     /// Creates the error for a command to run that is not preceded by `--`.
     ///
     /// That command begins at `index` in the arguments.
-    private func commandWithoutDashes(_ arguments: [String], at index: Int) -> UsageError {
+    private func missingSeparatorError(_ arguments: [String], at index: Int) -> UsageError {
         let flags = arguments.prefix(index)
         let words = arguments.dropFirst(index)
         guard let first = words.first, !first.hasSuffix(".json") else {
-            return unexpected(words.first ?? "", nil)
+            return unexpectedArgumentError(words.first ?? "", command: nil)
         }
-        guard !words.contains(where: { isOwn($0) }) else {
+        guard !words.contains(where: { isFlagOrSeparator($0) }) else {
             return UsageError("the command comes last, after --: \(name) FLAG... -- COMMAND ARG...")
         }
         let line = [name] + flags + ["--"] + words
         return UsageError(
-            "the command comes after --: " + line.map(\.inShell).joined(separator: " ").printable)
+            "the command comes after --: "
+                + line.map(\.shellQuoted).joined(separator: " ").printable)
     }
 
     /// Returns the subcommand with the given name, or `nil` if `name` is `nil`.
     ///
     /// An unknown name is a usage error.
-    private func existing(_ name: String?) throws(UsageError) -> CommandSyntax? {
+    private func resolveCommand(_ name: String?) throws(UsageError) -> CommandSyntax? {
         guard let name else { return nil }
         if let command = command(name) { return command }
         let meant = suggestedCommands[name] ?? name

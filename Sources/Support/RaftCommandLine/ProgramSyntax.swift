@@ -50,14 +50,14 @@ package struct ProgramSyntax: Sendable {
     /// The help entry for the arguments after `--`, which form a command to run.
     ///
     /// It is `nil` if the program takes no such command.
-    let rest: Section?
+    let trailingArguments: Section?
 
     let sections: [Section]
 
     /// Additional sections that appear only in the manual page.
     ///
     /// Each is a list of definitions, in which indented lines explain the term above them.
-    let reference: [Section]
+    let referenceSections: [Section]
 
     let examples: [String]
 
@@ -69,8 +69,9 @@ package struct ProgramSyntax: Sendable {
         _ name: String, _ summary: String, explanation: String, flags: [Flag],
         withoutCommand flagsWithoutCommand: [Flag] = [], commands: [CommandSyntax] = [],
         suggestedCommands: [String: String] = [:], needsCommand: Bool = false,
-        rest: Section? = nil, sections: [Section], examples: [String], manualSection: Int = 1,
-        reference: [Section] = []
+        trailingArguments: Section? = nil, sections: [Section], examples: [String],
+        manualSection: Int = 1,
+        referenceSections: [Section] = []
     ) {
         self.name = name
         self.summary = summary
@@ -80,9 +81,9 @@ package struct ProgramSyntax: Sendable {
         self.commands = commands
         self.suggestedCommands = suggestedCommands
         self.needsCommand = needsCommand
-        self.rest = rest
+        self.trailingArguments = trailingArguments
         self.sections = sections
-        self.reference = reference
+        self.referenceSections = referenceSections
         self.examples = examples
         self.manualSection = manualSection
     }
@@ -100,7 +101,7 @@ package struct ProgramSyntax: Sendable {
     func flags(of command: CommandSyntax?) -> [Flag] {
         guard let command else { return flagsWithoutCommand + flags }
         return command.flags
-            + flags.filter { flag in !command.excluded.contains { $0.name == flag.name } }
+            + flags.filter { flag in !command.excludedFlags.contains { $0.name == flag.name } }
     }
 
     func shownFlags(of command: CommandSyntax?) -> [Flag] {
@@ -109,28 +110,30 @@ package struct ProgramSyntax: Sendable {
 
     /// Returns the flags to list in the help and in completions, which are the visible flags plus
     /// `--help` and `--version`.
-    func listedFlags(of command: CommandSyntax?) -> [Flag] { shownFlags(of: command) + Self.common }
+    func listedFlags(of command: CommandSyntax?) -> [Flag] {
+        shownFlags(of: command) + Self.standardFlags
+    }
 
     /// The flags that every program has.
-    private static let common: [Flag] = [.help, .version]
+    private static let standardFlags: [Flag] = [.help, .version]
 
     /// Every flag that the program recognizes with any subcommand, including hidden and built-in
     /// flags.
-    var everyFlag: [Flag] {
-        flagsWithoutCommand + flags + commands.flatMap(\.flags) + Self.common
+    var allFlags: [Flag] {
+        flagsWithoutCommand + flags + commands.flatMap(\.flags) + Self.standardFlags
             + [.manualPage, .completions]
     }
 
     /// Returns whether the arguments after `--` form a command to run, as opposed to being
     /// operands.
     func acceptsTrailingArguments(in command: String?) -> Bool {
-        (rest ?? self.command(command)?.rest) != nil
+        (trailingArguments ?? self.command(command)?.trailingArguments) != nil
     }
 
     /// Returns whether an argument is one of the program's flags, or the `--` that ends the flags.
-    func isOwn(_ word: String, in command: String? = nil) -> Bool {
+    func isFlagOrSeparator(_ word: String, in command: String? = nil) -> Bool {
         let name = word.prefix { $0 != "=" }
         return word == "--"
-            ? acceptsTrailingArguments(in: command) : everyFlag.contains { $0.name == name }
+            ? acceptsTrailingArguments(in: command) : allFlags.contains { $0.name == name }
     }
 }

@@ -12,7 +12,7 @@ extension ProgramSyntax {
     package func completions(_ shell: Shell) -> String {
         switch shell {
         case .bash: bashCompletions
-        case .zsh: commands.isEmpty ? plainZsh : zshWithCommands
+        case .zsh: commands.isEmpty ? zshWithoutCommands : zshWithCommands
         case .fish: fishCompletions
         }
     }
@@ -22,7 +22,7 @@ extension ProgramSyntax {
 extension CommandSyntax {
     /// The fixed values that the subcommand's operands accept, which a shell can offer as
     /// completions.
-    fileprivate var operandWords: [String] { operands.flatMap(\.choices) }
+    fileprivate var operandChoices: [String] { operands.flatMap(\.choices) }
 }
 
 extension String {
@@ -30,7 +30,7 @@ extension String {
     fileprivate var escapedForShell: String { replacing(text: "'", with: "'\\''") }
 
     /// The text as a single shell argument, which is quoted only if necessary.
-    package var inShell: String {
+    package var shellQuoted: String {
         let isPlain = allSatisfy {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:=,+@%".contains($0))
         }
@@ -42,7 +42,7 @@ extension String {
 extension ProgramSyntax {
     private var bashCompletions: String {
         let cases = commands.map { command in
-            bashCase(command.name, command.operandWords, listedFlags(of: command))
+            bashCase(command.name, command.operandChoices, listedFlags(of: command))
         }
         return """
             # bash completion for \(name)
@@ -54,7 +54,7 @@ extension ProgramSyntax {
                     [[ " $commands " == *" $candidate "* ]] && command=$candidate && break
                 done
                 case $before in
-            \(valueCases.joined(separator: "\n"))
+            \(bashValueCases.joined(separator: "\n"))
                 esac
                 case $command in
             \((cases + [bashCase("*", commands.map(\.name), listedFlags(of: nil))]).joined(separator: "\n"))
@@ -72,9 +72,9 @@ extension ProgramSyntax {
 
     /// The branches of a bash `case` statement that complete the value after each flag that
     /// requires one.
-    private var valueCases: [String] {
-        everyFlag.reduce(into: []) { lines, flag in
-            guard let action = flag.inBash else { return }
+    private var bashValueCases: [String] {
+        allFlags.reduce(into: []) { lines, flag in
+            guard let action = flag.bashCompletion else { return }
             let line = "        \(flag.name)) \(action); return ;;"
             if !lines.contains(line) { lines.append(line) }
         }
@@ -85,13 +85,13 @@ extension Flag {
     /// The bash command that completes the flag's value.
     ///
     /// It is `nil` if the flag does not require a value.
-    fileprivate var inBash: String? {
+    fileprivate var bashCompletion: String? {
         switch value {
         case .none, .optional: nil
         case .required: "COMPREPLY=()"
         case .choice(let words): compgen("-W \"\(words.joined(separator: " "))\"")
-        case .file: paths("-f")
-        case .directory: paths("-d")
+        case .file: pathCompletion("-f")
+        case .directory: pathCompletion("-d")
         }
     }
 
@@ -103,32 +103,34 @@ extension Flag {
     ///
     /// Only paths use `-o filenames`, because that option makes bash treat any word as a directory
     /// if a directory with that name exists.
-    private func paths(_ action: String) -> String { "compopt -o filenames; \(compgen(action))" }
+    private func pathCompletion(_ action: String) -> String {
+        "compopt -o filenames; \(compgen(action))"
+    }
 }
 
 extension ProgramSyntax {
     private var fishCompletions: String {
         let names = commands.map {
-            "\(start) -n __fish_use_subcommand -f -a \($0.name) -d '\($0.summary.escapedForShell)'"
+            "\(fishCommandPrefix) -n __fish_use_subcommand -f -a \($0.name) -d '\($0.summary.escapedForShell)'"
         }
-        let global = listedFlags(of: nil).map { "\(start) \($0.inFish)" }
-        return (["# fish completion for \(name)"] + names + global + commands.flatMap(lines))
+        let global = listedFlags(of: nil).map { "\(fishCommandPrefix) \($0.fishCompletion)" }
+        return (["# fish completion for \(name)"] + names + global + commands.flatMap(fishLines))
             .map { $0 + "\n" }.joined()
     }
 
-    private var start: String { "complete -c \(name)" }
+    private var fishCommandPrefix: String { "complete -c \(name)" }
 
-    private func lines(_ command: CommandSyntax) -> [String] {
+    private func fishLines(for command: CommandSyntax) -> [String] {
         let condition = "-n '__fish_seen_subcommand_from \(command.name)'"
-        let words = command.operandWords.joined(separator: " ")
-        return command.shownFlags.map { "\(start) \(condition) \($0.inFish)" }
-            + (words.isEmpty ? [] : ["\(start) \(condition) -f -a '\(words)'"])
+        let words = command.operandChoices.joined(separator: " ")
+        return command.shownFlags.map { "\(fishCommandPrefix) \(condition) \($0.fishCompletion)" }
+            + (words.isEmpty ? [] : ["\(fishCommandPrefix) \(condition) -f -a '\(words)'"])
     }
 }
 
 extension Flag {
     /// The arguments that describe the flag to the fish command `complete`.
-    fileprivate var inFish: String {
+    fileprivate var fishCompletion: String {
         let text = "-l \(name.dropFirst(2)) -d '\(summary.escapedForShell)'"
         return switch value {
         case .none, .optional: "-f \(text)"
@@ -142,11 +144,11 @@ extension Flag {
 
 extension ProgramSyntax {
     private func zshFlags(of command: CommandSyntax?) -> String {
-        listedFlags(of: command).map(\.inZsh).joined(separator: " ")
+        listedFlags(of: command).map(\.zshCompletion).joined(separator: " ")
     }
 
-    private var plainZsh: String {
-        let command = rest == nil ? "" : " '*::command:_normal'"
+    private var zshWithoutCommands: String {
+        let command = trailingArguments == nil ? "" : " '*::command:_normal'"
         return """
             #compdef \(name)
             _arguments \(zshFlags(of: nil))\(command)
@@ -158,7 +160,7 @@ extension ProgramSyntax {
         let descriptions = commands.map { "        '\($0.name):\($0.summary.escapedForShell)'" }
         let cases = commands.map { command in
             let flags = zshFlags(of: command)
-            let words = command.operandWords.joined(separator: " ")
+            let words = command.operandChoices.joined(separator: " ")
             let operands = words.isEmpty ? "" : " '2:word:(\(words))'"
             return "        \(command.name)) _arguments \(flags) '1:command:'\(operands) ;;"
         }
@@ -184,7 +186,7 @@ extension ProgramSyntax {
 
 extension Flag {
     /// The argument that describes the flag to the zsh function `_arguments`.
-    fileprivate var inZsh: String {
+    fileprivate var zshCompletion: String {
         let text = summary.escapedForShell.replacing(text: "[", with: "(")
             .replacing(text: "]", with: ")")
         return switch value {

@@ -17,11 +17,11 @@ package enum TimeUnit: String, Hashable, Sendable, CaseIterable {
     /// Parses a unit's suffix, such as `ms`.
     ///
     /// The systemd spellings `min` and `sec` are accepted too.
-    fileprivate init?(word: some StringProtocol) {
-        switch word {
+    fileprivate init?(suffix: some StringProtocol) {
+        switch suffix {
         case "min": self = .minutes
         case "sec": self = .seconds
-        case _: self.init(rawValue: String(word))
+        case _: self.init(rawValue: String(suffix))
         }
     }
 }
@@ -30,13 +30,13 @@ extension Duration {
     /// The longest duration that can be parsed, in microseconds.
     ///
     /// It is far longer than any flag accepts.
-    private static let greatestMicroseconds = 1e15
+    private static let maximumMicroseconds = 1e15
 
     /// Parses a duration such as `5s`, `500ms`, `1.5s` or `1m30s`, or returns `nil` if the text is
     /// invalid.
     ///
     /// A number without a suffix is interpreted in the given unit.
-    package init?(typed text: String, inUnit unit: TimeUnit) {
+    package init?(parsing text: String, defaultUnit unit: TimeUnit) {
         if let number = Double(text) {
             self.init(number, unit)
             return
@@ -46,7 +46,7 @@ extension Duration {
         while !rest.isEmpty {
             let number = rest.prefix { "0123456789.".contains($0) }
             let word = rest.dropFirst(number.count).prefix { $0.isLetter }
-            guard let value = Double(number), let unit = TimeUnit(word: word),
+            guard let value = Double(number), let unit = TimeUnit(suffix: word),
                 let part = Duration(value, unit)
             else { return nil }
             total += part
@@ -57,7 +57,7 @@ extension Duration {
 
     private init?(_ number: Double, _ unit: TimeUnit) {
         let microseconds = number * Double(unit.microseconds)
-        guard 0...Self.greatestMicroseconds ~= microseconds else { return nil }
+        guard 0...Self.maximumMicroseconds ~= microseconds else { return nil }
         self = .microseconds(Int64(microseconds.rounded()))
     }
 
@@ -70,7 +70,7 @@ extension Duration {
 
     /// The duration as a user would type it, in the largest unit that needs no fraction, such as
     /// `90s`.
-    fileprivate var typed: String {
+    fileprivate var commandLineSpelling: String {
         let (seconds, attoseconds) = components
         let microseconds = seconds * 1_000_000 + attoseconds / 1_000_000_000_000
         let unit = TimeUnit.allCases.last { microseconds.isMultiple(of: $0.microseconds) }
@@ -88,11 +88,12 @@ extension ParsedArguments {
         _ flag: Flag, in range: ClosedRange<Duration>, unit: TimeUnit
     ) throws(UsageError) -> Duration? {
         guard let text = value(flag) else { return nil }
-        guard let time = Duration(typed: text, inUnit: unit), range.contains(time) else {
-            throw refusal(
-                flag,
-                "a time from \(range.lowerBound.typed) to \(range.upperBound.typed), where a number "
-                    + "alone means \(unit)", text)
+        guard let time = Duration(parsing: text, defaultUnit: unit), range.contains(time) else {
+            throw invalidValueError(
+                for: flag,
+                expected:
+                    "a time from \(range.lowerBound.commandLineSpelling) to \(range.upperBound.commandLineSpelling), where a number "
+                    + "alone means \(unit)", found: text)
         }
         return time
     }

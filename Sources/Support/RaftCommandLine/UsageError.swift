@@ -31,7 +31,7 @@ extension String {
         let distances = words.map { word in
             let other = word.lowercased()
             let isPrefix = count > 2 && (typed.hasPrefix(other) || other.hasPrefix(typed))
-            return (word: word, distance: isPrefix ? 1 : typed.distance(to: other))
+            return (word: word, distance: isPrefix ? 1 : typed.editDistance(to: other))
         }
         guard let best = distances.min(by: { $0.distance < $1.distance }),
             best.distance <= max(1, best.word.count / 4)
@@ -40,7 +40,7 @@ extension String {
     }
 
     /// Returns the Levenshtein distance to another string.
-    private func distance(to other: String) -> Int {
+    private func editDistance(to other: String) -> Int {
         let letters = Array(other)
         var row = Array(0...letters.count)
         for (line, letter) in enumerated() {
@@ -65,8 +65,10 @@ extension String {
     /// systemd. Docker keeps the quotation marks in an environment file. A script with Windows line
     /// endings adds a carriage return to the last word of a line.
     package var pathWarning: String? {
-        if isKey { return "this is a key, not a path" }
-        if let part = unreplacedPart { return "no shell replaced \(part); write the whole path" }
+        if looksLikeSecretKey { return "this is a key, not a path" }
+        if let part = unexpandedShellSyntax {
+            return "no shell replaced \(part); write the whole path"
+        }
         guard let first, let last else { return nil }
         if count > 1, first == last, "\"'".contains(first) {
             return "the quotation marks are part of the name; leave them out"
@@ -80,7 +82,7 @@ extension String {
     /// `${HOME}`.
     ///
     /// It is `nil` if the path has no such part.
-    private var unreplacedPart: String? {
+    private var unexpandedShellSyntax: String? {
         let parts = split(separator: "/", omittingEmptySubsequences: false)
         if let home = parts.first(where: { $0 == "~" }) { return String(home) }
         if parts.count > 1, parts[0].hasPrefix("~") { return String(parts[0]) }

@@ -36,7 +36,7 @@ struct StartLineTests {
     @Test("a shell gets a word unchanged, even if an accent or a prefix hides its apostrophe")
     func shellWords() throws {
         for word in ["it's", "a'\u{301} b", "\u{600}' b", "'\u{200d}$HOME'\u{200d}"] {
-            #expect(try Array(shell("printf %s \(word.inShell)").utf8) == Array(word.utf8))
+            #expect(try Array(shell("printf %s \(word.shellQuoted)").utf8) == Array(word.utf8))
         }
     }
 

@@ -8,7 +8,8 @@ import Testing
 @Suite struct ResourceTests {
     private func options(_ words: String) throws -> ServiceOptions? {
         let syntax = ProgramSyntax(
-            "raftd", "", explanation: "", flags: ServiceOptions.flags, rest: .init("COMMAND", ""),
+            "raftd", "", explanation: "", flags: ServiceOptions.flags,
+            trailingArguments: .init("COMMAND", ""),
             sections: [], examples: [])
         guard
             case .run(let arguments) = try syntax.parse(

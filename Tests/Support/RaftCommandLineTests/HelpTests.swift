@@ -107,7 +107,9 @@ struct HelpTests {
     func reference() throws {
         let syntax = ProgramSyntax(
             "tool", "does", explanation: "Does.", flags: [], sections: [], examples: [],
-            reference: [.init("Fields", "Each has a name.\n\nid\n  the id\n  of it\nkey\n  a key")])
+            referenceSections: [
+                .init("Fields", "Each has a name.\n\nid\n  the id\n  of it\nkey\n  a key")
+            ])
         #expect(
             try text(["--man-page"], syntax).contains(
                 ".SH FIELDS\nEach has a name.\n.PP\n.TP\n.B id\nthe id\nof it\n.TP\n.B key\na key\n"

@@ -30,7 +30,7 @@ enum Example {
 
     static let daemon = ProgramSyntax(
         "daemon", "run", explanation: "Runs.", flags: [file, count, worker],
-        rest: .init("COMMAND ARG...", "run this"), sections: [], examples: ["daemon"],
+        trailingArguments: .init("COMMAND ARG...", "run this"), sections: [], examples: ["daemon"],
         manualSection: 8)
 }
 
@@ -104,7 +104,7 @@ struct ParsingTests {
     @Test("arguments after -- are passed on unchanged")
     func rest() throws {
         let arguments = try parse("--count 2 -- run --file --help -- x", Example.daemon)
-        #expect(arguments.rest == ["run", "--file", "--help", "--", "x"])
+        #expect(arguments.trailingArguments == ["run", "--file", "--help", "--", "x"])
         #expect(try arguments.number(Example.count, in: 1...9) == 2)
         #expect(!arguments.has(Example.file))
     }
@@ -114,14 +114,14 @@ struct ParsingTests {
         commands: [
             CommandSyntax(
                 "run", "", explanation: "", operands: [.init("HOST", isRepeated: true)],
-                rest: .init("COMMAND", "run this"), examples: [])
+                trailingArguments: .init("COMMAND", "run this"), examples: [])
         ], sections: [], examples: [])
 
     @Test("a command can take any number of operands, and a command of its own after --")
     func repeatedOperand() throws {
         let arguments = try parse("run a b --quiet c -- ls --file", Self.launcher)
         #expect(arguments.operands == ["a", "b", "c"])
-        #expect(arguments.rest == ["ls", "--file"])
+        #expect(arguments.trailingArguments == ["ls", "--file"])
         #expect(refusal(of: ["run", "--", "ls"], Self.launcher) == "run needs HOST")
         #expect(
             refusal(of: ["run", "a", "--file", "--", "ls"], Self.launcher)
@@ -135,7 +135,7 @@ struct ParsingTests {
     func words() throws {
         let arguments = try parse("run a --quiet --file=b --file=--quiet --file==c", Self.launcher)
         #expect(
-            arguments.words(for: [Example.file, Example.quiet, Example.count])
+            arguments.commandLine(for: [Example.file, Example.quiet, Example.count])
                 == ["--file", "b", "--file=--quiet", "--file==c", "--quiet"])
     }
 

@@ -57,7 +57,7 @@ extension Services {
             outcomes.map { Placement.Cluster($0.service, resolved: $0.value?.1 ?? []) })
         for (mark, text) in placement.findings { checklist.add(mark, text) }
         try context.console.write(lines: checklist.lines.wrapped(to: context.console.width))
-        return checklist.isGood ? .done : .no
+        return checklist.hasPassed ? .done : .no
     }
 
     /// Runs `metrics --all`, which merges the metrics of all clusters into one text.

@@ -245,7 +245,7 @@ extension Drain {
 
     /// The advice that tells the user how to bring the service back to the drained machine.
     private var remedy: String {
-        let raftctl = "raftctl --config \(context.configurationPath.inShell)"
+        let raftctl = "raftctl --config \(context.configurationPath.shellQuoted)"
         return "to run the service here, type: "
             + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
     }

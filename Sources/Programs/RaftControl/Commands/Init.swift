@@ -64,7 +64,7 @@ extension Command {
                 """,
             flags: Layout.flags + [.force, .untriedCheck, .dryRun] + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
-            rest: .init("COMMAND ARG...", "run on the leader, as the user raft"),
+            trailingArguments: .init("COMMAND ARG...", "run on the leader, as the user raft"),
             excluding: Flag.foreignToSetup,
             examples: [
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",

@@ -129,6 +129,6 @@ extension UnitName {
     /// generator cannot be disabled.
     fileprivate var warningAboutGenerator: String {
         "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
-            + "starting at the next boot, type: systemctl mask \(description.inShell)"
+            + "starting at the next boot, type: systemctl mask \(description.shellQuoted)"
     }
 }

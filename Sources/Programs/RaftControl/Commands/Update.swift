@@ -57,7 +57,7 @@ extension Command {
             flags: Layout.flags + [.without, .untriedCheck, .dryRun, .forceOfInit]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
-            rest: .init("COMMAND ARG...", "run on the leader, as the user raft"),
+            trailingArguments: .init("COMMAND ARG...", "run on the leader, as the user raft"),
             excluding: Flag.foreignToChange,
             examples: [
                 "raftctl update web db1 db2 db3 db4 db5",
@@ -78,7 +78,7 @@ extension Command {
 
         let changingFlags = Layout.flags + [.without] + ServiceOptions.flags
         let listsMachines = arguments.operands.count > 1
-        let givesCommand = arguments.rest != nil
+        let givesCommand = arguments.trailingArguments != nil
         if listsMachines || givesCommand || changingFlags.contains(where: arguments.has) {
             return try context.update(oldFiles, on: machine, view)
         }
@@ -336,10 +336,12 @@ extension ParsedArguments {
         for name in removals where name != "witness" {
             let flag = (Layout.flags + ServiceOptions.flags).first { $0.name == "--\(name)" }
             guard flag != nil || name == "command" else {
-                throw refusal(
-                    .without, "a flag of init, such as check-command, or the word command", name)
+                throw invalidValueError(
+                    for: .without,
+                    expected: "a flag of init, such as check-command, or the word command",
+                    found: name)
             }
-            let isAlsoGiven = flag.map(has) ?? (rest != nil)
+            let isAlsoGiven = flag.map(has) ?? (trailingArguments != nil)
             if isAlsoGiven { throw usageError("\(name) is both given and removed") }
         }
     }

@@ -36,7 +36,8 @@ extension ParsedArguments {
             throw usageError("--cluster and \(other.name) exclude each other")
         }
         guard ClusterConfiguration.isName(name), !name.hasSuffix(".json") else {
-            throw refusal(.cluster, "a name such as web, for /etc/raft/web.json", name)
+            throw invalidValueError(
+                for: .cluster, expected: "a name such as web, for /etc/raft/web.json", found: name)
         }
         return name
     }

@@ -140,7 +140,7 @@ package enum Raftctl {
                 78  bad configuration, or a key file that is missing or bad; this machine
                     cannot run the service
                 """),
-        ], examples: ["raftctl state", "raftctl help wait"], reference: reference)
+        ], examples: ["raftctl state", "raftctl help wait"], referenceSections: reference)
 }
 
 extension Flag {

@@ -137,7 +137,8 @@ extension Command {
         do {
             return try PeerAddress(listeningOn: text)
         } catch {
-            throw context.arguments.refusal(.listen, error.expected, text)
+            throw context.arguments.invalidValueError(
+                for: .listen, expected: error.expected, found: text)
         }
     }
 
@@ -150,8 +151,9 @@ extension Command {
     ) throws(UsageError) -> HostNames {
         let given = context.arguments.values(.host)
         for name in given where (try? PeerAddress(listeningOn: "\(name):0")) == nil {
-            throw context.arguments.refusal(
-                .host, "one name without a port (give it once for each name)", name)
+            throw context.arguments.invalidValueError(
+                for: .host, expected: "one name without a port (give it once for each name)",
+                found: name)
         }
         let listen = try address(context).host
         let peers = configurations.flatMap(\.peers).map(\.address.host)

@@ -79,7 +79,8 @@ struct CheckTrial {
     ///
     /// The advice explains how to correct or revert the check if the leader rejects it.
     static func adviceForRefusal(cluster: String, oldCheck: String?) -> String {
-        let revert = oldCheck.map { "--check-command \($0.inShell)" } ?? "--without check-command"
+        let revert =
+            oldCheck.map { "--check-command \($0.shellQuoted)" } ?? "--without check-command"
         return "The leader's join tries it if it can. If that join refuses it, skip the remaining "
             + "commands, and correct it here: raftctl update \(cluster) --check-command COMMAND. "
             + "To go back instead: raftctl update \(cluster) \(revert)"

@@ -70,7 +70,7 @@ extension Installation {
         else { return nil }
         return MachineFacts.File(
             text: String(systemBytes: content.bytes), permissions: content.permissions,
-            owner: try shell("stat -L -c %u:%g \(path.inShell)"))
+            owner: try shell("stat -L -c %u:%g \(path.shellQuoted)"))
     }
 
     /// Finds out whether and how `systemctl` can enable and disable a unit.
@@ -113,7 +113,7 @@ extension Installation {
         var index = 0
         while index < all.count {
             let shown = try shell(
-                "systemctl show --value -p RequiredBy,BoundBy,ConsistsOf -- \(all[index].inShell) | xargs"
+                "systemctl show --value -p RequiredBy,BoundBy,ConsistsOf -- \(all[index].shellQuoted) | xargs"
             )
             all += shown.split(separator: " ").map(String.init).filter { !all.contains($0) }
             index += 1

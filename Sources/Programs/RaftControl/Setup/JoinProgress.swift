@@ -72,7 +72,8 @@ struct JoinProgress {
         let uninvited = members.uninvited(besides: own)
         let ids = (uninvited.new + uninvited.outdated).sorted()
         guard let next = ids.first else { return [] }
-        let host = members.machines.areShared ? "MACHINE" : members.machines.name(of: next).inShell
+        let host =
+            members.machines.areShared ? "MACHINE" : members.machines.name(of: next).shellQuoted
         return [
             "Still to invite: \(members.machines.names(ids)). "
                 + "Next: raftctl invite \(cluster) | ssh \(host) raftctl join"

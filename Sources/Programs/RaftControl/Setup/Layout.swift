@@ -158,7 +158,10 @@ struct Layout {
         guard let name = arguments.value(.prefer) else { return }
         guard let index = index(of: try arguments.parseMachine(name), in: peers),
             !witnesses.contains(index)
-        else { throw arguments.refusal(.prefer, "a machine that runs the service", name) }
+        else {
+            throw arguments.invalidValueError(
+                for: .prefer, expected: "a machine that runs the service", found: name)
+        }
         prefer(index)
     }
 
@@ -219,7 +222,7 @@ extension JSONValue {
 
     fileprivate var id: UInt64? { self["id"]?.number }
     /// The host of this peer entry, quoted for a shell.
-    fileprivate var host: String { address?.host.inShell ?? "" }
+    fileprivate var host: String { address?.host.shellQuoted ?? "" }
 
     fileprivate var address: PeerAddress? {
         get { try? PeerAddress(self["address"]?.text ?? "") }

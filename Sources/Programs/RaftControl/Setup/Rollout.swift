@@ -166,6 +166,6 @@ struct Rollout {
     }
 
     private func host(_ id: NodeID) -> String {
-        (file.peer(id)?.address ?? view.address(of: id))?.host.inShell ?? "\(id)"
+        (file.peer(id)?.address ?? view.address(of: id))?.host.shellQuoted ?? "\(id)"
     }
 }

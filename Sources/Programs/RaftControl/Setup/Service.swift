@@ -20,7 +20,7 @@ struct Service: Equatable {
 
     private static let syntax = ProgramSyntax(
         "raftd", "", explanation: "", flags: ServiceOptions.flags,
-        rest: .init("COMMAND ARG...", ""), sections: [], examples: [])
+        trailingArguments: .init("COMMAND ARG...", ""), sections: [], examples: [])
 
     /// Returns the service that results from applying the arguments of `init` or `update` to this
     /// one.
@@ -30,15 +30,17 @@ struct Service: Equatable {
     func changed(by given: ParsedArguments) throws(UsageError) -> Service {
         let isCommandGone = given.has(.unit) || given.removals.contains("command")
         let command =
-            (given.rest ?? (isCommandGone ? nil : arguments.rest)).map { ["--"] + $0 } ?? []
+            (given.trailingArguments ?? (isCommandGone ? nil : arguments.trailingArguments)).map {
+                ["--"] + $0
+            } ?? []
         let unmentioned = ServiceOptions.flags.filter { flag in
-            let isReplacedByCommand = given.rest != nil && flag.name == Flag.unit.name
+            let isReplacedByCommand = given.trailingArguments != nil && flag.name == Flag.unit.name
             return !given.has(flag) && !given.removes(flag) && !isReplacedByCommand
         }
         // A flag that has the default value of `init` is not kept, so that it gets the default for
         // the new service.
         let kept = unmentioned.filter { flag in
-            let hasDefaultValue = arguments.words(for: [flag]) == options.choice(of: flag)
+            let hasDefaultValue = arguments.commandLine(for: [flag]) == options.choice(of: flag)
             let isScopeOfRemovedCheck =
                 flag.name == Flag.checkOn.name && given.removes(.checkCommand)
             return !hasDefaultValue && !isScopeOfRemovedCheck
@@ -49,9 +51,9 @@ struct Service: Equatable {
             given.has(.unit) && given.values(.unit).map { UnitName($0) } == options.units
         let replacing = ServiceOptions.flags.flatMap { flag in
             let keepsSpelling = hasSameUnits && flag.name == Flag.unit.name
-            return (keepsSpelling ? arguments : given).words(for: [flag])
+            return (keepsSpelling ? arguments : given).commandLine(for: [flag])
         }
-        let words = arguments.words(for: kept) + replacing + command
+        let words = arguments.commandLine(for: kept) + replacing + command
         do throws(UsageError) {
             let new = try Service(words).options
             for old in options.addresses
@@ -74,7 +76,7 @@ struct Service: Equatable {
         let flags = words.prefix { $0 != "--" }
         let starts = words.indices.filter { $0 <= flags.count && words[$0].hasPrefix("--") }
         return zip(starts, starts.dropFirst() + [words.count]).map {
-            words[$0..<$1].map(\.inShell).joined(separator: " ")
+            words[$0..<$1].map(\.shellQuoted).joined(separator: " ")
         }
     }
 
@@ -187,7 +189,7 @@ extension UnitName {
     fileprivate var disabledOwner: UnitName? {
         // A unit's name may have a backslash, and `\E` would end the literal part of the pattern.
         let name = description.replacing(text: #"\E"#, with: #"\E\\E\Q"#)
-        let line = #"^Alias=(.* )?\Q\#(name)\E( |$)"#.inShell
+        let line = #"^Alias=(.* )?\Q\#(name)\E( |$)"#.shellQuoted
         let files = "/etc/systemd/system/*.service /lib/systemd/system/*.service"
         return try? UnitName(shell("grep -lsP \(line) \(files) | sed 's,.*/,,' | sort -u"))
     }
@@ -221,6 +223,6 @@ extension ServiceOptions {
 extension ParsedArguments {
     /// The service's flags and its command, in a canonical spelling and order.
     fileprivate var serviceWords: [String] {
-        words(for: ServiceOptions.flags) + (rest.map { ["--"] + $0 } ?? [])
+        commandLine(for: ServiceOptions.flags) + (trailingArguments.map { ["--"] + $0 } ?? [])
     }
 }

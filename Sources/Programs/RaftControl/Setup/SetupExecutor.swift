@@ -124,7 +124,7 @@ struct SetupExecutor {
         case .setDataAside: try setDataAside()
         case .deleteData(let kept):
             for path in installation.dataPaths where !kept.contains(path) {
-                try shell("rm -rf \(path.inShell)")
+                try shell("rm -rf \(path.shellQuoted)")
             }
         case .releasePort:
             reservation?.release()
@@ -146,7 +146,7 @@ struct SetupExecutor {
         guard try installation.file(at: path) != file else { return }
         guard let file else { return try WholeFile.remove(path) }
         try installation.write(file.text, to: path, permissions: file.permissions)
-        try shell("chown \(file.owner) \(path.inShell)")
+        try shell("chown \(file.owner) \(path.shellQuoted)")
     }
 
     private func runUndoCommand(_ command: String) throws {

@@ -102,7 +102,7 @@ extension String {
             case _: "\\x\(byte < 16 ? "0" : "")\(String(byte, radix: 16))"
             }
         }.joined()
-        return inShell == self ? text : "\"\(text)\""
+        return shellQuoted == self ? text : "\"\(text)\""
     }
 
     /// The `Key=value` settings in this text of a systemd unit, with comments removed and

@@ -70,7 +70,7 @@ final class DatagramStore: StoreAccess {
             guard isUndecided else {
                 throw try silence(key == nil ? "no answer" : "nothing was changed")
             }
-            let name = key.map { " \("\($0)".inShell)" } ?? ""
+            let name = key.map { " \("\($0)".shellQuoted)" } ?? ""
             throw StoreProblem(
                 .unknown,
                 "the outcome is unknown: no peer confirmed the change within \(store.timeout.inWords), and it "

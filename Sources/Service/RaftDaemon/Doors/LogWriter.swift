@@ -113,10 +113,10 @@ extension LogLine {
         for field in fields {
             switch field.value {
             case .number(let number): json.write(number, field.name)
-            case .text(let text): json.write(text.withoutKeys, field.name)
+            case .text(let text): json.write(text.withKeysRedacted, field.name)
             }
         }
-        json.write(message.withoutKeys, "message")
+        json.write(message.withKeysRedacted, "message")
         return String(decoding: json.object, as: UTF8.self) + "\n"
     }
 }

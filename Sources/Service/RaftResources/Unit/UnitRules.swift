@@ -122,6 +122,6 @@ package struct UnitRules: Hashable, Sendable {
     }
 
     static func flags(for units: [String]) -> String {
-        units.map { "--unit \($0.inShell)" }.joined(separator: " ")
+        units.map { "--unit \($0.shellQuoted)" }.joined(separator: " ")
     }
 }

@@ -79,7 +79,7 @@ extension SetupPlan {
     /// Returns a shell command that starts a unit, even if the peer's attempts have used up
     /// systemd's start limit for it.
     static func startCommand(for unit: String) -> String {
-        "systemctl reset-failed \(unit.inShell) 2>/dev/null; systemctl start \(unit.inShell)"
+        "systemctl reset-failed \(unit.shellQuoted) 2>/dev/null; systemctl start \(unit.shellQuoted)"
     }
 
     /// Returns the shell commands that restore the drop-ins, boot links, addresses and running
@@ -89,14 +89,16 @@ extension SetupPlan {
         let gates = (setup.units + facts.gatedUnits).map(facts.gatePath)
         let files = ([facts.paths.dropIn] + gates).filter { facts.files[$0] != nil }
         let links = facts.links(of: [facts.paths.unit] + setup.units.map(\.description))
-        var commands = (files + links.map(\.path)).map { "mkdir -p -m 755 \($0.directory.inShell)" }
+        var commands = (files + links.map(\.path)).map {
+            "mkdir -p -m 755 \($0.directory.shellQuoted)"
+        }
         for path in files {
             let text = facts.files[path]?.text ?? ""
-            commands.append("umask 22; printf %s \(text.inShell) >\(path.inShell)")
+            commands.append("umask 22; printf %s \(text.shellQuoted) >\(path.shellQuoted)")
         }
-        commands += links.map { "ln -sfn \($0.target.inShell) \($0.path.inShell)" }
+        commands += links.map { "ln -sfn \($0.target.shellQuoted) \($0.path.shellQuoted)" }
         commands += facts.addresses.map {
-            "ip address replace \($0.withPrefix.inShell) dev \($0.interface.inShell)"
+            "ip address replace \($0.withPrefix.shellQuoted) dev \($0.interface.shellQuoted)"
         }
         return commands + ["systemctl daemon-reload"] + facts.runningUnits.map(startCommand)
     }

@@ -107,6 +107,6 @@ struct UnitContainers {
 
     private static func names(in command: DockerCommand) -> String {
         command.containers.isEmpty
-            ? "NAME" : command.containers.map(\.inShell).joined(separator: " ")
+            ? "NAME" : command.containers.map(\.shellQuoted).joined(separator: " ")
     }
 }

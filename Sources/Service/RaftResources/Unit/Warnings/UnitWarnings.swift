@@ -151,7 +151,7 @@ package struct UnitWarnings {
         }
         guard canHang else { return nil }
         return "\(unit.name) has no time limit for its start, so a start that hangs never fails "
-            + "over. Set TimeoutStartSec= with systemctl edit \(unit.name.description.inShell), "
+            + "over. Set TimeoutStartSec= with systemctl edit \(unit.name.description.shellQuoted), "
             + "on every machine"
     }
 
