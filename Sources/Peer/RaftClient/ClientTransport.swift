@@ -160,7 +160,7 @@ package struct ClientTransport: ~Copyable {
     private mutating func checkLocalRedirects() {
         guard .now >= nextRedirectCheckTime else { return }
         nextRedirectCheckTime = .now + .seconds(1)
-        for redirect in Signpost.all(for: configuration) {
+        for redirect in LocalRedirect.all(for: configuration) {
             guard let index = configuration.peers.firstIndex(where: { $0.id == redirect.id })
             else { continue }
             _ = peerAddresses.setAlternateAddress(index, to: redirect.address, at: .now)

@@ -95,7 +95,8 @@ extension ClusterClient {
             members.contains(configuration.peers[index].id) || index == designatedLocalPeer
                 || transport.peerAddresses.isPinned(index)
         }
-        let narrower = configuration.asListed.including(kept.map { configuration.peers[$0] })
+        let narrower = configuration.withoutAddedPeers.including(
+            kept.map { configuration.peers[$0] })
         return narrower != configuration && (try? use(narrower)) != nil
     }
 

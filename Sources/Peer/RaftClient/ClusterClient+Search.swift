@@ -96,7 +96,7 @@ extension ClusterClient {
     ///
     /// This may add peers, in which case the caller must restart any query that is in progress.
     package func followLocalRedirects() throws(SystemError) {
-        for redirect in Signpost.all(for: configuration) {
+        for redirect in LocalRedirect.all(for: configuration) {
             if index(of: redirect.id) == nil, let address = try? PeerAddress("\(redirect.address)")
             {
                 let priority = Membership.defaultPriority

@@ -13,10 +13,10 @@ extension ClusterConfiguration {
             peer.address.problem.map { "peer \(peer.id): \($0)" }
         }
         let resolved = peers.filter { $0.address.problem == nil }
-            .map { PeerPlace(id: $0.id, addresses: lookUp($0)) }
+            .map { ResolvedPeer(id: $0.id, addresses: lookUp($0)) }
             .filter { !$0.addresses.isEmpty }
         return unusable + [resolved.loopbackProblem, resolved.familyProblem].compactMap(\.self)
-            + resolved.sharedAddresses
+            + resolved.sharedAddressProblems
     }
 }
 
@@ -53,18 +53,18 @@ extension PeerAddress {
 /// A peer together with the socket addresses that its host resolves to.
 ///
 /// There is at least one address.
-private struct PeerPlace {
+private struct ResolvedPeer {
     let id: NodeID
     let addresses: [SocketAddress]
 
     var isLoopback: Bool { addresses.allSatisfy(\.isLoopback) }
 
-    func speaksOnly(_ family: SocketAddress.Family) -> Bool {
+    func hasOnlyAddresses(of family: SocketAddress.Family) -> Bool {
         addresses.allSatisfy { $0.family == family }
     }
 }
 
-extension [PeerPlace] {
+extension [ResolvedPeer] {
     /// A message that reports that some peers have loopback addresses while others do not.
     ///
     /// It is `nil` if there is no such mix.
@@ -72,7 +72,8 @@ extension [PeerPlace] {
         let inside = filter(\.isLoopback)
         let outside = filter { !$0.isLoopback }
         guard !inside.isEmpty, !outside.isEmpty else { return nil }
-        return "\(inside.names) \(inside.have("loopback address")), which \(outside.names) on "
+        return
+            "\(inside.names) \(inside.havePhrase("loopback address")), which \(outside.names) on "
             + (outside.count == 1 ? "another machine" : "other machines") + " cannot reach"
     }
 
@@ -81,15 +82,15 @@ extension [PeerPlace] {
     ///
     /// It is `nil` if there is no such mix.
     fileprivate var familyProblem: String? {
-        let ipv4Only = filter { $0.speaksOnly(.ipv4) }
-        let ipv6Only = filter { $0.speaksOnly(.ipv6) }
+        let ipv4Only = filter { $0.hasOnlyAddresses(of: .ipv4) }
+        let ipv6Only = filter { $0.hasOnlyAddresses(of: .ipv6) }
         guard !ipv4Only.isEmpty, !ipv6Only.isEmpty else { return nil }
-        return "\(ipv6Only.names) \(ipv6Only.have("IPv6 address")) and \(ipv4Only.names) "
-            + "\(ipv4Only.have("IPv4 address")): they cannot talk to each other"
+        return "\(ipv6Only.names) \(ipv6Only.havePhrase("IPv6 address")) and \(ipv4Only.names) "
+            + "\(ipv4Only.havePhrase("IPv4 address")): they cannot talk to each other"
     }
 
     /// One message for each address that several peers share.
-    fileprivate var sharedAddresses: [String] {
+    fileprivate var sharedAddressProblems: [String] {
         var seen: [SocketAddress] = []
         return flatMap(\.addresses).compactMap { address in
             guard !seen.contains(address) else { return nil }
@@ -104,7 +105,7 @@ extension [PeerPlace] {
 
     /// Returns a phrase such as "has an IPv4 address" or "have IPv4 addresses", to match the number
     /// of peers.
-    private func have(_ thing: String) -> String {
+    private func havePhrase(_ thing: String) -> String {
         let article = thing.hasPrefix("I") ? "an" : "a"
         return count == 1 ? "has \(article) \(thing)" : "have \(thing)es"
     }

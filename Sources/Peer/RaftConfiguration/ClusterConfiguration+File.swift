@@ -6,25 +6,26 @@ extension ClusterConfiguration {
     /// The maximum number of bytes that are read from a cluster file.
     ///
     /// It is several times what 101 peers need.
-    private static let greatestFile = 1 << 20
+    private static let maximumFileBytes = 1 << 20
 
     /// Reads and validates the cluster file at a path.
     ///
     /// The error says why the file cannot be read, or describes the first problem in it.
     package static func load(_ path: String) throws(ConfigurationError) -> ClusterConfiguration {
         let file = try TextFile(
-            path, atMost: greatestFile, ifMissing: "name another file with --config or RAFT_CONFIG")
+            path, atMost: maximumFileBytes,
+            ifMissing: "name another file with --config or RAFT_CONFIG")
         do throws(ConfigurationError) {
             var configuration = try ClusterConfiguration(json: file.bytes, fileName: path)
             configuration.fileName = path
-            if file.isCutOff { configuration.warnings.append("\(tooLarge(path))") }
+            if file.isTruncated { configuration.warnings.append("\(fileTooLargeError(path))") }
             return configuration
         } catch {
-            throw file.isCutOff ? tooLarge(path) : error
+            throw file.isTruncated ? fileTooLargeError(path) : error
         }
     }
 
-    private static func tooLarge(_ path: String) -> ConfigurationError {
+    private static func fileTooLargeError(_ path: String) -> ConfigurationError {
         ConfigurationError(
             file: path, found: "the file is larger than 1 MiB, and the rest of it is not read")
     }
@@ -104,8 +105,8 @@ extension ClusterConfiguration {
 
     /// Returns a warning if the cluster file has the `unsigned` setting, which has no effect
     /// without a key file.
-    package func unsignedAdvice(keyFile: String?) -> String? {
-        guard saysUnsigned, keyFile == nil else { return nil }
+    package func unsignedSettingWarning(keyFile: String?) -> String? {
+        guard hasUnsignedSetting, keyFile == nil else { return nil }
         return "unsigned: has no effect without keys; nothing is signed"
     }
 }
@@ -117,7 +118,7 @@ extension Timing {
     /// The shortest election timeout must be at least twice the heartbeat interval. The longest
     /// must be at least 1.5 times the shortest, and at most 5 s. The upper bound of each value is
     /// chosen so that a valid next value always exists.
-    init(_ file: Item) throws(ConfigurationError) {
+    init(_ file: ConfigurationValue) throws(ConfigurationError) {
         let longestLimit = UInt64(Self.longestTimeout.milliseconds)
         let shortestLimit = longestLimit * 2 / 3
         let heartbeat = try file["heartbeatMilliseconds", default: .number("100")]
@@ -128,7 +129,7 @@ extension Timing {
             "electionTimeoutMilliseconds", default: .list([.number("300"), .number("600")])]
         let expected = "[shortest, longest], two whole numbers of milliseconds"
         let bounds = try timeouts.list(expecting: expected)
-        guard bounds.count == 2 else { throw timeouts.refusal(expecting: expected) }
+        guard bounds.count == 2 else { throw timeouts.invalidValueError(expecting: expected) }
         let shortest = try bounds[0].wholeNumber(
             in: heartbeat * 2...shortestLimit,
             expecting:

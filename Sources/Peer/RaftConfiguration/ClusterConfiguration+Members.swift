@@ -8,7 +8,7 @@ extension ClusterConfiguration {
     /// The peers and settings of this cluster file, in the form that the membership policy uses.
     package var file: ClusterFile {
         ClusterFile(
-            peers: listed.map(ClusterFile.Peer.init), isProbing: timing.isProbing,
+            peers: listedPeers.map(ClusterFile.Peer.init), isProbing: timing.isProbing,
             isPreempting: isPreempting, mayBootstrap: mayBootstrap)
     }
 

@@ -49,7 +49,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
     package let unsigned: UnsignedPolicy
 
     /// Whether the cluster file sets `unsigned` explicitly.
-    let saysUnsigned: Bool
+    let hasUnsignedSetting: Bool
 
     /// The least severe level of messages to log.
     ///
@@ -69,7 +69,7 @@ package struct ClusterConfiguration: Hashable, Sendable {
     package var fileName = ClusterConfiguration.localPath
 
     /// The peers that the cluster file itself lists, without any that were added later.
-    package var listed: ArraySlice<Peer> { peers.dropLast(addedCount) }
+    package var listedPeers: ArraySlice<Peer> { peers.dropLast(addedCount) }
 
     /// Sentences that describe problems in the cluster file that do not prevent a peer from
     /// starting.
@@ -81,16 +81,16 @@ package struct ClusterConfiguration: Hashable, Sendable {
     /// The ids and priorities of the peers that the cluster file lists.
     package var membership: Membership {
         Membership(
-            listed.map(\.id),
+            listedPeers.map(\.id),
             priorities: Dictionary(uniqueKeysWithValues: peers.map { ($0.id, $0.priority) }))
     }
 
     package func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
 
     /// This configuration with only the peers that the cluster file lists.
-    package var asListed: Self {
+    package var withoutAddedPeers: Self {
         var configuration = self
-        configuration.peers = Array(listed)
+        configuration.peers = Array(listedPeers)
         configuration.addedCount = 0
         return configuration
     }
@@ -108,9 +108,10 @@ extension ClusterConfiguration {
     /// Parses and validates the contents of a cluster file, and throws an error for the first
     /// problem in it.
     package init(json: [UInt8], fileName: String) throws(ConfigurationError) {
-        let file: Item
+        let file: ConfigurationValue
         do throws(JSONProblem) {
-            file = Item(file: fileName, key: "", value: try JSONParser.value(of: json))
+            file = ConfigurationValue(
+                file: fileName, keyPath: "", value: try JSONParser.value(of: json))
         } catch {
             throw JSONErrorExplainer(file: fileName, bytes: json, problem: error).error
         }
@@ -125,8 +126,8 @@ extension ClusterConfiguration {
         mayBootstrap = try file["bootstrap", default: .bool(true)].flag()
         keyFile = try file["keyFile", default: .null].keyFile()
         let policy = file["unsigned", default: .string("refused")]
-        unsigned = try policy.word(expecting: #""refused" or "accepted""#)
-        saysUnsigned = !policy.isDefault
+        unsigned = try policy.enumCase(expecting: #""refused" or "accepted""#)
+        hasUnsignedSetting = !policy.isDefault
         logLevel = try file["logLevel", default: .null].logLevel()
         peers = try file["peers"].peers()
         if cluster.looksLikeSecretKey {
@@ -135,14 +136,14 @@ extension ClusterConfiguration {
     }
 
     /// Returns whether a string is allowed as the name of a cluster.
-    package static func isName(_ name: String) -> Bool {
+    package static func isValidClusterName(_ name: String) -> Bool {
         guard 1...64 ~= name.utf8.count else { return false }
         return name.utf8.allSatisfy { $0.isLetter || $0.isDigit || "._-".utf8.contains($0) }
     }
 
     /// Returns the JSON keys whose values differ in `other` and take effect only after peer `id`
     /// restarts.
-    package func keysToRestart(_ id: NodeID, for other: ClusterConfiguration) -> [String] {
+    package func keysRequiringRestart(of id: NodeID, for other: ClusterConfiguration) -> [String] {
         let isSame = [
             ("cluster", cluster == other.cluster),
             ("heartbeatMilliseconds", timing.heartbeatInterval == other.timing.heartbeatInterval),
@@ -154,11 +155,13 @@ extension ClusterConfiguration {
     }
 }
 
-extension Item {
+extension ConfigurationValue {
     fileprivate func clusterName() throws(ConfigurationError) -> String {
         let expected = "1 to 64 letters, digits, dots, underscores or hyphens"
         let name = try text(expecting: expected)
-        guard ClusterConfiguration.isName(name) else { throw refusal(expecting: expected) }
+        guard ClusterConfiguration.isValidClusterName(name) else {
+            throw invalidValueError(expecting: expected)
+        }
         return name
     }
 
@@ -169,8 +172,10 @@ extension Item {
         if isDefault { return nil }
         let expected = "the path of a file with keys"
         let path = try text(expecting: expected)
-        guard !path.isEmpty else { throw refusal(expecting: expected) }
-        guard !path.looksLikeSecretKey else { throw refusal(expecting: expected, found: "a key") }
+        guard !path.isEmpty else { throw invalidValueError(expecting: expected) }
+        guard !path.looksLikeSecretKey else {
+            throw invalidValueError(expecting: expected, found: "a key")
+        }
         guard !path.hasPrefix("/"), let slash = file.lastIndex(of: "/") else { return path }
         return file[...slash] + path
     }
@@ -178,35 +183,35 @@ extension Item {
     fileprivate func logLevel() throws(ConfigurationError) -> LogLevel? {
         if isDefault { return nil }
         let levels = LogLevel.allCases.map { "\"\($0.rawValue)\"" }
-        return try word(expecting: levels.joined(separator: ", ")) as LogLevel
+        return try enumCase(expecting: levels.joined(separator: ", ")) as LogLevel
     }
 
     fileprivate func peers() throws(ConfigurationError) -> [ClusterConfiguration.Peer] {
         let expected = "a list of 1 to 101 peers"
         let items = try list(expecting: expected)
         guard 1...101 ~= items.count else {
-            throw refusal(expecting: expected, found: "\(items.count)")
+            throw invalidValueError(expecting: expected, found: "\(items.count)")
         }
         var peers: [ClusterConfiguration.Peer] = []
-        for item in items { peers.append(try item.peer(besides: peers)) }
+        for item in items { peers.append(try item.peer(distinctFrom: peers)) }
         return peers
     }
 
     private func peer(
-        besides others: [ClusterConfiguration.Peer]
+        distinctFrom others: [ClusterConfiguration.Peer]
     ) throws(ConfigurationError) -> ClusterConfiguration.Peer {
-        try refuseSeparatePort()
+        try rejectSeparatePort()
         try checkKeys(
             ["id", "address", "priority"], expecting: #"{ "id": 1, "address": "host:port" }"#)
         let id = NodeID(try self["id"].wholeNumber(in: 0...Term.last.number))
         if let duplicate = others.firstIndex(where: { $0.id == id }) {
-            throw self["id"].refusal(
+            throw self["id"].invalidValueError(
                 expecting: "an id that no other peer has",
                 found: "\(id), which peers[\(duplicate)] has")
         }
         let address = try self["address"].address()
         if let duplicate = others.firstIndex(where: { $0.address == address }) {
-            throw self["address"].refusal(
+            throw self["address"].invalidValueError(
                 expecting: "an address that no other peer has",
                 found: "\("\(address)".quoted), which peers[\(duplicate)] has")
         }
@@ -217,7 +222,7 @@ extension Item {
 
     /// Throws if a peer has a separate `port` key, with an error that shows how to write the port
     /// in the address.
-    private func refuseSeparatePort() throws(ConfigurationError) {
+    private func rejectSeparatePort() throws(ConfigurationError) {
         let port = self["port"]
         guard let value = port.value else { return }
         var expected = "the port in the address"
@@ -226,15 +231,15 @@ extension Item {
         {
             expected += ", \("\(address)".quoted)"
         }
-        throw port.refusal(expecting: expected, found: "a key of its own")
+        throw port.invalidValueError(expecting: expected, found: "a key of its own")
     }
 
     private func address() throws(ConfigurationError) -> PeerAddress {
         let text = try text(expecting: "\"host:port\"")
-        do throws(PeerAddress.Refusal) {
+        do throws(PeerAddress.ParseError) {
             return try PeerAddress(text)
         } catch {
-            throw refusal(expecting: error.expected)
+            throw invalidValueError(expecting: error.expected)
         }
     }
 }

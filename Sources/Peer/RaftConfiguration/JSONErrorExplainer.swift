@@ -12,27 +12,29 @@ struct JSONErrorExplainer {
     let problem: JSONProblem
 
     /// The words that an error message shows in place of text that looks like a secret key.
-    private static let key = "a key"
+    private static let redactedKey = "a key"
 
     var error: ConfigurationError {
-        wrongFile ?? wrongCharacter ?? wrongHabit ?? error(at: offset, expected: problem.expected)
+        wrongFileTypeError ?? wrongCharacterError ?? nonJSONSyntaxError
+            ?? error(at: offset, expected: problem.expected)
     }
 
     private var offset: Int { problem.offset }
 
     private func error(at offset: Int, expected: String) -> ConfigurationError {
         ConfigurationError(
-            file: file, key: place(of: offset), expected: expected, found: describeText(at: offset))
+            file: file, key: lineAndColumn(of: offset), expected: expected,
+            found: describeText(at: offset))
     }
 
     private func error(at offset: Int, advice: String) -> ConfigurationError {
-        ConfigurationError(file: file, key: place(of: offset), found: advice)
+        ConfigurationError(file: file, key: lineAndColumn(of: offset), found: advice)
     }
 
     /// The error for a file that is empty, is a key file, or is not a JSON object at all.
     ///
     /// It is `nil` for any other file.
-    private var wrongFile: ConfigurationError? {
+    private var wrongFileTypeError: ConfigurationError? {
         guard let start = bytes.firstIndex(where: { !$0.isSpace }) else {
             return ConfigurationError(file: file, found: "the file is empty")
         }
@@ -50,7 +52,7 @@ struct JSONErrorExplainer {
     /// byte that is not UTF-8.
     ///
     /// It is `nil` if the parser stopped for another reason.
-    private var wrongCharacter: ConfigurationError? {
+    private var wrongCharacterError: ConfigurationError? {
         if let invalid = bytes[offset...].firstInvalidUTF8,
             invalid == offset || problem.expected == "text in UTF-8"
         {
@@ -67,12 +69,12 @@ struct JSONErrorExplainer {
     /// zero.
     ///
     /// It is `nil` if the parser stopped for another reason.
-    private var wrongHabit: ConfigurationError? {
+    private var nonJSONSyntaxError: ConfigurationError? {
         if isComment(at: offset) {
             return error(
                 at: offset, advice: #"JSON has no comments; write "_comment": "..." instead"#)
         }
-        guard offset < bytes.count, describeText(at: offset) != Self.key,
+        guard offset < bytes.count, describeText(at: offset) != Self.redactedKey,
             let last = bytes[..<offset].lastIndex(where: { !$0.isSpace })
         else { return nil }
         switch (bytes[last], bytes[offset]) {
@@ -90,7 +92,7 @@ struct JSONErrorExplainer {
     }
 
     /// Returns the line and the column of a byte offset, both counted from 1 as in an editor.
-    private func place(of offset: Int) -> String {
+    private func lineAndColumn(of offset: Int) -> String {
         let ends = bytes.indices.prefix(offset).filter { index in
             // CRLF counts as one line ending.
             if bytes[index] == UInt8(ascii: "\n") { return true }
@@ -109,14 +111,14 @@ struct JSONErrorExplainer {
     private func describeText(at offset: Int) -> String {
         guard let character = character(at: offset) else { return "the end of the file" }
         guard !character.isNewline else { return "the end of the line" }
-        let start = bytes[..<offset].lastIndex { !$0.isWord }.map { $0 + 1 } ?? 0
+        let start = bytes[..<offset].lastIndex { !$0.isAlphanumeric }.map { $0 + 1 } ?? 0
         guard
-            !String(decoding: bytes[start...].prefix(while: \.isWord), as: UTF8.self)
+            !String(decoding: bytes[start...].prefix(while: \.isAlphanumeric), as: UTF8.self)
                 .looksLikeSecretKey
         else {
-            return Self.key
+            return Self.redactedKey
         }
-        let word = String(decoding: bytes[offset...].prefix(while: \.isWord), as: UTF8.self)
+        let word = String(decoding: bytes[offset...].prefix(while: \.isAlphanumeric), as: UTF8.self)
         guard word.isEmpty else { return String(word.prefix(20)).quoted }
         let name = character.unicodeScalars.first?.inWords.map { ", \($0)" } ?? ""
         return String(character).quoted + name
@@ -129,7 +131,7 @@ struct JSONErrorExplainer {
 
 extension UInt8 {
     fileprivate var isSpace: Bool { " \t\r\n".utf8.contains(self) }
-    fileprivate var isWord: Bool { isLetter || isDigit }
+    fileprivate var isAlphanumeric: Bool { isLetter || isDigit }
 }
 
 extension ArraySlice<UInt8> {

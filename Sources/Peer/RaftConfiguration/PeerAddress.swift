@@ -30,59 +30,59 @@ package struct PeerAddress: Sendable {
     private let canonicalHost: String
 
     /// The error that is thrown for a string that is not a valid address.
-    package struct Refusal: Error, Hashable, Sendable {
+    package struct ParseError: Error, Hashable, Sendable {
         /// A description of the form that the address should have.
         package let expected: String
     }
 
     /// Parses the address of a peer, `HOST:PORT` with a nonzero port.
-    package init(_ text: String) throws(Refusal) {
+    package init(_ text: String) throws(ParseError) {
         try self.init(text, ports: 1...65_535)
     }
 
     /// Parses an address to listen on, `HOST:PORT`, where port 0 lets the system choose one.
-    package init(listeningOn text: String) throws(Refusal) {
+    package init(listeningOn text: String) throws(ParseError) {
         try self.init(text, ports: 0...65_535)
     }
 
-    private init(_ text: String, ports: ClosedRange<UInt16>) throws(Refusal) {
+    private init(_ text: String, ports: ClosedRange<UInt16>) throws(ParseError) {
         if let scheme = text.parts(around: "://").dropLast().first {
-            throw Refusal(expected: "\"host:port\", without \(scheme)://")
+            throw ParseError(expected: "\"host:port\", without \(scheme)://")
         }
         guard let colon = text.lastIndex(of: ":") else {
-            throw Refusal(expected: "\"host:port\"")
+            throw ParseError(expected: "\"host:port\"")
         }
         let digits = text[text.index(after: colon)...]
         guard digits.utf8.allSatisfy(\.isDigit), let port = UInt16(digits), ports.contains(port)
         else {
             let first = ports.lowerBound
             let last = ports.upperBound
-            throw Refusal(
+            throw ParseError(
                 expected: "\"host:port\" with a port from \(first) to \(last) after the last colon")
         }
         self.port = port
-        let parsed = try Self.host(String(text[..<colon]))
+        let parsed = try Self.parseHost(String(text[..<colon]))
         host = parsed.host
         isName = parsed.isName
         canonicalHost = parsed.canonicalHost
     }
 
-    private static func host(
+    private static func parseHost(
         _ text: String
-    ) throws(Refusal) -> (host: String, isName: Bool, canonicalHost: String) {
+    ) throws(ParseError) -> (host: String, isName: Bool, canonicalHost: String) {
         if text.hasPrefix("["), text.hasSuffix("]") {
             let host = String(text.dropFirst().dropLast())
             guard host.contains(":"), let canonical = canonicalAddress(host) else {
-                throw Refusal(expected: "\"host:port\" with an IPv6 address in the brackets")
+                throw ParseError(expected: "\"host:port\" with an IPv6 address in the brackets")
             }
             return (host, false, canonical)
         }
         guard !text.contains(":") else {
-            throw Refusal(expected: "\"[host]:port\", an IPv6 address in brackets")
+            throw ParseError(expected: "\"[host]:port\", an IPv6 address in brackets")
         }
         if let canonical = canonicalAddress(text) { return (text, false, canonical) }
         if isDNSName(text) { return (text, true, text.lowercased()) }
-        throw Refusal(
+        throw ParseError(
             expected: "\"host:port\" with an IPv4 address, an IPv6 address in brackets or a DNS"
                 + " name before the port")
     }

@@ -11,7 +11,7 @@ struct TextFile {
     let permissions: UInt32
 
     /// Whether the file exceeds the size limit, so that only its beginning was read.
-    let isCutOff: Bool
+    let isTruncated: Bool
 
     /// Reads a text file up to a size limit.
     ///
@@ -34,7 +34,7 @@ struct TextFile {
                 }
             throw ConfigurationError(file: path, found: found)
         }
-        isCutOff = content.bytes.count > maximumBytes
+        isTruncated = content.bytes.count > maximumBytes
         permissions = content.permissions
         guard let bytes = Self.decode(content.bytes.prefix(maximumBytes)) else {
             throw ConfigurationError(
@@ -85,7 +85,7 @@ extension KeyFile {
                 "copy it from another machine of the cluster, or make the first one with raftctl keygen",
             ifDenied: "let this user's group read it, or add SupplementaryGroups=raft to the unit"
         )
-        guard !file.isCutOff else {
+        guard !file.isTruncated else {
             throw ConfigurationError(
                 file: path, expected: "a key file of at most \(maximumBytes) bytes",
                 found: "a longer one")

@@ -63,7 +63,7 @@ extension ClusterConfiguration {
     /// change to pass to the server.
     package func change(to other: ClusterConfiguration, for id: NodeID) -> ConfigurationChange {
         ConfigurationChange(
-            restartKeys: keysToRestart(id, for: other),
+            restartKeys: keysRequiringRestart(of: id, for: other),
             file: other.cluster == cluster ? other.file : nil)
     }
 }

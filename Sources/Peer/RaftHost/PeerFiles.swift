@@ -55,7 +55,7 @@ package struct PeerFiles: ~Copyable {
             peers: configuration.peers.map(ClusterFile.Peer.init), timing: configuration.timing,
             isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys)
-        if record != nil { settings.peers = configuration.listed.map(ClusterFile.Peer.init) }
+        if record != nil { settings.peers = configuration.listedPeers.map(ClusterFile.Peer.init) }
         settings.disk = storage.disk
         settings.record = record
         settings.mayBootstrap = configuration.mayBootstrap

@@ -47,7 +47,7 @@ package struct PeerIO: ~Copyable {
         self.sockets = sockets
         self.disk = disk
         self.addresses = addresses
-        if let file = addresses?.configuration.asListed { putUpSignpost(for: file) }
+        if let file = addresses?.configuration.withoutAddedPeers { putUpSignpost(for: file) }
     }
 
     /// Clears the list of watched descriptors, in preparation for the next wait.
@@ -107,7 +107,7 @@ package struct PeerIO: ~Copyable {
         else { return }
         displacingFile = file
         // A failure is harmless, because clients can still find this peer through the other peers.
-        signpost = try? LocalName(Signpost(id, at: address).name(for: file))
+        signpost = try? LocalName(LocalRedirect(id, at: address).socketName(for: file))
     }
 
     private mutating func act(on finding: AddressWatch.Finding) -> ServerInput? {

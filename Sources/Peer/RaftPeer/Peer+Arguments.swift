@@ -111,7 +111,7 @@ extension Peer {
                 guard seen.insert(try PeerAddress(text)).inserted else {
                     throw refusal("peers[\(id)]", "an address that no other peer has", text.quoted)
                 }
-            } catch let error as PeerAddress.Refusal {
+            } catch let error as PeerAddress.ParseError {
                 throw refusal("peers[\(id)]", error.expected, text.quoted)
             }
             return "\n    { \"id\": \(id), \"address\": \(text.quoted) }"

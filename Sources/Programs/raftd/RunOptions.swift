@@ -93,7 +93,7 @@ struct RunOptions {
             }
         let mayEscape = !options.guarding.command.isEmpty && ThisProcess.mayStartUnkillable
         let capabilityWarning = mayEscape ? "raftd \(Self.escape)" : nil
-        let unsignedWarning = configuration.unsignedAdvice(keyFile: options.keyFile)
+        let unsignedWarning = configuration.unsignedSettingWarning(keyFile: options.keyFile)
         warnings =
             [unsignedWarning, capabilityWarning].compactMap(\.self)
             + arguments.conflicts(except: ServiceOptions.repeatable).map {
@@ -137,7 +137,7 @@ extension ParsedArguments {
     /// given.
     fileprivate func address(_ flag: Flag) throws(UsageError) -> PeerAddress? {
         guard let text = value(flag) else { return nil }
-        do throws(PeerAddress.Refusal) {
+        do throws(PeerAddress.ParseError) {
             return try PeerAddress(listeningOn: text)
         } catch {
             throw invalidValueError(for: flag, expected: error.expected, found: text)

@@ -148,7 +148,7 @@ package struct Daemon: ~Copyable {
         if options.watchesConfiguration {
             host.reader = SettingsReader(
                 watching: SettingsFiles.Contents(
-                    configuration: .usable(configuration.asListed),
+                    configuration: .usable(configuration.withoutAddedPeers),
                     keys: settings.keys.map { .usable($0.ring) }))
         }
         return try host.run(&loop, using: &generator)

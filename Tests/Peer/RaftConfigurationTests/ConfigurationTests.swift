@@ -100,10 +100,10 @@ struct ConfigurationTests {
         let peers = #""peers":[{"id":1,"address":"a:1"}]"#
         let silent = try configuration(#"{"cluster":"a",\#(peers)}"#)
         let outspoken = try configuration(#"{"cluster":"a","unsigned":"refused",\#(peers)}"#)
-        #expect(silent.unsignedAdvice(keyFile: nil) == nil)
-        #expect(outspoken.unsignedAdvice(keyFile: "a.key") == nil)
+        #expect(silent.unsignedSettingWarning(keyFile: nil) == nil)
+        #expect(outspoken.unsignedSettingWarning(keyFile: "a.key") == nil)
         #expect(
-            outspoken.unsignedAdvice(keyFile: nil)
+            outspoken.unsignedSettingWarning(keyFile: nil)
                 == "unsigned: has no effect without keys; nothing is signed")
         let key = String(repeating: "0123456789abcdef", count: 4)
         #expect(

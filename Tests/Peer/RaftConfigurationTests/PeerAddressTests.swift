@@ -38,7 +38,7 @@ struct PeerAddressTests {
             "10.0.0.1", "::1\0", "fe80::1%", "fe80::1%a b", "%eth0", "::1]", ":1:2:3:4:5:6:7:8",
         ])
     func wrongIPv6(_ host: String) {
-        let refusal = #expect(throws: PeerAddress.Refusal.self) {
+        let refusal = #expect(throws: PeerAddress.ParseError.self) {
             try PeerAddress("[\(host)]:7001")
         }
         #expect(refusal?.expected == #""host:port" with an IPv6 address in the brackets"#)
@@ -48,7 +48,7 @@ struct PeerAddressTests {
         "a URL is rejected, and the error names its scheme",
         arguments: [("http://127.0.0.1:7001", "http://"), ("udp://db1:7001/", "udp://")])
     func url(_ text: String, _ scheme: String) {
-        let refusal = #expect(throws: PeerAddress.Refusal.self) { try PeerAddress(text) }
+        let refusal = #expect(throws: PeerAddress.ParseError.self) { try PeerAddress(text) }
         #expect(refusal?.expected == "\"host:port\", without \(scheme)")
     }
 
@@ -91,7 +91,7 @@ struct PeerAddressTests {
     func anyPort() throws {
         #expect(try PeerAddress(listeningOn: "0.0.0.0:0").port == 0)
         #expect(try PeerAddress(listeningOn: "[::]:7001").port == 7_001)
-        let refusal = #expect(throws: PeerAddress.Refusal.self) {
+        let refusal = #expect(throws: PeerAddress.ParseError.self) {
             try PeerAddress(listeningOn: "0.0.0.0:65536")
         }
         #expect(

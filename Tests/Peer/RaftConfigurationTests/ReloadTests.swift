@@ -24,8 +24,8 @@ struct ReloadTests {
     func restartKeys(_ key: String, _ value: String) throws {
         let old = try configuration([:])
         let new = try configuration([key: value])
-        #expect(old.keysToRestart(NodeID(2), for: new) == [key])
-        #expect(new.keysToRestart(NodeID(2), for: new) == [])
+        #expect(old.keysRequiringRestart(of: NodeID(2), for: new) == [key])
+        #expect(new.keysRequiringRestart(of: NodeID(2), for: new) == [])
     }
 
     @Test(
@@ -37,7 +37,7 @@ struct ReloadTests {
         ])
     func noRestart(_ key: String, _ value: String) throws {
         let new = try configuration([key: value])
-        #expect(try configuration([:]).keysToRestart(NodeID(2), for: new) == [])
+        #expect(try configuration([:]).keysRequiringRestart(of: NodeID(2), for: new) == [])
     }
 
     @Test("the log level is optional, and must be one of four values", arguments: LogLevel.allCases)

@@ -35,7 +35,7 @@ extension ParsedArguments {
         for other in [Flag.configuration, .all] where has(other) {
             throw usageError("--cluster and \(other.name) exclude each other")
         }
-        guard ClusterConfiguration.isName(name), !name.hasSuffix(".json") else {
+        guard ClusterConfiguration.isValidClusterName(name), !name.hasSuffix(".json") else {
             throw invalidValueError(
                 for: .cluster, expected: "a name such as web, for /etc/raft/web.json", found: name)
         }

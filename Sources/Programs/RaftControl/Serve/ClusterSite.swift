@@ -186,7 +186,8 @@ final class ClusterSite {
         guard let context, now >= nextReading else { return }
         nextReading = now + Self.refreshInterval
         if let file = try? ClusterConfiguration.load(context.configurationPath),
-            file.cluster == client.configuration.cluster, file != client.configuration.asListed,
+            file.cluster == client.configuration.cluster,
+            file != client.configuration.withoutAddedPeers,
             (try? client.switchTo(file: file)) != nil
         {
             beginAnew()

@@ -177,7 +177,8 @@ extension String {
     /// Whether this string is a valid NAME for `/etc/raft/NAME.json` and the systemd unit
     /// `raftd@NAME`.
     var isInstanceName: Bool {
-        ClusterConfiguration.isName(self) && first != "." && first != "-" && !hasSuffix(".json")
+        ClusterConfiguration.isValidClusterName(self) && first != "." && first != "-"
+            && !hasSuffix(".json")
     }
 }
 

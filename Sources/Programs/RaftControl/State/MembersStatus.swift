@@ -45,7 +45,7 @@ struct MembersStatus {
     private func name(_ id: NodeID) -> String { machines.names([id]) }
 
     /// The ids of the peers in the cluster file, which are to become the members.
-    private var wanted: [NodeID] { file.listed.map(\.id).sorted() }
+    private var wanted: [NodeID] { file.listedPeers.map(\.id).sorted() }
 
     /// The ids of the current members.
     ///

@@ -26,7 +26,7 @@ extension JoinOutcome {
         }
         let reported =
             view?.report(of: id)?.restartKeys?.split { ", ".contains($0) }.map(String.init) ?? []
-        restartKeys = Set((starting?.keysToRestart(id, for: file) ?? []) + reported)
+        restartKeys = Set((starting?.keysRequiringRestart(of: id, for: file) ?? []) + reported)
             .subtracting([ServiceOptions.restartKey]).sorted()
     }
 

@@ -4,12 +4,12 @@ internal import RaftJSON
 /// A JSON value in the cluster file, together with its location for use in error messages.
 ///
 /// It can also stand for a value that is missing.
-struct Item {
+struct ConfigurationValue {
     let file: String
     /// The location of the value, such as `peers[1].address`.
     ///
     /// It is empty for the top-level object.
-    let key: String
+    let keyPath: String
     /// The JSON value.
     ///
     /// It is `nil` if the key is missing and has no default.
@@ -19,25 +19,25 @@ struct Item {
 
     /// Returns an error that reports this value's location, what was expected there, and what was
     /// found.
-    func refusal(expecting expected: String, found: String? = nil) -> ConfigurationError {
+    func invalidValueError(expecting expected: String, found: String? = nil) -> ConfigurationError {
         ConfigurationError(
-            file: file, key: key.isEmpty ? nil : key, expected: expected,
-            found: found ?? whatIsThere)
+            file: file, key: keyPath.isEmpty ? nil : keyPath, expected: expected,
+            found: found ?? foundDescription)
     }
 
-    private var whatIsThere: String {
+    private var foundDescription: String {
         guard let value else { return "nothing" }
         let text = "\(value)".printable
         let short = text.count > 60 ? text.prefix(60) + "…" : text[...]
-        return isDefault ? "\(short) (the default)" : short + foreignCharacter
+        return isDefault ? "\(short) (the default)" : short + unusualCharacterHint
     }
 
     /// A phrase for error messages that names the first invisible or look-alike character in a
     /// string value.
     ///
     /// It is empty if there is no such character.
-    private var foreignCharacter: String {
-        guard !key.isEmpty, case .string(let text) = value,
+    private var unusualCharacterHint: String {
+        guard !keyPath.isEmpty, case .string(let text) = value,
             let name = text.unicodeScalars.compactMap(\.inWords).first
         else { return "" }
         return ", with \(name) in it"
@@ -47,15 +47,16 @@ struct Item {
     ///
     /// If the value is merely in quotation marks, as some template tools write it, the error says
     /// to remove them.
-    private func refusalOfText(expecting expected: String) -> ConfigurationError {
+    private func invalidScalarError(expecting expected: String) -> ConfigurationError {
         guard case .string(let text) = value, UInt64(text) != nil || Bool(text) != nil else {
-            return refusal(expecting: expected)
+            return invalidValueError(expecting: expected)
         }
-        return refusal(expecting: expected, found: "\(whatIsThere); leave out the quotation marks")
+        return invalidValueError(
+            expecting: expected, found: "\(foundDescription); leave out the quotation marks")
     }
 }
 
-extension Item {
+extension ConfigurationValue {
     func wholeNumber(
         in range: ClosedRange<UInt64>, expecting expected: String? = nil
     ) throws(ConfigurationError) -> UInt64 {
@@ -64,7 +65,7 @@ extension Item {
         else {
             let lowest = range.lowerBound
             let highest = range.upperBound
-            throw refusalOfText(
+            throw invalidScalarError(
                 expecting: expected ?? "a whole number from \(lowest) to \(highest)")
         }
         return number
@@ -72,29 +73,31 @@ extension Item {
 
     func flag() throws(ConfigurationError) -> Bool {
         guard case .bool(let isTrue) = value else {
-            throw refusalOfText(expecting: "true or false")
+            throw invalidScalarError(expecting: "true or false")
         }
         return isTrue
     }
 
     func text(expecting expected: String) throws(ConfigurationError) -> String {
-        guard case .string(let text) = value else { throw refusal(expecting: expected) }
+        guard case .string(let text) = value else { throw invalidValueError(expecting: expected) }
         return text
     }
 
-    func list(expecting expected: String) throws(ConfigurationError) -> [Item] {
-        guard case .list(let values) = value else { throw refusal(expecting: expected) }
+    func list(expecting expected: String) throws(ConfigurationError) -> [ConfigurationValue] {
+        guard case .list(let values) = value else { throw invalidValueError(expecting: expected) }
         return values.enumerated().map { index, value in
-            Item(file: file, key: "\(key)[\(index)]", value: value, isDefault: isDefault)
+            ConfigurationValue(
+                file: file, keyPath: "\(keyPath)[\(index)]", value: value, isDefault: isDefault)
         }
     }
 
     /// Parses this value as a string, and returns the enum case that has it as its raw value.
-    func word<Word: RawRepresentable<String>>(expecting expected: String) throws(ConfigurationError)
+    func enumCase<Word: RawRepresentable<String>>(expecting expected: String)
+        throws(ConfigurationError)
         -> Word
     {
         guard let word = Word(rawValue: try text(expecting: expected)) else {
-            throw refusal(expecting: expected)
+            throw invalidValueError(expecting: expected)
         }
         return word
     }
@@ -103,11 +106,11 @@ extension Item {
     ///
     /// If there is a fallback, `null` counts as missing, because templates write it for a variable
     /// that is not set.
-    subscript(key: String, default fallback: JSONValue? = nil) -> Item {
+    subscript(key: String, default fallback: JSONValue? = nil) -> ConfigurationValue {
         var value = members?.first { $0.key == key }?.value
         if value == .null, fallback != nil { value = nil }
-        return Item(
-            file: file, key: path(to: key), value: value ?? fallback,
+        return ConfigurationValue(
+            file: file, keyPath: path(to: key), value: value ?? fallback,
             isDefault: value == nil && fallback != nil)
     }
 
@@ -115,18 +118,19 @@ extension Item {
     ///
     /// Keys that begin with `_` or `$` serve as comments, and are ignored.
     func checkKeys(_ keys: [String], expecting expected: String) throws(ConfigurationError) {
-        guard let members else { throw refusal(expecting: expected) }
+        guard let members else { throw invalidValueError(expecting: expected) }
         var seen: [String] = []
         for member in members where !["_", "$"].contains(member.key.first) {
-            let field = Item(file: file, key: path(to: member.key), value: member.value)
+            let field = ConfigurationValue(
+                file: file, keyPath: path(to: member.key), value: member.value)
             guard keys.contains(member.key) else {
                 let hint = member.key.suggestion(from: keys) ?? "; begin the key of a note with _"
-                throw field.refusal(
+                throw field.invalidValueError(
                     expecting: "one of the keys " + keys.joined(separator: ", "),
                     found: "an unknown key" + hint)
             }
             guard !seen.contains(member.key) else {
-                throw field.refusal(expecting: "each key once", found: "it twice")
+                throw field.invalidValueError(expecting: "each key once", found: "it twice")
             }
             seen.append(member.key)
         }
@@ -139,7 +143,7 @@ extension Item {
     private func path(to key: String) -> String {
         let isPlain = !key.isEmpty && key.utf8.allSatisfy { $0.isLetter || $0.isDigit }
         let step = (isPlain ? key : key.quoted).printable
-        return self.key.isEmpty ? step : "\(self.key).\(step)"
+        return self.keyPath.isEmpty ? step : "\(self.keyPath).\(step)"
     }
 }
 

@@ -14,7 +14,7 @@ package import Raft
 ///
 /// The socket's name also contains a digest of the new file's addresses, so that a client never
 /// follows a redirect to another cluster with the same name.
-package struct Signpost: Hashable, Sendable {
+package struct LocalRedirect: Hashable, Sendable {
     package let id: NodeID
     package let address: SocketAddress
 
@@ -25,25 +25,25 @@ package struct Signpost: Hashable, Sendable {
 
     /// Returns the name of the abstract Unix socket that the peer binds so that clients with the
     /// given cluster file find it.
-    package func name(for file: ClusterConfiguration) -> String {
+    package func socketName(for file: ClusterConfiguration) -> String {
         "\(Self.prefix(for: file))\(id)/\(address)"
     }
 
     /// Returns the redirects that peers on this machine have published for clients with the given
     /// cluster file.
-    package static func all(for file: ClusterConfiguration) -> [Signpost] {
+    package static func all(for file: ClusterConfiguration) -> [LocalRedirect] {
         let own = (try? SocketAddress.ownAddresses()) ?? []
         return LocalName.endings(after: prefix(for: file)).sorted().compactMap { ending in
             let words = ending.split(separator: "/")
             guard words.count == 2, let number = UInt64(words[0]), number <= Term.last.number,
                 let address = SocketAddress(text: String(words[1])), address.isLocal(among: own)
             else { return nil }
-            return Signpost(NodeID(number), at: address)
+            return LocalRedirect(NodeID(number), at: address)
         }
     }
 
     private static func prefix(for file: ClusterConfiguration) -> String {
-        let lines = [file.cluster] + file.listed.map { "\($0.id) \($0.address)" }.sorted()
+        let lines = [file.cluster] + file.listedPeers.map { "\($0.id) \($0.address)" }.sorted()
         let digest = SHA256.digest(of: Array(lines.joined(separator: "\n").utf8))
         return "raft/\(digest.description.prefix(16))/"
     }
