@@ -34,7 +34,7 @@ struct AddressViewTests {
 
     @Test("the table shows the address only at the peer that has it")
     func table() throws {
-        let rows = try view(same).table(Paint(isOn: false)).prefix(4)
+        let rows = try view(same).tableLines(TextPainter(isOn: false)).prefix(4)
         #expect(rows.map { $0.contains("10.0.1.99") } == [false, true, false, false])
         #expect(try view(same).verdict.passesCheck)
     }

@@ -17,7 +17,7 @@ struct CheckTests {
         ] as [(Int64, [String])])
     func roundTrips(_ duration: Int64, _ advice: [String]) throws {
         let found = try servingView { for index in 0...2 { $0[index].command = nil } }
-            .findings(roundTrips: [.milliseconds(1), .milliseconds(duration), nil], Timing())
+            .slowRoundTripFindings([.milliseconds(1), .milliseconds(duration), nil], Timing())
         #expect(found == advice.map { Finding(.slowRoundTrip, [NodeID(2)], detail: $0) })
     }
 
@@ -26,7 +26,7 @@ struct CheckTests {
         arguments: 0...2)
     func guardedCommand(of peer: Int) throws {
         let view = try changedView { $0[peer].command = CommandReport(state: .idle, since: .zero) }
-        let found = view.findings(roundTrips: [.milliseconds(110), .milliseconds(111)], Timing())
+        let found = view.slowRoundTripFindings([.milliseconds(110), .milliseconds(111)], Timing())
         let advice = #"in cluster.json, set "electionTimeoutMilliseconds": [700, 1400]"#
         #expect(found == [Finding(.slowRoundTrip, [NodeID(2)], detail: advice)])
     }

@@ -86,7 +86,7 @@ struct CommandLineTests {
             ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json"))
         let context = try CommandContext(
             arguments, Console(isTerminal: false, environment: .init()))
-        #expect(try context.peersHere(client, named: nil, by: "its id") == [NodeID(4)])
+        #expect(try context.localPeerIDs(client, named: nil, suggesting: "its id") == [NodeID(4)])
     }
 
     @Test(

@@ -186,7 +186,7 @@ struct CommandTests {
             func lines(_ count: Int) throws -> [Substring] {
                 let end = Instant.now + .seconds(5)
                 while paper.text.split(separator: "\n").count < count, Instant.now < end {
-                    try watch.advance(or: pipe.descriptor)
+                    try watch.advance(interruptedBy: pipe.descriptor)
                 }
                 return paper.text.split(separator: "\n")
             }
@@ -212,7 +212,7 @@ struct CommandTests {
             func shows(_ text: String) throws -> Bool {
                 let end = Instant.now + .seconds(5)
                 while !paper.text.contains(text), Instant.now < end {
-                    try watch.advance(or: pipe.descriptor)
+                    try watch.advance(interruptedBy: pipe.descriptor)
                 }
                 return paper.text.contains(text)
             }

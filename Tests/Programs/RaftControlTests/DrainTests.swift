@@ -34,7 +34,7 @@ struct DrainTests {
     private func drain(_ peers: FakePeers, all: Bool, timeout: String = "20s") -> String {
         do {
             let context = try peers.context("drain 1 --timeout \(timeout)", on: Paper())
-            let drain = Drain([NodeID(1)], context, try context.connect())
+            let drain = Drain([NodeID(1)], context, try context.makeClient())
             return try all ? drain.vacateMachine() : drain.handOver()
         } catch {
             return "error: \(error)"

@@ -9,7 +9,7 @@ import Testing
 struct ExpositionTests {
     @Test("the samples of a metric are grouped under one HELP and TYPE header")
     func merge() {
-        var exposition = Exposition()
+        var exposition = PrometheusExposition()
         for peer in 1...2 {
             exposition.add(
                 """
@@ -38,7 +38,7 @@ struct ExpositionTests {
 
     @Test("a series that appears twice keeps its newest value")
     func repetition() {
-        var exposition = Exposition()
+        var exposition = PrometheusExposition()
         exposition.add("# TYPE a counter\na{peer=\"1\"} 1\na{peer=\"1\"} 2\n")
         #expect(exposition.text == "# TYPE a counter\na{peer=\"1\"} 2\n")
     }
@@ -46,7 +46,7 @@ struct ExpositionTests {
     @Test("the buckets of a histogram stay with it")
     func histogram() {
         let text = "# TYPE a histogram\na_bucket{le=\"1\"} 1\na_sum 1\na_count 1\n"
-        var exposition = Exposition()
+        var exposition = PrometheusExposition()
         exposition.add(text)
         #expect(exposition.text == text)
     }
@@ -61,10 +61,10 @@ struct ExpositionTests {
             query.handle(.reply(page, from: index, sequence: UInt64(index) + 1), at: .zero)
         }
         tell(1, from: 0)
-        #expect(!query.targets.haveMetrics)
+        #expect(!query.targets.containsCompleteMetrics)
         tell(nil, from: 1)
-        #expect(query.targets.haveMetrics)
-        let text = cluster.exposition(of: query.targets, at: [0, 1])
+        #expect(query.targets.containsCompleteMetrics)
+        let text = cluster.metricsText(of: query.targets, at: [0, 1])
         #expect(text.contains("peer=\"1\"} 0\n"))
         #expect(!text.contains("a{peer=\"1\"}"))
         #expect(text.contains("a{peer=\"2\"} 1\n"))
@@ -72,7 +72,7 @@ struct ExpositionTests {
 
     @Test("each peer is reported as reachable or unreachable")
     func reachable() {
-        var exposition = Exposition()
+        var exposition = PrometheusExposition()
         exposition.add(reachable: [(NodeID(0), true), (NodeID(3), false)], of: "demo")
         #expect(
             exposition.text == """

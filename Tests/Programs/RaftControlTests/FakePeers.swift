@@ -230,7 +230,7 @@ extension FakePeers {
     func run(_ line: String) -> Outcome {
         let paper = Paper()
         do {
-            let status = try Raftctl.status(of: words(line), on: paper.console)
+            let status = try Raftctl.runCommand(words(line), on: paper.console)
             return Outcome(text: paper.text, status: status)
         } catch {
             let status = error is UsageError ? .usage : RaftPOSIX.ExitStatus(error)
@@ -266,7 +266,7 @@ final class Paper: Sendable {
     var console: Console {
         Console(isTerminal: isTerminal, environment: .init()) { [self] more in
             written.withLock { $0 += String(decoding: more, as: UTF8.self) }
-        } warn: { [self] more in
+        } writeToStandardError: { [self] more in
             warned.withLock { $0 += more }
         }
     }

@@ -172,7 +172,7 @@ struct FindingTests {
             var report = try servingView().reports[index]
             change(&report)
             let view = ClusterView(of: [report], in: file)
-            let text = file.exposition(of: [], at: [], outagesIn: view)
+            let text = file.metricsText(of: [], at: [], partialView: view)
             let prefix = "raft_peer_outage{cluster=\"demo\",peer=\"\(report.id)\",code=\""
             return text.split(separator: "\n").filter { $0.hasPrefix(prefix) }
                 .map { String($0.dropFirst(prefix.count).prefix(while: \.isLetter)) }

@@ -25,7 +25,7 @@ struct FoundingTests {
         "the machines get ids in their order, and the file forbids a founding",
         arguments: ["web db1 fd00::2 db3 --witness DB3", "web --witness db3 db1 [fd00::2]"])
     func configuration(_ line: String) throws {
-        let file = try file(founding(line).configuration)
+        let file = try file(founding(line).clusterFileText)
         #expect(
             file.peers.map { "\($0.id) \($0.address) \($0.priority)" }
                 == ["1 db1:7001 1", "2 [fd00::2]:7001 1", "3 db3:7001 0"])
@@ -43,8 +43,8 @@ struct FoundingTests {
         let flag = time.isEmpty ? "" : "--election-timeout \(time)"
         let founding = try founding("web db1 \(flag)")
         let wanted = Timing(electionTimeout: .milliseconds(shortest) ... .milliseconds(longest))
-        #expect(try file(founding.configuration).timing == wanted)
-        #expect(founding.service.words == [])
+        #expect(try file(founding.clusterFileText).timing == wanted)
+        #expect(founding.service.raftdArguments == [])
     }
 
     @Test(
@@ -62,7 +62,7 @@ struct FoundingTests {
         ])
     func timingInWords(_ words: String, _ sentence: String) throws {
         let founding = try founding("web db1 db2 \(words)")
-        #expect(founding.timingInWords == "\(sentence) after a power cut.")
+        #expect(founding.timingSummary == "\(sentence) after a power cut.")
     }
 
     @Test("init says when the service moves to the preferred machine")
@@ -70,8 +70,10 @@ struct FoundingTests {
         let founding = try founding("web db1 db2 db3 --prefer db2")
         #expect(founding.file.isPreempting)
         #expect(founding.file.peers.map(\.priority) == [1, 2, 1])
-        #expect(founding.move(from: NodeID(1))?.contains("to db2 about 30 s") == true)
-        #expect(founding.move(from: NodeID(2)) == nil)
+        #expect(
+            founding.preferredMachineNotice(ownID: NodeID(1))?.contains("to db2 about 30 s") == true
+        )
+        #expect(founding.preferredMachineNotice(ownID: NodeID(2)) == nil)
     }
 
     @Test("the founder is alone in its file, and invites all others")
@@ -80,7 +82,7 @@ struct FoundingTests {
         let file = try file(founding.bootstrapFileText(for: NodeID(2)))
         #expect(file.peers.map { "\($0.id) \($0.address)" } == ["2 db2:7005"])
         #expect(
-            founding.nextSteps(after: NodeID(2)) == [
+            founding.nextCommands(ownID: NodeID(2)) == [
                 "raftctl invite web | ssh db1 raftctl join",
                 "raftctl invite web | ssh db3 raftctl join", "raftctl --cluster web wait --ready",
             ])
@@ -93,8 +95,10 @@ struct FoundingTests {
             ("--on-exit restart -- app", "--on-exit restart -- app"), ("", ""),
             ("--floating-ip 10.0.1.99", "--floating-ip 10.0.1.99 --on-exit resign"),
         ])
-    func exitPolicy(_ flags: String, _ words: String) throws {
-        #expect(try founding("web db1 \(flags)").service.words.joined(separator: " ") == words)
+    func exitPolicy(_ flags: String, _ raftdArguments: String) throws {
+        #expect(
+            try founding("web db1 \(flags)").service.raftdArguments.joined(separator: " ")
+                == raftdArguments)
     }
 
     @Test(
@@ -108,10 +112,11 @@ struct FoundingTests {
     func checkScope(_ check: String, _ choice: String?) throws {
         let addresses = "--floating-ip 10.0.1.9/24 --floating-ip fd00::9"
         let service = try founding("web db1 \(addresses) --check-command \(check)").service
-        let words = try Service(service.words).words.joined(separator: " ")
-        #expect(words.contains("--on-exit resign"))
-        #expect(words.contains("--check-on all") == (choice == "all"))
-        let said = service.checkInWords?.split { "()".contains($0) }[1]
+        let raftdArguments = try ServiceDefinition(service.raftdArguments).raftdArguments.joined(
+            separator: " ")
+        #expect(raftdArguments.contains("--on-exit resign"))
+        #expect(raftdArguments.contains("--check-on all") == (choice == "all"))
+        let said = service.healthCheckScopeNotice?.split { "()".contains($0) }[1]
         #expect(said == choice.map { "--check-on \($0)" })
     }
 
@@ -142,10 +147,10 @@ struct FoundingTests {
 
     @Test("init returns when the service has run for a moment and passed its check, or has failed")
     func firstStart() {
-        func start(_ command: CommandReport?) -> FirstStart {
+        func start(_ command: CommandReport?) -> FirstStartStatus {
             var report = report(NodeID(1), .leader, 1, leader: NodeID(1))
             report.command = command
-            return FirstStart(report)
+            return FirstStartStatus(report)
         }
         var failing = CommandReport(state: .failingCheck, since: .zero)
         #expect(start(failing) == .pending)

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("The host names that raftctl serve accepts")
 struct HostNamesTests {
-    private let names = HostNames(["localhost", "DB1", "raft.example.com."])
+    private let names = AllowedHostNames(["localhost", "DB1", "raft.example.com."])
 
     @Test(
         "it accepts an address, a known name in any letter case, and a missing host",
@@ -12,7 +12,7 @@ struct HostNamesTests {
             "10.0.0.1", "127.0.0.1", "[::1]", "[fe80::1%25eth0]", "[::ffff:10.0.0.1]", "localhost",
             "LOCALHOST", "db1", "db1.", "raft.example.com", "Raft.Example.COM.", "", nil,
         ])
-    func known(host: String?) { #expect(names.contains(host)) }
+    func known(host: String?) { #expect(names.allows(host)) }
 
     @Test(
         "it rejects every other name, however similar",
@@ -21,5 +21,5 @@ struct HostNamesTests {
             "127.0.0.1.evil.example", "10.0.0.256", "10.0.1", "2130706433", "0x7f.0.0.1",
             "[evil.example]", "[]", "example.com", "db1..", ".",
         ])
-    func foreign(host: String) { #expect(!names.contains(host)) }
+    func foreign(host: String) { #expect(!names.allows(host)) }
 }

@@ -13,29 +13,30 @@ struct InvitationTests {
     init() throws {
         let files = SharedFiles(
             configuration: "{ \"é\" }\n", keys: "0123\n",
-            service: try Service(["--", "app", String(systemBytes: [0xff, 0x0a])]))
+            service: try ServiceDefinition(["--", "app", String(systemBytes: [0xff, 0x0a])]))
         invitation = Invitation(
-            name: "web", files: files, clusterIDs: [5, 7], version: .init(changed: 100, issued: 200)
-        )
+            name: "web", files: files, clusterIDs: [5, 7],
+            version: .init(changedAt: 100, issuedAt: 200))
     }
 
     /// A machine that has taken the invitation, as peer 1 of so many.
-    private func member(of count: UInt64 = 3, histories: [UInt64] = [5, 7]) -> Traces {
+    private func member(of count: UInt64 = 3, histories: [UInt64] = [5, 7]) -> InstalledState {
         var record = MembershipRecord(
             clusterID: histories.last ?? 0, version: .init(Term(1), 1),
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
         record.ancestors = histories.dropLast()
-        var note = SetupNote(taking: invitation)
-        note.unfinished = nil
-        return Traces(
-            paths: paths, note: note, hasConfiguration: true, hasNewKey: true, hasDropIn: true,
+        var note = SetupNote(accepting: invitation)
+        note.unfinishedCommand = nil
+        return InstalledState(
+            paths: paths, note: note, hasConfiguration: true, hasDefaultKeyFile: true,
+            hasDropIn: true,
             owner: NodeID(1), record: record)
     }
 
     @Test("an invitation and a note are read as they were written")
     func roundTrip() throws {
         #expect(try Invitation(Array(invitation.text.utf8)) == invitation)
-        let note = SetupNote(taking: invitation)
+        let note = SetupNote(accepting: invitation)
         #expect(SetupNote(Array(note.text.utf8)) == note)
     }
 
@@ -112,7 +113,7 @@ struct InvitationTests {
         var other = invitation
         traces.record = nil
         other.clusterIDs = [9]
-        other.age = .init()
+        other.version = .init()
         #expect(traces.reasonToReject(other)?.contains("another history") == true)
         traces.hasDropIn = false
         #expect(traces.reasonToReject(other) == nil)
@@ -123,30 +124,34 @@ struct InvitationTests {
         arguments: [(100, 200, true), (100, 199, false), (99, 300, false), (101, 150, true)])
     func age(_ changed: UInt64, _ issued: UInt64, _ isTaken: Bool) {
         var other = invitation
-        other.age = .init(changed: changed, issued: issued)
+        other.version = .init(changedAt: changed, issuedAt: issued)
         #expect((member().reasonToReject(other) == nil) == isTaken)
     }
 
     @Test("files keep their age until they change, even back, and whatever the clock says")
     func issuing() {
-        var note = SetupNote(taking: invitation)
+        var note = SetupNote(accepting: invitation)
         var edited = invitation.files
         edited.keys = "4567\n"
-        #expect(note.issue(invitation.files, at: 300) == .init(changed: 100, issued: 300))
-        #expect(note.issue(edited, at: 50) == .init(changed: 101, issued: 201))
-        #expect(note.issue(edited, at: 400) == .init(changed: 101, issued: 400))
-        #expect(note.issue(invitation.files, at: 500) == .init(changed: 500, issued: 500))
+        #expect(
+            note.issueVersion(for: invitation.files, at: 300)
+                == .init(changedAt: 100, issuedAt: 300))
+        #expect(note.issueVersion(for: edited, at: 50) == .init(changedAt: 101, issuedAt: 201))
+        #expect(note.issueVersion(for: edited, at: 400) == .init(changedAt: 101, issuedAt: 400))
+        #expect(
+            note.issueVersion(for: invitation.files, at: 500)
+                == .init(changedAt: 500, issuedAt: 500))
     }
 
     @Test("init runs only on a machine without a trace")
     func initializing() {
-        #expect(Traces(paths: paths).reasonToRefuseInit == nil)
-        #expect(Traces(paths: paths, hasConfiguration: true).reasonToRefuseInit != nil)
-        #expect(Traces(paths: paths, hasNewKey: true).reasonToRefuseInit != nil)
-        #expect(Traces(paths: paths, owner: NodeID(1)).reasonToRefuseInit != nil)
+        #expect(InstalledState(paths: paths).reasonToRefuseInit == nil)
+        #expect(InstalledState(paths: paths, hasConfiguration: true).reasonToRefuseInit != nil)
+        #expect(InstalledState(paths: paths, hasDefaultKeyFile: true).reasonToRefuseInit != nil)
+        #expect(InstalledState(paths: paths, owner: NodeID(1)).reasonToRefuseInit != nil)
         var traces = member()
-        for unfinished in [nil, SetupNote.Unfinished.joining, .founding] {
-            traces.note?.unfinished = unfinished
+        for unfinished in [nil, SetupNote.UnfinishedCommand.joining, .founding] {
+            traces.note?.unfinishedCommand = unfinished
             #expect(traces.reasonToRefuseInit != nil)
             #expect((traces.reasonToRefuseInvite == nil) == (unfinished == nil))
         }
@@ -166,22 +171,23 @@ struct InvitationTests {
 
     @Test("join asks for a restart only if the peer ran before, and a restart would help")
     func restart() {
-        var outcome = JoinOutcome(
+        var outcome = SetupOutcome(
             paths: paths, id: NodeID(2), machineName: "db2", restartKeys: ["keyFile"],
             isServiceOutdated: true)
-        #expect(outcome.sentences == ["This machine has started raftd@web as db2."])
+        #expect(outcome.summaryLines == ["This machine has started raftd@web as db2."])
         var leaving = outcome
         leaving.isListed = false
-        #expect(leaving.sentences[0] == "This machine has started raftd@web.")
-        outcome.hasReloaded = true
+        #expect(leaving.summaryLines[0] == "This machine has started raftd@web.")
+        outcome.wasPeerRunning = true
         #expect(
-            outcome.sentences[1].hasPrefix("The change of keyFile and the service needs a restart"))
-        #expect(outcome.sentences[1].contains("the leader last"))
+            outcome.summaryLines[1].hasPrefix(
+                "The change of keyFile and the service needs a restart"))
+        #expect(outcome.summaryLines[1].contains("the leader last"))
         outcome.restartKeys = ["electionTimeoutMilliseconds"]
-        #expect(outcome.sentences[1].hasSuffix("raftctl state names the next machine."))
+        #expect(outcome.summaryLines[1].hasSuffix("raftctl state names the next machine."))
         outcome.restartKeys = []
         outcome.isServiceOutdated = false
         outcome.isOverridden = true
-        #expect(!outcome.sentences.contains { $0.contains("restart") })
+        #expect(!outcome.summaryLines.contains { $0.contains("restart") })
     }
 }

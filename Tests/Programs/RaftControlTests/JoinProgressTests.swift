@@ -31,7 +31,7 @@ struct JoinProgressTests {
                 record: members.contains(id) ? record : nil, foreignPeer: nil)
         }
         let status = MembersStatus(file, reports)
-        return JoinProgress(cluster: "web", own: NodeID(2), members: status)
+        return JoinProgress(cluster: "web", ownID: NodeID(2), members: status)
     }
 
     @Test(
@@ -69,7 +69,7 @@ struct JoinProgressTests {
     func service() throws {
         let progress = try progress(members: [1, 2, 3], answering: [1, 2, 3])
         func lines(_ state: CommandReport.State) throws -> [String] {
-            progress.lines(about: try servingView { $0[0].command?.state = state }.verdict)
+            progress.linesAboutReadiness(try servingView { $0[0].command?.state = state }.verdict)
         }
         #expect(try lines(.running) == [])
         #expect(try lines(.starting).map { $0.hasPrefix("The cluster is getting ready") } == [true])
@@ -80,7 +80,7 @@ struct JoinProgressTests {
     func members() throws {
         let status = try progress(members: [1, 2, 3], answering: [1, 2, 3]).members
         #expect(
-            status.lines(Paint(isOn: false)).last
+            status.lines(TextPainter(isOn: false)).last
                 == "the members are db1, db2 and db3, as in /etc/raft/web.json")
     }
 

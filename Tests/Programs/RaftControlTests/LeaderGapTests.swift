@@ -21,18 +21,19 @@ struct LeaderGapTests {
             changes: [
                 .init(
                     term: Term(1), leader: NodeID(1), cause: nil, at: instant(0),
-                    commandSince: peer == 1 ? instant(10) : nil),
+                    serviceStartTime: peer == 1 ? instant(10) : nil),
                 .init(term: Term(isOrdered ? 2 : 1), leader: nil, cause: cause, at: instant(end)),
                 .init(
                     term: Term(2), leader: NodeID(2), cause: nil, at: instant(next),
-                    commandSince: peer == 2 ? instant(next + 150) : nil),
+                    serviceStartTime: peer == 2 ? instant(next + 150) : nil),
             ])
     }
 
     /// The cells of the last row, from the length of the leadership on.
     private func cells(_ histories: RememberedChanges...) -> [String] {
-        let line = LeaderTimeline(histories).lines(Paint(isOn: false), machines, at: instant(9_000))
-        { _ in
+        let line = LeaderTimeline(histories).lines(
+            TextPainter(isOn: false), machines, at: instant(9_000)
+        ) { _ in
             "x"
         }
         return (line.last ?? "").split(separator: "  ").dropFirst(3).map {

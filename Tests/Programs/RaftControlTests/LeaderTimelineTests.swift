@@ -26,7 +26,7 @@ struct LeaderTimelineTests {
     }
 
     private func story(_ histories: [RememberedChanges], at now: UInt64) -> String {
-        LeaderTimeline(histories).lines(Paint(isOn: false), machines, at: instant(now)) {
+        LeaderTimeline(histories).lines(TextPainter(isOn: false), machines, at: instant(now)) {
             "\($0.microseconds / 1_000)"
         }.joined(separator: "\n")
     }
@@ -64,7 +64,7 @@ struct LeaderTimelineTests {
         {
             RememberedChanges.Change(
                 term: Term(term), leader: leader.map { NodeID($0) }, cause: "refused",
-                at: instant(time), commandSince: command.map(instant))
+                at: instant(time), serviceStartTime: command.map(instant))
         }
         return LeaderTimeline([
             RememberedChanges(
@@ -96,7 +96,7 @@ struct LeaderTimelineTests {
                 {
                     .init(
                         term: Term(term), leader: id.map { NodeID($0) }, cause: "silent",
-                        at: instant(time), commandSince: command.map(instant))
+                        at: instant(time), serviceStartTime: command.map(instant))
                 }
                 return RememberedChanges(
                     peer: NodeID(leader.peer),
@@ -119,7 +119,7 @@ struct LeaderTimelineTests {
     @Test("the service gap grows while no service runs, with or without a leader")
     func growingGap() {
         func last(_ timeline: LeaderTimeline) -> String? {
-            timeline.lines(Paint(isOn: false), machines, at: instant(5_000)) { _ in "x" }.last
+            timeline.lines(TextPainter(isOn: false), machines, at: instant(5_000)) { _ in "x" }.last
         }
         let led = last(alone([(1, 100, 1_000, 200), (2, 1_050, nil, nil)]))
         #expect(led?.contains("2    3.9 s       50 ms        4.0 s") == true, "\(led ?? "")")
@@ -141,12 +141,13 @@ struct LeaderTimelineTests {
     @Test("the table has a column for the service gap if any gap is known")
     func serviceColumn() {
         #expect(
-            services().lines(Paint(isOn: false), machines, at: instant(2_000)) { _ in "x" } == [
-                "SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY",
-                "x         1       1   400 ms           -            -  the leader's process died",
-                "x         2       2   945 ms       55 ms       400 ms  the leader's process died",
-                "x         3       3   490 ms       10 ms       500 ms  the leader's process died",
-            ])
+            services().lines(TextPainter(isOn: false), machines, at: instant(2_000)) { _ in "x" }
+                == [
+                    "SINCE  TERM  LEADER  LED FOR  GAP BEFORE  SERVICE GAP  WHY",
+                    "x         1       1   400 ms           -            -  the leader's process died",
+                    "x         2       2   945 ms       55 ms       400 ms  the leader's process died",
+                    "x         3       3   490 ms       10 ms       500 ms  the leader's process died",
+                ])
     }
 
     @Test("the gap is unknown if no peer remembers losing the old leader")
@@ -172,8 +173,9 @@ struct LeaderTimelineTests {
         let timeline = LeaderTimeline([history(of: 1, [(100, 1, 1), (500, 1, nil)]), newcomer])
         #expect(timeline.tenures.map(\.beganEarlier) == [false, true])
         #expect(timeline.tenures.map(\.gap) == [nil, nil], "nobody knows how long the gap was")
-        let line = timeline.lines(Paint(isOn: false), machines, at: instant(1_900)) { _ in "x" }
-            .last
+        let line = timeline.lines(TextPainter(isOn: false), machines, at: instant(1_900)) { _ in "x"
+        }
+        .last
         #expect(
             line == "x         2       2  at least 1.0 s           -  the leader's process died")
         let json = timeline.json(of: try cluster(of: 3), at: instant(1_900)) { _ in "x" }
@@ -251,7 +253,7 @@ struct LeaderTimelineTests {
             of: NodeID(1),
             [.init(reply: page, arrivalTime: instant(1_000), requestTime: instant(999))])
         #expect(history.changes.map(\.at) == [instant(100)])
-        #expect(history.changes.map(\.commandSince) == [instant(700)])
+        #expect(history.changes.map(\.serviceStartTime) == [instant(700)])
     }
 
     @Test("the JSON has one object per leadership")
@@ -277,7 +279,7 @@ struct LeaderTimelineTests {
     func empty() throws {
         let timeline = LeaderTimeline([history(of: 1, [])])
         #expect(
-            timeline.lines(Paint(isOn: false), machines, at: instant(1)) { _ in "" }
+            timeline.lines(TextPainter(isOn: false), machines, at: instant(1)) { _ in "" }
                 == ["the peers remember no leader"])
         #expect(timeline.json(of: try cluster(of: 1), at: instant(1)) { _ in "" } == "[]\n")
     }

@@ -24,7 +24,7 @@ struct OutageTests {
         var changes = [
             RememberedChanges.Change(
                 term: Term(id), leader: NodeID(id), cause: "handover", at: instant(from),
-                commandSince: starts ? instant(from + 10) : nil, gaps: gaps)
+                serviceStartTime: starts ? instant(from + 10) : nil, gaps: gaps)
         ]
         if let to {
             changes.append(.init(term: Term(id), leader: nil, cause: "handover", at: instant(to)))
@@ -33,7 +33,7 @@ struct OutageTests {
     }
 
     private func rows(_ timeline: LeaderTimeline) -> [String] {
-        timeline.lines(Paint(isOn: false), MachineNames(configuration), at: instant(20_000)) {
+        timeline.lines(TextPainter(isOn: false), MachineNames(configuration), at: instant(20_000)) {
             "\($0.microseconds / 1_000)"
         }.dropFirst(2).map { $0.split(separator: " ").joined(separator: " ") }
     }

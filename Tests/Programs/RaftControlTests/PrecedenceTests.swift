@@ -118,7 +118,7 @@ struct PrecedenceTests {
         let view = try servingView { ($0[1].isDrained, $0[2].priority) = (true, 0) }
         let line = #"raft_finding{cluster="demo",code="successorsDrained",severity="warning"} 1"#
         #expect(view.codes == [.successorsDrained])
-        #expect(try cluster(of: 3).exposition(of: [], at: [], judging: view).contains(line))
+        #expect(try cluster(of: 3).metricsText(of: [], at: [], fullView: view).contains(line))
     }
 
     @Test("a majority on one host is a warning, except on loopback")

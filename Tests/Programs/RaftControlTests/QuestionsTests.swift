@@ -23,22 +23,23 @@ struct QuestionsTests {
 
     /// The questions of a service, and when their answers were handed out.
     private struct Desk {
-        var questions = QueryScheduler(freshness: .milliseconds(100), timeout: .milliseconds(500))
+        var questions = QueryScheduler(
+            maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
 
         mutating func answers(_ kind: QueryScheduler.Kind, at times: UInt64...) -> [Bool] {
-            times.map { questions.outcome(of: kind, at: instant($0)) != nil }
+            times.map { questions.deliverResult(of: kind, at: instant($0)) != nil }
         }
     }
 
     @Test("the peers are queried only on demand, and once for all clients")
     func once() {
         var desk = Desk()
-        #expect(desk.questions.kinds == [])
+        #expect(desk.questions.activeKinds == [])
         #expect(desk.questions.isNeeded(.state, at: instant(0)))
         desk.questions.begin(.state, query(), at: instant(0))
         #expect(!desk.questions.isNeeded(.state, at: instant(400)))
-        #expect(desk.questions.isNeeded(.here, at: instant(400)))
-        #expect(desk.questions.kinds == [.state])
+        #expect(desk.questions.isNeeded(.localState, at: instant(400)))
+        #expect(desk.questions.activeKinds == [.state])
     }
 
     @Test("the result is returned when all peers have answered, or at the timeout")
@@ -50,22 +51,23 @@ struct QuestionsTests {
         #expect(atTheEnd == [false, true])
         #expect(desk.questions.deadline == nil)
 
-        desk.questions.begin(.here, query(), at: instant(0))
-        desk.questions.update(.here, answered(query(), at: 3))
-        let atOnce = desk.answers(.here, at: 3)
+        desk.questions.begin(.localState, query(), at: instant(0))
+        desk.questions.update(.localState, answered(query(), at: 3))
+        let atOnce = desk.answers(.localState, at: 3)
         #expect(atOnce == [true])
     }
 
     @Test("a result that is known early is returned at once, and cached for one heartbeat")
     func known() {
-        var questions = QueryScheduler(freshness: .milliseconds(100), timeout: .milliseconds(500))
-        questions.begin(.here, query(.slowPolling), at: instant(0))
+        var questions = QueryScheduler(
+            maximumResultAge: .milliseconds(100), timeout: .milliseconds(500))
+        questions.begin(.localState, query(.slowPolling), at: instant(0))
         let answers = [(2, false), (3, true), (50, true), (101, true)].map { time, isKnown in
-            questions.outcome(of: .here, isKnown: isKnown, at: instant(time)) != nil
+            questions.deliverResult(of: .localState, isKnown: isKnown, at: instant(time)) != nil
         }
         #expect(answers == [false, true, true, false])
-        #expect(questions.kinds == [])
-        #expect(questions.isNeeded(.here, at: instant(101)))
+        #expect(questions.activeKinds == [])
+        #expect(questions.isNeeded(.localState, at: instant(101)))
     }
 
     @Test("a result is cached for one heartbeat, and then the peers are queried again")
@@ -82,12 +84,12 @@ struct QuestionsTests {
     @Test("a one-time query is no longer retried once its result is returned")
     func silence() {
         var desk = Desk()
-        desk.questions.begin(.here, query(), at: instant(0))
+        desk.questions.begin(.localState, query(), at: instant(0))
         desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
-        #expect(desk.questions.kinds == [.here, .state])
-        let answers = desk.answers(.here, at: 500) + desk.answers(.state, at: 500)
+        #expect(desk.questions.activeKinds == [.localState, .state])
+        let answers = desk.answers(.localState, at: 500) + desk.answers(.state, at: 500)
         #expect(answers == [true, true])
-        #expect(desk.questions.kinds == [.state])
+        #expect(desk.questions.activeKinds == [.state])
     }
 
     @Test("a repeating query has no deadline after its first result is delivered")
@@ -97,7 +99,7 @@ struct QuestionsTests {
         #expect(desk.questions.deadline == instant(500))
         desk.questions.markDelivered(.state)
         #expect(desk.questions.deadline == nil)
-        #expect(desk.questions.kinds == [.state])
+        #expect(desk.questions.activeKinds == [.state])
         #expect(!desk.questions.isNeeded(.state, at: instant(9_000)))
     }
 
@@ -124,7 +126,9 @@ struct QuestionsTests {
             desk.questions.beginWatching()
             #expect(!desk.questions.isNeeded(.state, at: instant(UInt64(time))))
         }
-        #expect(desk.questions.rounds[.state]?.began == instant(1), "nobody waits anew for others")
+        #expect(
+            desk.questions.queriesByKind[.state]?.startedAt == instant(1),
+            "nobody waits anew for others")
     }
 
     @Test("polling stops when the last watcher leaves, but waiting clients are still answered")
@@ -132,12 +136,12 @@ struct QuestionsTests {
         var desk = Desk()
         desk.questions.begin(.state, query(.slowPolling), isRepeated: true, at: instant(0))
         desk.questions.endWatching()
-        #expect(desk.questions.kinds == [.state])
+        #expect(desk.questions.activeKinds == [.state])
         desk.questions.markDelivered(.state)
         desk.questions.endWatching()
-        #expect(desk.questions.kinds == [])
+        #expect(desk.questions.activeKinds == [])
         desk.questions.begin(.state, query(), at: instant(200))
         desk.questions.endWatching()
-        #expect(desk.questions.kinds == [.state], "nor is it ended for those who ask once")
+        #expect(desk.questions.activeKinds == [.state], "nor is it ended for those who ask once")
     }
 }

@@ -46,7 +46,7 @@ struct ReadinessCommandTests {
             }
             let context = try peers.context("drain 1 --timeout 2s", on: Paper())
             let error = #expect(throws: CommandError.self) {
-                try Drain([NodeID(1)], context, context.connect()).vacateMachine()
+                try Drain([NodeID(1)], context, context.makeClient()).vacateMachine()
             }
             #expect(
                 error.map { "\($0)" }
@@ -107,7 +107,7 @@ struct ReadinessCommandTests {
             let client = try ClusterClient(
                 cluster(of: 3) { $0 == 2 ? "localhost" : "127.0.0.1" }, keys: nil)
             let context = try peers.context("leader --here LocalHost", on: Paper())
-            #expect(try context.id(.metricsHere, client) == NodeID(2))
+            #expect(try context.peerID(from: .metricsHere, client) == NodeID(2))
             #expect(
                 peers.run("transfer --to 127.0.0.1").error
                     == "peers 1, 2 and 3 are on 127.0.0.1: name one by its id")

@@ -95,7 +95,7 @@ struct RecordedVerdictTests {
         let views = try faultyViews()
         var all = ""
         for view in views {
-            let metrics = try cluster(of: 1).exposition(of: [], at: [], judging: view)
+            let metrics = try cluster(of: 1).metricsText(of: [], at: [], fullView: view)
             let last = view.peers[view.peers.count - 1]
             let results = [
                 view.verdict.hasOneLeader, metrics.contains("raft_healthy{cluster=\"demo\"} 1"),

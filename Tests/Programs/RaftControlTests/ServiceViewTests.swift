@@ -42,10 +42,10 @@ struct ServiceViewTests {
             #expect(view.verdict.summaryWithCause == summary + words)
             #expect(view.verdict.passesCheck == words.isEmpty)
             #expect(view.agreement.agreedLeader != nil, "also where the service does not run")
-            let end = try #require(view.table(Paint(isOn: true)).last)
+            let end = try #require(view.tableLines(TextPainter(isOn: true)).last)
             let colour: Colour =
                 words.isEmpty ? .good : .bad
-            #expect(end == Paint(isOn: true)(view.verdict.summary, colour))
+            #expect(end == TextPainter(isOn: true)(view.verdict.summary, colour))
         }
     }
 
@@ -55,7 +55,7 @@ struct ServiceViewTests {
         command.failures = 4
         let view = try changedView { $0[0].command = command }
         let words = "keeps failing with status 1, 4 times in a row"
-        #expect(view.table(Paint(isOn: false))[1].hasSuffix("  failing"))
+        #expect(view.tableLines(TextPainter(isOn: false))[1].hasSuffix("  failing"))
         #expect(view.verdict.summary.hasPrefix("demo is unstable on peer 1; "))
         #expect(view.verdict.summaryWithCause.hasSuffix("; the service on peer 1 \(words)"))
         #expect(view.verdict.colour == .bad)
@@ -67,7 +67,7 @@ struct ServiceViewTests {
         var command = CommandReport(state: .idle, since: .zero)
         command.cleanup = "took too long"
         let view = try changedView { $0[1].command = command }
-        #expect(view.table(Paint(isOn: false))[2].hasSuffix("  idle"))
+        #expect(view.tableLines(TextPainter(isOn: false))[2].hasSuffix("  idle"))
         #expect(
             view.verdict.summaryWithCause.hasSuffix(
                 "; the clean-up on peer 2 took too long, and is being repeated"))
@@ -99,7 +99,7 @@ struct ServiceViewTests {
             reports[2].command = CommandReport(
                 state: .cannotStart, since: .zero, reason: "not found")
         }
-        let lines = view.table(Paint(isOn: false))
+        let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[0].hasSuffix("  COMMAND"))
         #expect(lines[1].hasSuffix("  running for 3.0 s"))
         #expect(lines[2].hasSuffix("  idle"))
@@ -118,7 +118,7 @@ struct ServiceViewTests {
             let view = try changedView { reports in
                 reports[0].command = CommandReport(state: state, since: .zero, reason: words)
             }
-            let lines = view.table(Paint(isOn: false))
+            let lines = view.tableLines(TextPainter(isOn: false))
             #expect(lines[1].hasSuffix("  failing"))
             #expect(
                 view.verdict.summaryWithCause.hasSuffix(
@@ -139,7 +139,7 @@ struct ServiceViewTests {
             reports[2].command = CommandReport(
                 state: .cannotStart, since: .zero, nextTry: .seconds(10), reason: "not found")
         }
-        let lines = view.table(Paint(isOn: false))
+        let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[1].hasSuffix("  next try in 90 ms"))
         #expect(lines[2].hasSuffix("  exited 7 times (status 137), next try in 6.4 s"))
         #expect(lines[3].hasSuffix("  cannot start: not found, next try in 10.0 s"))
@@ -152,6 +152,6 @@ struct ServiceViewTests {
             reports[1].command = CommandReport(
                 state: .backingOff, since: .zero, exits: 1, lastStatus: 3)
         }
-        #expect(view.table(Paint(isOn: false))[2].hasSuffix("  exited with status 3"))
+        #expect(view.tableLines(TextPainter(isOn: false))[2].hasSuffix("  exited with status 3"))
     }
 }

@@ -27,7 +27,7 @@ struct ServiceWatchTests {
                 "db-2 does not answer (connection refused): start raftd there, or open its port in the firewall"
             ])
         #expect(
-            lonely.places.map { "\($0.machine) \($0.text) \($0.tone)" } == [
+            lonely.machineStatuses.map { "\($0.machine) \($0.text) \($0.tone)" } == [
                 "db-1 running good", "db-2 unreachable warning", "db-3 follower unknown",
             ])
     }
@@ -39,7 +39,9 @@ struct ServiceWatchTests {
         let headline = desk.look([.follows, .leads(.running), .silent], at: 1)
         #expect(headline.facts.first == "clients reach it at 10.0.1.99/24")
         #expect(
-            headline.places.map(\.text) == ["follower", "running at 10.0.1.99/24", "unreachable"])
+            headline.machineStatuses.map(\.text) == [
+                "follower", "running at 10.0.1.99/24", "unreachable",
+            ])
     }
 
     @Test("without a guarded command, it says who leads")
@@ -166,9 +168,9 @@ struct ServiceWatchTests {
         let last = Headline(text: "a", tone: .good, since: instant(5_000))
         var next = last
         next.since = instant(5_040)
-        #expect(next.steady(after: last) == last)
+        #expect(next.ignoringJitter(from: last) == last)
         next.since = instant(7_000)
-        #expect(next.steady(after: last) == next)
+        #expect(next.ignoringJitter(from: last) == next)
     }
 }
 
@@ -181,14 +183,14 @@ private enum Answer {
 /// A watcher of the service "billing" on three machines.
 private struct Desk {
     private let configuration: ClusterConfiguration
-    private var watch: ServiceWatch
+    private var watch: HeadlineBuilder
     var addresses: String?
 
     init() throws {
         let peers = (1...3).map { #"{ "id": \#($0), "address": "db-\#($0):7001" }"# }
         let json = #"{ "cluster": "billing", "peers": [\#(peers.joined(separator: ", "))] }"#
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
-        watch = ServiceWatch(MachineNames(configuration))
+        watch = HeadlineBuilder(MachineNames(configuration))
         watch.machines.addresses = ["10.0.1.11", "10.0.1.12", "10.0.1.13"]
     }
 

@@ -35,7 +35,9 @@ struct ServicesTests {
     private func findings(_ files: [String]) throws -> [String] {
         let named = Dictionary(uniqueKeysWithValues: files.enumerated().map { ("\($0).json", $1) })
         return try with(named) { path in
-            Placement(try Services(in: path).all.map { Placement.Cluster($0) }).findings.map {
+            PlacementCheck(
+                try ClusterDirectory(in: path).clusters.map { PlacementCheck.Cluster($0) }
+            ).findings.map {
                 "\($0.mark.rawValue) \($0.text.replacing("\(path)/", with: "").prefix { $0 != ";" })"
             }
         }
@@ -50,8 +52,8 @@ struct ServicesTests {
         try with(["a.json": "{", "b.json": file("mail", port: 1), "key": "x"]) { path in
             try FileManager.default.createSymbolicLink(
                 atPath: "\(path)/cluster.json", withDestinationPath: "b.json")
-            let services = try Services(in: path)
-            #expect(services.all.map(\.name) == ["mail"])
+            let services = try ClusterDirectory(in: path)
+            #expect(services.clusters.map(\.name) == ["mail"])
             #expect(services.problems.map { $0.hasPrefix("\(path)/a.json: ") } == [true])
         }
     }
@@ -60,7 +62,7 @@ struct ServicesTests {
     func noCluster() throws {
         try with(["key": "x"]) { path in
             for given in [path, "\(path)/key", "\(path)/missing"] {
-                let error = #expect(throws: CommandError.self) { try Services(in: given) }
+                let error = #expect(throws: CommandError.self) { try ClusterDirectory(in: given) }
                 #expect(error?.status == .badConfiguration)
             }
         }
@@ -100,7 +102,7 @@ struct ServicesTests {
     @Test("with --all, a flag with two values is an error")
     func twice() {
         let error = #expect(throws: UsageError.self) {
-            try Raftctl.status(of: ["state", "--all", "--config", "/a", "--config", "/b"])
+            try Raftctl.runCommand(["state", "--all", "--config", "/a", "--config", "/b"])
         }
         #expect(error?.description == "--config has several values: /a and /b")
     }
@@ -132,7 +134,9 @@ struct ServicesTests {
 
     @Test("the table has a column for each machine, and a verdict only for trouble that it hides")
     func table() throws {
-        let service = try with(["a.json": file("mail", port: 1)]) { try Services(in: $0).all[0] }
+        let service = try with(["a.json": file("mail", port: 1)]) {
+            try ClusterDirectory(in: $0).clusters[0]
+        }
         func lines(_ third: StateReport?) -> [String] {
             var first = follower(1, of: 2)
             var second = leader(2)
@@ -141,7 +145,8 @@ struct ServicesTests {
             second.command = CommandReport(state: .running, since: .zero)
             var view = heard([first, second, third]).view(of: service.configuration, at: .zero)
             view.configuration = nil
-            return Overview(rows: [.init(service: service, view: view)]).table(Paint(isOn: false))
+            return MultiClusterOverview(rows: [.init(cluster: service, view: view)]).tableLines(
+                TextPainter(isOn: false))
         }
         #expect(
             lines(follower(3, of: 2))
@@ -173,11 +178,11 @@ struct ServicesTests {
     )
     func events() throws {
         var desk = try WebDesk()
-        let hosts = HostNames(["a"])
-        desk.service = WebService(desk.configuration, named: "mail", hosts: hosts)
+        let hosts = AllowedHostNames(["a"])
+        desk.service = ClusterRequestHandler(desk.configuration, named: "mail", hosts: hosts)
         let mail = desk.ask("/cluster/mail/events")
         let beat = desk.ask("/cluster/beat/events")
-        _ = desk.service.answerAtOnce(at: .zero)
+        _ = desk.service.answerImmediateRequests(at: .zero)
         desk.service.server.beginStream(to: beat, at: .zero)
         let view = heard([leader(1), nil, nil]).view(of: desk.configuration, at: .zero)
         _ = desk.service.answer(view: view, at: .zero)

@@ -27,23 +27,23 @@ struct SetupPlanTests {
         return try InitRequest(arguments)
     }
 
-    private func setup(_ options: String = "") throws -> CheckedSetup {
+    private func setup(_ options: String = "") throws -> ValidatedSetup {
         let founding = try Self.founding(options)
         let files = SharedFiles(
-            configuration: founding.configuration, keys: "secret", service: founding.service)
-        return CheckedSetup(
+            configuration: founding.clusterFileText, keys: "secret", service: founding.service)
+        return ValidatedSetup(
             files: files, configuration: founding.file, id: NodeID(1), service: founding.service,
             gates: [.init(unit: app, text: "gate")],
-            line: try #require(StartLine(arguments: ["/usr/bin/raftd"])))
+            execStart: try #require(ExecStartLine(arguments: ["/usr/bin/raftd"])))
     }
 
-    private func invitation(to setup: CheckedSetup) -> Invitation {
+    private func invitation(to setup: ValidatedSetup) -> Invitation {
         Invitation(name: "web", files: setup.files, clusterIDs: [7], version: .init())
     }
 
     /// A machine on which the unit is enabled and runs, without a cluster.
     private var plainMachine: MachineFacts {
-        var facts = MachineFacts(traces: Traces(paths: paths), cluster: "web")
+        var facts = MachineFacts(installedState: InstalledState(paths: paths), cluster: "web")
         facts.bootLinks["app.service"] = [.init(path: bootLink, target: "/lib/app.service")]
         facts.runningUnits = ["app.service"]
         return facts
@@ -51,22 +51,24 @@ struct SetupPlanTests {
 
     /// A machine that has installed `setup()`, and whose peer runs.
     private func member(among count: UInt64 = 3) throws -> MachineFacts {
-        var facts = MachineFacts(traces: Traces(paths: paths), cluster: "web")
-        for case .write(let path, let text, _, _) in SetupPlan.writingFiles(
-            of: try setup(), on: facts)
+        var facts = MachineFacts(installedState: InstalledState(paths: paths), cluster: "web")
+        for case .write(let path, let text, _, _) in SetupPlan.writeFileSteps(
+            for: try setup(), on: facts)
         {
             facts.files[path] = .init(text: text)
         }
-        facts.files[paths.newKey] = .init(text: "secret", permissions: 0o600)
-        facts.traces.hasDropIn = true
-        facts.traces.record = MembershipRecord(
+        facts.files[paths.defaultKeyFile] = .init(text: "secret", permissions: 0o600)
+        facts.installedState.hasDropIn = true
+        facts.installedState.record = MembershipRecord(
             clusterID: 7, version: .init(Term(1), 1),
             members: (1...count).map { .init(NodeID($0), disk: $0, address: "", priority: 1) })
         facts.gatedUnits = [app]
-        facts.bootLinks[paths.unit] = [.init(path: "/wants/raftd", target: "/lib/raftd")]
+        facts.bootLinks[paths.peerUnit] = [.init(path: "/wants/raftd", target: "/lib/raftd")]
         facts.peer = .init(service: founding.service)
         facts.configuredService = founding.service
-        facts.dataPaths = [paths.data, "\(paths.data)/identity", "\(paths.data)/mine"]
+        facts.dataPaths = [
+            paths.dataDirectory, "\(paths.dataDirectory)/identity", "\(paths.dataDirectory)/mine",
+        ]
         return facts
     }
 
@@ -78,9 +80,9 @@ struct SetupPlanTests {
     func initializing() throws {
         let plan = SetupPlan.initializing(founding, try setup(), on: plainMachine)
         guard case .writeNote(let note) = plan.steps[0] else { throw UsageError("no note") }
-        #expect(note.unfinished == .founding)
-        #expect(note.undo?.contains("ln -sfn /lib/app.service \(bootLink)") == true)
-        #expect(note.undo?.last == SetupPlan.startCommand(for: "app.service"))
+        #expect(note.unfinishedCommand == .founding)
+        #expect(note.undoCommands?.contains("ln -sfn /lib/app.service \(bootLink)") == true)
+        #expect(note.undoCommands?.last == SetupPlan.startCommand(for: "app.service"))
         let order: [SetupStep] = [
             .write(gate, text: "gate"), .remove(bootLink), .reloadSystemd, .restartPeer,
         ]
@@ -90,19 +92,19 @@ struct SetupPlanTests {
 
     @Test("the undo of init deletes only its own data, and nothing once others have joined")
     func undoingInit() throws {
-        let note = SetupNote(unfinished: .founding, undo: ["start app"])
+        let note = SetupNote(unfinishedCommand: .founding, undoCommands: ["start app"])
         var alone = try member(among: 1)
-        alone.traces.note = note
-        let kept = [paths.data, "\(paths.data)/mine"]
+        alone.installedState.note = note
+        let kept = [paths.dataDirectory, "\(paths.dataDirectory)/mine"]
         let expected: [SetupStep] = [
             .disablePeer, .removeDropIn(gate), .removeDropIn(paths.dropIn), .reloadSystemd,
-            .runUndoCommand("start app"), .remove(paths.configuration), .remove(paths.newKey),
+            .runUndoCommand("start app"), .remove(paths.clusterFile), .remove(paths.defaultKeyFile),
             .deleteData(keeping: kept), .remove(paths.note),
         ]
         #expect(SetupPlan.undoingInit(on: alone, data: .delete(keeping: kept)).steps == expected)
 
         var joined = try member(among: 2)
-        joined.traces.note = note
+        joined.installedState.note = note
         let steps = SetupPlan.undoingInit(on: joined, data: .setAside).steps
         #expect(steps.dropLast() == [.writeNote(SetupNote())])
         #expect(SetupPlan.undoingInit(on: try member(among: 1), data: .setAside).steps.isEmpty)
@@ -126,10 +128,10 @@ struct SetupPlanTests {
                     }
                     #expect(file == facts.files[path])
                     #expect(path != bootLink)
-                    #expect(!path.hasPrefix(paths.data))
+                    #expect(!path.hasPrefix(paths.dataDirectory))
                     #expect(path != gate || file != nil)
                 }
-                for path in [paths.configuration, paths.newKey, paths.dropIn, paths.note] {
+                for path in [paths.clusterFile, paths.defaultKeyFile, paths.dropIn, paths.note] {
                     #expect(undo.contains(.restore(path, facts.files[path])))
                 }
             }
@@ -155,11 +157,11 @@ struct SetupPlanTests {
         let facts = try member()
         for (options, isChanged, needsRestart) in cases {
             let new = try setup(options)
-            let outcome = JoinOutcome(installing: new, over: try setup().files, on: facts, nil)
+            let outcome = SetupOutcome(installing: new, over: try setup().files, on: facts, nil)
             #expect(outcome.isChanged == isChanged, "\(options)")
             #expect(outcome.needsRestart == needsRestart, "\(options)")
             let preview = SetupPlan.updating(to: new, on: facts).preview(paths)
-            #expect(preview.contains("Would write \(paths.newKey)"))
+            #expect(preview.contains("Would write \(paths.defaultKeyFile)"))
             #expect(!preview.joined().contains("secret"))
         }
     }
@@ -167,7 +169,7 @@ struct SetupPlanTests {
     @Test("leave stops a unit before it removes the gate, and is never undone")
     func leaving() throws {
         let facts = try member()
-        for plan in [SetupPlan.leaving(on: facts), .leavingForPlainService([], on: facts)] {
+        for plan in [SetupPlan.leaving(on: facts), .leavingAndRestoringUnits([], on: facts)] {
             let order: [SetupStep] = [
                 .disablePeer, .stop("app.service"), .disable("app.service"), .removeDropIn(gate),
             ]
@@ -181,19 +183,21 @@ struct SetupPlanTests {
     func generatedUnit() throws {
         var facts = try member(among: 1)
         let steps: [SetupStep] = [.enable("app.service"), .start("app.service")]
-        #expect(isOrdered(steps, in: .leavingForPlainService([app], on: facts)))
-        facts.unitFiles[app] = .generated
-        let plan = SetupPlan.leavingForPlainService([app], on: facts)
+        #expect(isOrdered(steps, in: .leavingAndRestoringUnits([app], on: facts)))
+        facts.unitFileKinds[app] = .generated
+        let plan = SetupPlan.leavingAndRestoringUnits([app], on: facts)
         #expect(plan.steps.filter(steps.contains) == [.start("app.service")])
     }
 
     @Test("a new check is tried only if its failure would prove something")
     func trials() throws {
-        func isTried(_ check: String, _ change: (inout CheckTrial) -> Void = { _ in }) throws
+        func isTried(_ check: String, _ change: (inout HealthCheckTrial) -> Void = { _ in }) throws
             -> Bool
         {
-            let service = try Service(["--floating-ip", "10.0.1.99", "--check-command", check])
-            var trial = CheckTrial(service: service.options, isServiceRunning: true)
+            let service = try ServiceDefinition([
+                "--floating-ip", "10.0.1.99", "--check-command", check,
+            ])
+            var trial = HealthCheckTrial(service: service.options, isServiceRunning: true)
             change(&trial)
             return trial.decision == .run
         }

@@ -127,7 +127,7 @@ struct SocketStoreTests {
             {"key":"b","revision":9,"bytes":1,"value64":"/w=="}]}
             """
         let (listing, requests) = try with(FakeSocket.answer(200, json)) {
-            try $0.listing(of: "", hasValues: true)
+            try $0.listKeys(withPrefix: "", hasValues: true)
         }
         #expect(listing.revision == LogIndex(9))
         #expect(listing.elements.map(\.value) == [[120], [255]])

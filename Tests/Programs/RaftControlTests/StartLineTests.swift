@@ -15,13 +15,15 @@ struct StartLineTests {
         """
 
     private func dropIn(_ words: [String], gates: [UnitGate] = []) throws -> [String] {
-        let line = try #require(StartLine(unit: Self.template))
-        return try Service(words).dropIn(startedLike: line, gates: gates).split(separator: "\n")
-            .dropFirst(3).map(String.init)
+        let line = try #require(ExecStartLine(unit: Self.template))
+        return try ServiceDefinition(words).dropInText(basedOn: line, gates: gates).split(
+            separator: "\n"
+        )
+        .dropFirst(3).map(String.init)
     }
 
     private func service(in dropIn: String) throws -> [String] {
-        try Service(#require(StartLine(unit: Self.template + dropIn))).words
+        try ServiceDefinition(#require(ExecStartLine(unit: Self.template + dropIn))).raftdArguments
     }
 
     @Test(
@@ -31,7 +33,9 @@ struct StartLineTests {
             ("10.0.1.9%eth0", "10.0.1.9%%eth0"), ("${HOME}", #""$${HOME}""#),
             (#"'"\"#, #""'\"\\""#), ("é\n", #""\xc3\xa9\x0a""#),
         ])
-    func spelling(_ argument: String, _ spelling: String) { #expect(argument.inUnit == spelling) }
+    func spelling(_ argument: String, _ spelling: String) {
+        #expect(argument.escapedForSystemd == spelling)
+    }
 
     @Test("a shell gets a word unchanged, even if an accent or a prefix hides its apostrophe")
     func shellWords() throws {
@@ -68,7 +72,7 @@ struct StartLineTests {
                 "a$b",
             ])
         #expect(
-            StartLine(unit: text)?.value(with: ["--standby"])
+            ExecStartLine(unit: text)?.value(replacingServiceWith: ["--standby"])
                 == "raftd --log-level debug --watch-config --standby")
     }
 
@@ -80,8 +84,8 @@ struct StartLineTests {
 
     @Test("a unit that starts another program has no start line")
     func otherProgram() {
-        #expect(StartLine(unit: Self.template + "ExecStart=/bin/sh -c raftd") == nil)
-        #expect(StartLine(unit: Self.template + "ExecStart=") == nil)
+        #expect(ExecStartLine(unit: Self.template + "ExecStart=/bin/sh -c raftd") == nil)
+        #expect(ExecStartLine(unit: Self.template + "ExecStart=") == nil)
     }
 
     @Test("a command gets no rights, an address two capabilities, and only a unit gets root")
@@ -108,8 +112,8 @@ struct StartLineTests {
 
     @Test("a witness runs nothing of the service")
     func witness() throws {
-        let service = try Service(["--unit", "nginx"])
-        #expect(try service.part(ofPriority: 0).words == [])
-        #expect(try service.part(ofPriority: 1) == service)
+        let service = try ServiceDefinition(["--unit", "nginx"])
+        #expect(try service.forPeer(withPriority: 0).raftdArguments == [])
+        #expect(try service.forPeer(withPriority: 1) == service)
     }
 }

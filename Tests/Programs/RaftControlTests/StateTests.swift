@@ -40,13 +40,14 @@ struct StateTests {
             ✗ peer 3 does not answer (connection refused): start raftd again
             peer 2 leads term 14; 2 of 3 peers agree; the cluster cannot lose another peer
             """
-        let lines = try example().table(Paint(isOn: false))
+        let lines = try example().tableLines(TextPainter(isOn: false))
         #expect(lines.joined(separator: "\n") == expected)
     }
 
     @Test("the table of a cluster without entries fits 80 columns, and says nothing of its log")
     func narrow() throws {
-        let lines = try view([.leads(4), .follows(1, 4), .nothing]).table(Paint(isOn: false))
+        let lines = try view([.leads(4), .follows(1, 4), .nothing]).tableLines(
+            TextPainter(isOn: false))
         #expect(
             lines.joined(separator: "\n") == """
                 ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE
@@ -68,10 +69,11 @@ struct StateTests {
                 snapshotIndex: LogIndex(7), snapshotBytes: 50)
         }
         #expect(
-            view.table(Paint(isOn: false)).prefix(4).map { String($0.dropFirst(55)) } == [
-                "  SNAPSHOT  STORE", "         -  1 key, 67 B", "         7  2 keys, 123 kB",
-                "         -  -",
-            ])
+            view.tableLines(TextPainter(isOn: false)).prefix(4).map { String($0.dropFirst(55)) }
+                == [
+                    "  SNAPSHOT  STORE", "         -  1 key, 67 B", "         7  2 keys, 123 kB",
+                    "         -  -",
+                ])
         #expect(view.json.contains(#","logBytes":60,"store":{"revision":9,"keys":1,"bytes":67}}"#))
         #expect(
             view.json.contains(
@@ -89,7 +91,7 @@ struct StateTests {
                 PeerView(peer: $0, status: .answered($1))
             })
         #expect(
-            view.table(Paint(isOn: false)).joined(separator: "\n") == """
+            view.tableLines(TextPainter(isOn: false)).joined(separator: "\n") == """
                 ID  ADDRESS         ROLE               TERM  LEADER  VOTE  LEASE  PRIORITY
                  1  127.0.0.1:7001  leader                4       1     1  held          5
                  2  127.0.0.1:7002  follower, drained     4       1     1  -             1
@@ -107,7 +109,7 @@ struct StateTests {
     @Test("a full disk is named, with what to do")
     func fullDisk() throws {
         let view = try changedView { $0[1].isDiskFull = true }
-        let lines = view.table(Paint(isOn: false))
+        let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[2].contains("follower, disk full"))
         #expect(lines[5] == "✗ the disk of peer 2 is full: make some room")
         #expect(view.json.split(separator: "\n").count { $0.contains(#""diskFull":true"#) } == 1)
@@ -117,7 +119,7 @@ struct StateTests {
     @Test("a hung disk is named, fails the check, and its peer is not one to spare")
     func hungDisk() throws {
         let view = try changedView { $0[1].isDiskHung = true }
-        let lines = view.table(Paint(isOn: false))
+        let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[2].contains("follower, disk hung"))
         #expect(lines[5].hasPrefix("✗ a write to the disk of peer 2 hangs"))
         #expect(try #require(lines.last).hasSuffix("cannot lose another peer"))
@@ -130,7 +132,7 @@ struct StateTests {
     )
     func diskFault(_ fault: DiskFault) throws {
         let view = try changedView { $0[1].diskFault = fault }
-        let lines = view.table(Paint(isOn: false))
+        let lines = view.tableLines(TextPainter(isOn: false))
         let (label, cause) =
             switch fault {
             case .readOnly: ("disk read-only", "has a read-only disk")
@@ -156,7 +158,7 @@ struct StateTests {
         ])
     func catchingUp(catchUp: CatchUpProgress, words: String, json: String) throws {
         let view = try changedView { $0[1].catchUp = catchUp }
-        #expect(view.table(Paint(isOn: false))[2].contains("follower, catching up"))
+        #expect(view.tableLines(TextPainter(isOn: false))[2].contains("follower, catching up"))
         #expect(
             view.verdict.description.hasSuffix("; peer 2 is catching up, with \(words) to go: wait")
         )
@@ -174,15 +176,15 @@ struct StateTests {
             peers: zip(try cluster(of: 2).peers, peers).map {
                 PeerView(peer: $0, status: .answered($1))
             })
-        let lines = view.table(Paint(isOn: false))
+        let lines = view.tableLines(TextPainter(isOn: false))
         #expect(lines[1].hasSuffix("  \(ElectionCause.timeout)"))
         #expect(lines[2].hasSuffix("  \(ElectionCause.silent)"))
     }
 
     @Test("colours do not move the columns")
     func colours() throws {
-        let plain = try example().table(Paint(isOn: false)).joined(separator: "\n")
-        let painted = try example().table(Paint(isOn: true)).joined(separator: "\n")
+        let plain = try example().tableLines(TextPainter(isOn: false)).joined(separator: "\n")
+        let painted = try example().tableLines(TextPainter(isOn: true)).joined(separator: "\n")
         #expect(painted.contains("\u{1B}[1;32mleader\u{1B}[0m     "))
         #expect(painted.contains("\u{1B}[33munreachable\u{1B}[0m"))
         #expect(painted.replacing(/\u{1B}\[[0-9;]*m/, with: "") == plain)
@@ -219,9 +221,9 @@ struct StateTests {
             peer: try #require(try cluster(of: 1).peers.first), status: .answered(report))
         let view = ClusterView(cluster: "demo", peers: [peer])
         #expect(view.json.contains(#""holdsLease":false,"key":"ebae9045","version":"0.2.0"}"#))
-        #expect(view.table(Paint(isOn: false))[0].contains("KEY"))
-        #expect(view.table(Paint(isOn: false))[1].contains("ebae9045"))
-        #expect(try !example().table(Paint(isOn: false))[0].contains("KEY"))
+        #expect(view.tableLines(TextPainter(isOn: false))[0].contains("KEY"))
+        #expect(view.tableLines(TextPainter(isOn: false))[1].contains("ebae9045"))
+        #expect(try !example().tableLines(TextPainter(isOn: false))[0].contains("KEY"))
     }
 
     @Test("the JSON shows how a peer's cluster.json differs from the majority's and the local one")
@@ -259,6 +261,6 @@ struct StateTests {
     @Test("text of other programs is escaped in JSON and harmless on a terminal")
     func hostileText() {
         #expect("a\"\\\n\u{1B}é".quoted == #""a\"\\\n\u001bé""#)
-        #expect("x\u{1B}[2J\n\u{9B}y".causeInWords == #"x\u001b[2J\n\u009by"#)
+        #expect("x\u{1B}[2J\n\u{9B}y".leaderChangeCauseDescription == #"x\u001b[2J\n\u009by"#)
     }
 }

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("The output of raftctl state fits a terminal, and states each fact once")
 struct StateWordingTests {
-    private let plain = Paint(isOn: false)
+    private let plain = TextPainter(isOn: false)
 
     /// A cluster whose service runs on peer 1, without its last peers, which are lost for these reasons.
     private func serving(_ count: Int, losing reasons: [UnreachableReason]) throws -> ClusterView {
@@ -42,7 +42,7 @@ struct StateWordingTests {
             (5, [.noAnswer, .refused]), (5, [.refused, .refused, .noAnswer]),
         ] as [(Int, [UnreachableReason])])
     func lostPeers(size: Int, reasons: [UnreachableReason]) throws {
-        let lines = try serving(size, losing: reasons).table(plain)
+        let lines = try serving(size, losing: reasons).tableLines(plain)
         #expect(lines.count { $0.hasSuffix("  unreachable") } == reasons.count)
         #expect(lines.prefix(size + 1).allSatisfy { $0.count <= 80 })
         #expect(count("connection refused", in: lines) == (reasons.contains(.refused) ? 1 : 0))
@@ -64,10 +64,10 @@ struct StateWordingTests {
             Set(lines.flatMap { $0.split(separator: " ") })
         }
         for view in try faultyViews().prefix(300) {
-            let lines = view.table(plain, width: width)
+            let lines = view.tableLines(plain, width: width)
             #expect(lines.filter { $0.count > width } == [])
-            #expect(words(lines) == words(view.table(plain)))
-            let painted = view.table(Paint(isOn: true), width: width)
+            #expect(words(lines) == words(view.tableLines(plain)))
+            let painted = view.tableLines(TextPainter(isOn: true), width: width)
             #expect(painted.map(\.visibleWidth) == lines.map(\.count))
         }
     }
@@ -83,7 +83,7 @@ struct StateWordingTests {
         }
         view.peers[1].status = .unreachable(.refused)
         #expect(
-            view.table(plain, width: 80).prefix(8).joined(separator: "\n") == """
+            view.tableLines(plain, width: 80).prefix(8).joined(separator: "\n") == """
                 ID  ADDRESS         ROLE      TERM  LEADER  VOTE  LEASE  KEY       FLOATING IP
                  1  127.0.0.1:7001  leader       4       1     1  held   ebae9045  10.0.1.99
                  2  127.0.0.1:7002  unreachable
@@ -171,7 +171,7 @@ struct StateWordingTests {
             guard view.reports.allSatisfy({ $0.foreignPeer == nil }) else { continue }
             // So has a member that the file omits.
             guard view.peers.count > 1 else { continue }
-            let text = view.table(plain).joined(separator: "\n")
+            let text = view.tableLines(plain).joined(separator: "\n")
             #expect(!text.contains(/peers? \d/), "\(text)")
             #expect(!text.contains("cluster.json"), "\(text)")
         }
@@ -181,7 +181,7 @@ struct StateWordingTests {
     func sharedReason() throws {
         func lines(naming leader: UInt64?) throws -> [String] {
             try view([.follows(leader, 4), .follows(leader, 4), .refuses, .refuses, .refuses])
-                .changingReports { $0.cause = "refused" }.table(plain)
+                .changingReports { $0.cause = "refused" }.tableLines(plain)
         }
         #expect(try count("the leader's process died", in: lines(naming: nil)) == 1)
         #expect(try count("the leader's process died", in: lines(naming: 3)) == 0)

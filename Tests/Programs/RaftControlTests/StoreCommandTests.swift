@@ -57,9 +57,9 @@ struct StoreCommandTests {
     func errors(line: String, beginning: String, status: RaftPOSIX.ExitStatus) throws {
         let arguments = line.split(separator: " ").map(String.init)
         let error = try #require(throws: (any Error).self) {
-            try Raftctl.status(of: arguments, on: Paper().console)
+            try Raftctl.runCommand(arguments, on: Paper().console)
         }
-        #expect(Raftctl.message(for: error, arguments).hasPrefix(beginning))
+        #expect(Raftctl.errorMessage(for: error, arguments).hasPrefix(beginning))
         #expect(RaftPOSIX.ExitStatus(error) == status)
     }
 
@@ -205,7 +205,7 @@ struct StoreCommandTests {
         try with { peers in
             func put(_ flags: String, _ variables: [String: String]) throws -> StoreProblem.Kind? {
                 let context = try peers.context("put a 1 \(flags)", on: Paper())
-                let store = try context.store(in: Environment(variables))
+                let store = try context.openStore(in: Environment(variables))
                 let key = try #require(StoreKey("a"))
                 do {
                     _ = try store.change(if: [], [.put(key, value: [])])
@@ -229,12 +229,12 @@ struct StoreCommandTests {
                 return
             }
             let context = try CommandContext(arguments, Paper().console)
-            #expect(try context.store(in: Environment(socket)) is SocketStore)
+            #expect(try context.openStore(in: Environment(socket)) is SocketStore)
             func usesSocket(named: String, passed: String) -> Bool {
                 var environment = Environment(socket)
                 environment["RAFT_CONFIG"] = named
                 environment["RAFT_SOCKET_CONFIG"] = passed
-                return (try? context.store(in: environment)) is SocketStore
+                return (try? context.openStore(in: environment)) is SocketStore
             }
             #expect(usesSocket(named: "/a.json", passed: "/a.json"))
             #expect(!usesSocket(named: "/b.json", passed: "/a.json"))
@@ -266,7 +266,7 @@ struct StoreCommandTests {
                 kill(getpid(), SIGTERM)
             }
             let line = ["get", "a", "--watch", "--config", peers.path]
-            #expect(try Raftctl.status(of: line, on: paper.console) == .done)
+            #expect(try Raftctl.runCommand(line, on: paper.console) == .done)
             #expect(paper.text == "1\n2\n3\n")
         }
     }

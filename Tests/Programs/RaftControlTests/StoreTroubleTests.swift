@@ -24,18 +24,19 @@ struct StoreTroubleTests {
             reports[1].store = StoreReport(
                 revision: LogIndex(1), keys: 7, bytes: 1 << 22, logBytes: 0)
         }
-        let lines = view.verdict.lines(Paint(isOn: false)).dropLast()
+        let lines = view.verdict.lines(TextPainter(isOn: false)).dropLast()
         #expect(lines.map { String($0.prefix(line?.count ?? 0)) } == (line.map { [$0] } ?? []))
         #expect(view.verdict.passesCheck == (line?.first != "✗"))
         let colour: Colour = line == nil ? .good : .doubtful
         #expect(
-            view.table(Paint(isOn: true)).last == Paint(isOn: true)(view.verdict.summary, colour))
+            view.tableLines(TextPainter(isOn: true)).last
+                == TextPainter(isOn: true)(view.verdict.summary, colour))
         #expect(view.verdictEventJSON.contains(#""tone":"\#(colour.tone)""#))
     }
 
     @Test("if the disks of a majority are full, check and the errors name them")
     func disks() throws {
-        #expect(try changedView { $0[1].isDiskFull = true }.verdict.stalledStore == nil)
+        #expect(try changedView { $0[1].isDiskFull = true }.verdict.storeStallExplanation == nil)
         let peers = try FakePeers()
         defer { peers.end() }
         peers.change { ($0.hasStore, $0.fullDisks) = (false, [1, 3]) }
@@ -57,7 +58,7 @@ struct StoreTroubleTests {
         #expect(peers.run("delete --prefix jobs/ --term 3").status == .forbidden)
         #expect(peers.run("delete --prefix jobs/ --if-revision 2").status == .usage)
         #expect(throws: UsageError.self) {
-            try Raftctl.status(of: ["delete", "--prefix", "", "--config", peers.path])
+            try Raftctl.runCommand(["delete", "--prefix", "", "--config", peers.path])
         }
         #expect(peers.run("delete --prefix jobs/ --json").text == "{\"deleted\":2}\n")
         #expect(peers.run("keys").text == "job\n")
@@ -73,8 +74,8 @@ struct StoreTroubleTests {
         let message =
             "no answer for 5.0 s, so the last value may be old; still asking; see raftctl check"
         #expect(
-            [5_999, 6_000, 9_000].map { watch.miss(at: instant($0)) }
-                == [[], [.blind(StoreProblem(.busy, message, key: watch.key))], []])
+            [5_999, 6_000, 9_000].map { watch.handleTimeout(at: instant($0)) }
+                == [[], [.storeUnresponsive(StoreProblem(.busy, message, key: watch.key))], []])
         #expect(
             watch.handleResponse(.value(nil), at: instant(9_500)) == [
                 .notice("the store answers again"), .notice(#"the key "a" was deleted"#),
@@ -98,7 +99,7 @@ struct StoreTroubleTests {
         #expect(try text("keys", .keys, isTerminal: false) == "a\na\\u200b\na\u{200B}\n")
         #expect(try text("keys", .keys, isTerminal: true) == "a\na\\\\u200b\na\\u200b\n")
         let terminal = Paper(isTerminal: true).console
-        #expect(terminal.shown([0x9B], keeping: "") == Array(#"\x9b"#.utf8))
-        #expect(terminal.shown(try #require(StoreKey("a b "))) == #"a b\u0020"#)
+        #expect(terminal.displayBytes(for: [0x9B], keeping: "") == Array(#"\x9b"#.utf8))
+        #expect(terminal.displayText(for: try #require(StoreKey("a b "))) == #"a b\u0020"#)
     }
 }

@@ -44,7 +44,7 @@ struct TransferTests {
         guard case .run(let arguments) = try Raftctl.syntax.parse(["wait"] + flags) else {
             throw CommandError("no command")
         }
-        let context = try CommandContext(arguments, .standard).waitingByDefault(.seconds(60))
+        let context = try CommandContext(arguments, .standard).withDefaultTimeout(.seconds(60))
         var patience = ExtendableDeadline(context)
         var now = context.deadline - context.timeout
         for (index, (state, seconds)) in phases.enumerated() {
@@ -103,7 +103,7 @@ struct TransferTests {
     func place() {
         func words(_ reason: String?) -> String {
             TransferReport(isAccepted: false, leader: nil, term: Term(4), reason: reason)
-                .refusal(at: "10.0.1.12")
+                .refusalMessage(peerHost: "10.0.1.12")
         }
         #expect(
             words(TransferReport.notLocal)

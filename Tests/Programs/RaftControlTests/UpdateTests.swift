@@ -22,12 +22,13 @@ struct UpdateTests {
     private func files(_ life: String) throws -> SharedFiles {
         let lines = life.split(separator: ";", omittingEmptySubsequences: false)
         let founding = try InitRequest(arguments("init web db1 db2 db3 \(lines[0])"))
-        var files = SharedFiles(configuration: founding.configuration, service: founding.service)
+        var files = SharedFiles(configuration: founding.clusterFileText, service: founding.service)
         for line in lines.dropFirst() {
             let given = try arguments("update web \(line)")
             files.configuration =
-                try Layout(files.configuration).text(after: given) ?? files.configuration
-            files.service = try files.service.changed(by: given)
+                try ClusterFileEditor(files.configuration).text(applying: given)
+                ?? files.configuration
+            files.service = try files.service.applying(given)
         }
         return files
     }
@@ -53,12 +54,12 @@ struct UpdateTests {
 
     @Test("a machine keeps its id under another name, and after it was removed by hand")
     func otherSources() throws {
-        var layout = try Layout(files("").configuration)
+        var layout = try ClusterFileEditor(files("").configuration)
         layout.isSameMachine = { Set([$0.host, $1.host]) == ["db2", "10.0.1.12"] }
         let record = MembershipRecord(
             clusterID: 1, version: .init(Term(1), 1),
             members: [.init(NodeID(7), disk: 1, address: "db7:7001", priority: 1)])
-        let text = try layout.text(after: arguments("update web 10.0.1.12 db4 db7"), record)
+        let text = try layout.text(applying: arguments("update web 10.0.1.12 db4 db7"), record)
         #expect(try peers(text) == "2=10.0.1.12 8=db4 7=db7")
     }
 
@@ -91,10 +92,12 @@ struct UpdateTests {
             }
 
             """
-        let preferring = try Layout(text).text(after: arguments("update web db1 db2 --prefer db2"))
+        let preferring = try ClusterFileEditor(text).text(
+            applying: arguments("update web db1 db2 --prefer db2"))
         #expect(try file(preferring).peers.map(\.priority) == [99, 100])
         #expect(
-            try Layout(preferring ?? "").text(after: arguments("update web --without prefer"))
+            try ClusterFileEditor(preferring ?? "").text(
+                applying: arguments("update web --without prefer"))
                 == text)
     }
 
@@ -121,16 +124,17 @@ struct UpdateTests {
     func service(_ life: String, _ words: String) throws {
         let address = "--floating-ip 10.0.1.9"
         let service = try files(life.replacing("IP", with: address)).service
-        #expect(service.phrases.joined(separator: " ") == words.replacing("IP", with: address))
+        #expect(
+            service.shellArguments.joined(separator: " ") == words.replacing("IP", with: address))
     }
 
     @Test("the present words change nothing")
     func presentWords() throws {
         let life =
             "--witness db3 --prefer db2 --port 7002 --election-timeout 1500ms --on-exit resign -- app"
-        #expect(try files(life).phrases.joined(separator: " ") == "db1 db2 db3 \(life)")
+        #expect(try files(life).shellArguments.joined(separator: " ") == "db1 db2 db3 \(life)")
         #expect(try files("\(life); db3 db2 db1 --force \(life)") == files(life))
-        #expect(try files("--prefer db2; db1").phrases == ["db1", "--election-timeout 3s"])
+        #expect(try files("--prefer db2; db1").shellArguments == ["db1", "--election-timeout 3s"])
     }
 
     @Test(
@@ -160,11 +164,12 @@ struct UpdateTests {
         let old = try file(files("").configuration)
         let peers = zip(old.peers, sayings).map { PeerView(peer: $0, status: $1.status(of: $0.id)) }
         let rollout = try Rollout(
-            name: "web", own: NodeID(1),
+            name: "web", ownID: NodeID(1),
             view: ClusterView(cluster: "web", peers: peers).changingReports {
                 $0.configuration = old.digest
             },
-            file: file(files("; \(words)").configuration), outdated: outdated.map { NodeID($0) })
+            file: file(files("; \(words)").configuration),
+            peersNeedingRestart: outdated.map { NodeID($0) })
         return ["invite web | ", "--cluster web ", "raftctl ", "ssh ", "systemctl ", " raftd@web"]
             .reduce(rollout.commands.joined(separator: "; ")) { $0.replacing($1, with: "") }
     }

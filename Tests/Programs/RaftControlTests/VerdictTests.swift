@@ -107,7 +107,7 @@ struct VerdictTests {
                 == "peer 1 leads term 4; 3 of 3 peers agree; the cluster cannot lose another peer; "
                 + "peer 3 may not vote yet: wait")
         #expect(view.verdict.colour == .doubtful)
-        #expect(view.table(Paint(isOn: false))[3].contains("follower, no vote yet"))
+        #expect(view.tableLines(TextPainter(isOn: false))[3].contains("follower, no vote yet"))
     }
 
     @Test("it names the peers that a non-voting peer waits for")

@@ -15,7 +15,7 @@ struct WatchTests {
 
     /// The lines printed for these views, each seen at its time in milliseconds.
     private func lines(_ views: [(UInt64, [Saying])]) throws -> [String] {
-        var watcher = Watcher(from: instant(0), initialTimeout: .milliseconds(500))
+        var watcher = LeaderChangeDetector(from: instant(0), initialTimeout: .milliseconds(500))
         return try views.compactMap { time, sayings in
             watcher.detectChange(in: try view(sayings), at: instant(time))?.line(at: "\(time)")
         }
@@ -80,7 +80,7 @@ struct WatchTests {
 
     @Test("the table is redrawn in place, and changes scroll by above it")
     func screen() {
-        var screen = Screen()
+        var screen = TerminalStatusArea()
         #expect(screen.update(["a", "b"]) == "\r\u{1B}[J\u{1B}[?7la\nb\n\u{1B}[?7h")
         #expect(screen.update(["a", "b"]) == "")
         #expect(

@@ -9,13 +9,13 @@ import RaftWire
 /// A service, and clients that ask it, each over a connection of its own.
 struct WebDesk {
     let configuration: ClusterConfiguration
-    var service: WebService
+    var service: ClusterRequestHandler
     private var lastNumber = 0
 
-    init(peersHere: [Int] = [0]) throws {
+    init(peersHere localPeerIndices: [Int] = [0]) throws {
         configuration = try cluster(of: 3)
-        service = WebService(configuration, hosts: HostNames(["a"]))
-        service.peersHere = peersHere
+        service = ClusterRequestHandler(configuration, hosts: AllowedHostNames(["a"]))
+        service.localPeerIndices = localPeerIndices
     }
 
     mutating func ask(

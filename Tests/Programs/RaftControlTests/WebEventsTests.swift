@@ -12,9 +12,9 @@ struct WebEventsTests {
     func events() throws {
         var desk = try WebDesk()
         let first = desk.ask("/events")
-        let hasWatcher = desk.service.answerAtOnce(at: instant(0))
+        let hasWatcher = desk.service.answerImmediateRequests(at: instant(0))
         #expect(hasWatcher)
-        #expect(desk.service.needs == [.state])
+        #expect(desk.service.neededQueries == [.state])
 
         func isNews(_ term: UInt64, at time: UInt64) -> Bool {
             var report = report(NodeID(1), .leader, term, leader: NodeID(1))
@@ -44,7 +44,7 @@ struct WebEventsTests {
         #expect(pauses == [true, false])
 
         let second = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(300))
+        _ = desk.service.answerImmediateRequests(at: instant(300))
         let isForAll = isNews(nextTryIn: 250, at: 360)
         #expect(!isForAll)
         #expect(desk.text(second).contains("event: state\ndata: [\n"))
@@ -56,7 +56,7 @@ struct WebEventsTests {
     func verdict() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         func look(_ reports: [StateReport?], at time: UInt64) {
             let view = heard(reports, at: time).view(of: desk.configuration, at: instant(time))
             _ = desk.service.answer(view: view, at: instant(time))
@@ -111,7 +111,7 @@ struct WebEventsTests {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
         let head = desk.ask("/events", "HEAD")
-        let hasWatcher = desk.service.answerAtOnce(at: instant(0))
+        let hasWatcher = desk.service.answerImmediateRequests(at: instant(0))
         #expect(hasWatcher)
         #expect(desk.text(watcher).contains("event: settings"))
         #expect(!desk.text(head).contains("event: settings"))
@@ -121,13 +121,13 @@ struct WebEventsTests {
     func watchesAnew() throws {
         var desk = try WebDesk()
         let first = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         _ = desk.service.answer(
             view: try view([.leads(1), .follows(1, 1), .nothing]), at: instant(0))
         desk.service.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
         desk.service.server.forget(first)
         let second = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(9_000))
+        _ = desk.service.answerImmediateRequests(at: instant(9_000))
         #expect(desk.text(second).contains("event: settings"))
         #expect(!desk.text(second).contains("event: state"))
         #expect(!desk.text(second).contains("event: history"))
@@ -138,7 +138,7 @@ struct WebEventsTests {
         var desk = try WebDesk()
         func look(_ sayings: [Saying], at time: UInt64) throws -> (Int, String) {
             let watcher = desk.ask("/events")
-            _ = desk.service.answerAtOnce(at: instant(time))
+            _ = desk.service.answerImmediateRequests(at: instant(time))
             _ = desk.service.answer(view: try view(sayings), at: instant(time))
             return (watcher, desk.text(watcher))
         }
@@ -154,7 +154,7 @@ struct WebEventsTests {
     func timers() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         #expect(
             desk.text(watcher).contains(
                 """
@@ -184,7 +184,7 @@ struct WebEventsTests {
     func writes() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         let changes = try [0, 7, 7].enumerated().map { (time, index: UInt64) in
             let view = try changedView {
                 $0[0].commitIndex = LogIndex(index)
@@ -200,7 +200,7 @@ struct WebEventsTests {
     func answers() throws {
         var desk = try WebDesk()
         let watcher = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         func look(_ reports: [StateReport?], asked: [UInt64?], at time: UInt64) {
             let view = heard(reports, at: time).view(of: desk.configuration, at: instant(time))
             _ = desk.service.answer(
@@ -221,14 +221,14 @@ struct WebEventsTests {
     func history() throws {
         var desk = try WebDesk()
         let first = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         desk.service.publish(
             history: "[1]", outages: "[2]", time: 1_764_455_000_000, at: instant(0))
         #expect(
             desk.text(first).contains(
                 "event: history\ndata: {\"now\":1764455000000,\"changes\":[1],\"outages\":[2]}\n"))
         let second = desk.ask("/events")
-        _ = desk.service.answerAtOnce(at: instant(9_000))
+        _ = desk.service.answerImmediateRequests(at: instant(9_000))
         #expect(!desk.text(second).contains("event: history"))
     }
 }

@@ -15,7 +15,7 @@ struct WebHealthTests {
         ] {
             var desk = try WebDesk()
             let number = desk.ask("/leader")
-            desk.service.answer(here: heard(peers + [nil, nil]), at: instant(0))
+            desk.service.answerHealthChecks(from: heard(peers + [nil, nil]), at: instant(0))
             #expect(desk.status(number) == status)
         }
     }
@@ -25,7 +25,7 @@ struct WebHealthTests {
         var desk = try WebDesk(peersHere: [1])
         let number = desk.ask("/leader")
         let peers = [leader(1), follower(2, of: 1), nil]
-        desk.service.answer(here: heard(peers), at: instant(0))
+        desk.service.answerHealthChecks(from: heard(peers), at: instant(0))
         #expect(desk.status(number) == 503)
         #expect(
             desk.body(number) == """
@@ -40,7 +40,7 @@ struct WebHealthTests {
         var desk = try WebDesk()
         let number = desk.ask("/leader")
         let answers = heard([leader(1), nil, nil], at: 0)
-        desk.service.answer(here: answers, at: instant(101))
+        desk.service.answerHealthChecks(from: answers, at: instant(101))
         #expect(desk.status(number) == 503)
     }
 
@@ -53,7 +53,7 @@ struct WebHealthTests {
         ] {
             var desk = try WebDesk()
             let number = desk.ask("/health")
-            desk.service.answer(here: heard([peer, nil, nil]), at: instant(0))
+            desk.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
             #expect(desk.status(number) == status)
         }
     }
@@ -64,7 +64,7 @@ struct WebHealthTests {
         var peer = follower(1, of: 3)
         peer.unheard = [NodeID(3)]
         let number = desk.ask("/health")
-        desk.service.answer(here: heard([peer, nil, nil]), at: instant(0))
+        desk.service.answerHealthChecks(from: heard([peer, nil, nil]), at: instant(0))
         #expect(desk.status(number) == 503)
     }
 
@@ -99,14 +99,18 @@ struct WebHealthTests {
         let leads = desk.ask("/leader")
         let healthy = desk.ask("/health")
         let follows = heard([nil, follower(2, of: 3), nil])
-        #expect(!desk.service.isKnown(here: follows, at: instant(0)), "the silent one may lead")
+        #expect(
+            !desk.service.canAnswerHealthChecks(from: follows, at: instant(0)),
+            "the silent one may lead")
         desk.service.answerIfHealthy(follows, at: instant(150))
         #expect(desk.status(healthy) == 200)
         #expect(desk.status(leads) == nil)
         let leadsHere = heard([nil, leader(2), nil], at: 200)
-        #expect(desk.service.isKnown(here: leadsHere, at: instant(200)))
-        #expect(!desk.service.isKnown(here: leadsHere, at: instant(301)), "that is too old")
-        desk.service.answer(here: leadsHere, at: instant(200))
+        #expect(desk.service.canAnswerHealthChecks(from: leadsHere, at: instant(200)))
+        #expect(
+            !desk.service.canAnswerHealthChecks(from: leadsHere, at: instant(301)),
+            "that is too old")
+        desk.service.answerHealthChecks(from: leadsHere, at: instant(200))
         #expect(desk.status(leads) == 200)
     }
 
@@ -114,15 +118,15 @@ struct WebHealthTests {
     func allKnown() throws {
         let desk = try WebDesk(peersHere: [0, 1])
         let all = heard([follower(1, of: 3), follower(2, of: 3), nil])
-        #expect(desk.service.isKnown(here: all, at: instant(0)))
-        #expect(try WebDesk(peersHere: []).service.isKnown(here: all, at: instant(0)))
+        #expect(desk.service.canAnswerHealthChecks(from: all, at: instant(0)))
+        #expect(try WebDesk(peersHere: []).service.canAnswerHealthChecks(from: all, at: instant(0)))
     }
 
     @Test("a machine without a peer says so")
     func noPeerHere() throws {
         var desk = try WebDesk(peersHere: [])
         let number = desk.ask("/health")
-        desk.service.answer(here: heard([nil, nil, nil]), at: instant(0))
+        desk.service.answerHealthChecks(from: heard([nil, nil, nil]), at: instant(0))
         #expect(desk.status(number) == 503)
         #expect(desk.body(number).contains("\"reason\":\"no peer has an address of this machine\""))
     }

@@ -20,12 +20,12 @@ private final class Site: Sendable {
 
     init(here: NodeID? = NodeID(1), timeout: Duration = .seconds(4)) throws {
         let peers = try FakePeers()
-        let client = try peers.context("serve", on: Paper()).connect()
+        let client = try peers.context("serve", on: Paper()).makeClient()
         if let here { client.designateLocalPeer(here) }
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let port = listener.localAddress.port
         let running = Running(
-            try WebServer(client, listener, hosts: HostNames(["a"]), timeout: timeout))
+            try WebServer(client, listener, hosts: AllowedHostNames(["a"]), timeout: timeout))
         var pipe = try RaftPOSIX.Pipe()
         alarm = pipe.takeWriter()
         alarmReader = pipe.takeReader()

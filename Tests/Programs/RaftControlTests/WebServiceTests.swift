@@ -9,11 +9,11 @@ struct WebServiceTests {
     @Test("each path queries only the data that it shows, and requests share queries")
     func needs() throws {
         var desk = try WebDesk()
-        #expect(desk.service.needs == [])
+        #expect(desk.service.neededQueries == [])
         for path in ["/leader", "/health", "/metrics", "/state", "/", "/nothing"] {
             _ = desk.ask(path)
         }
-        #expect(desk.service.needs == [.here, .state, .metrics])
+        #expect(desk.service.neededQueries == [.localState, .state, .metrics])
     }
 
     @Test("the page and a 404 are served without querying any peer")
@@ -22,7 +22,7 @@ struct WebServiceTests {
         let page = desk.ask("/")
         let nothing = desk.ask("/nothing")
         let state = desk.ask("/state")
-        let hasWatcher = desk.service.answerAtOnce(at: instant(0))
+        let hasWatcher = desk.service.answerImmediateRequests(at: instant(0))
         #expect(!hasWatcher)
         #expect(desk.status(page) == 200)
         #expect(desk.body(page).hasPrefix("<!doctype html>"))
@@ -36,8 +36,8 @@ struct WebServiceTests {
         var desk = try WebDesk()
         let paths = ["/", "/leader", "/health", "/state", "/metrics", "/events", "/nothing"]
         let numbers = paths.map { desk.ask($0, host: "evil.example:7080") }
-        #expect(desk.service.needs == [])
-        let hasWatcher = desk.service.answerAtOnce(at: instant(0))
+        #expect(desk.service.neededQueries == [])
+        let hasWatcher = desk.service.answerImmediateRequests(at: instant(0))
         #expect(!hasWatcher)
         #expect(numbers.map(desk.status) == paths.map { _ in 421 })
         #expect(
@@ -47,7 +47,7 @@ struct WebServiceTests {
 
                 """)
         let known = desk.ask("/", host: "A.:1")
-        _ = desk.service.answerAtOnce(at: instant(0))
+        _ = desk.service.answerImmediateRequests(at: instant(0))
         #expect(desk.status(known) == 200)
     }
 

@@ -14,7 +14,7 @@ internal import RaftWire
 /// `record(_:forClusterAt:)`. Once every cluster has contributed, `response(for:at:)` returns the
 /// response.
 struct StartPage {
-    private let services: [Services.Service]
+    private let clusters: [ClusterDirectory.Entry]
     /// The error messages about clusters that cannot be served, which the page lists.
     private let problems: [String]
 
@@ -27,16 +27,16 @@ struct StartPage {
     /// An element is `nil` until that cluster's query has finished.
     private var metrics: [String?]
 
-    init(_ services: [Services.Service], problems: [String]) {
-        self.services = services
+    init(_ clusters: [ClusterDirectory.Entry], problems: [String]) {
+        self.clusters = clusters
         self.problems = problems
-        views = services.map { _ in nil }
-        metrics = services.map { _ in nil }
+        views = clusters.map { _ in nil }
+        metrics = clusters.map { _ in nil }
     }
 
     /// Returns the queries that must still be sent to one cluster before the requests for the given
     /// paths can be answered.
-    func needs(of index: Int, for paths: [String]) -> [QueryScheduler.Kind] {
+    func neededQueries(forClusterAt index: Int, paths: [String]) -> [QueryScheduler.Kind] {
         let isViewRequested = paths.contains { $0 == "/" || $0 == "/state" }
         let needsView = views[index] == nil && isViewRequested
         let needsMetrics = metrics[index] == nil && paths.contains("/metrics")
@@ -44,7 +44,7 @@ struct StartPage {
     }
 
     /// Stores the state or the metrics that a query to one cluster has returned.
-    mutating func record(_ findings: ClusterSite.Findings, forClusterAt index: Int) {
+    mutating func record(_ findings: ClusterSite.QueryResults, forClusterAt index: Int) {
         views[index] = findings.view ?? views[index]
         metrics[index] = findings.metrics ?? metrics[index]
     }
@@ -52,9 +52,9 @@ struct StartPage {
     /// Returns the response for a path, or `nil` if the data of some cluster is still missing.
     func response(for path: String, at now: Instant) -> Response? {
         switch path {
-        case "/": overview.map { page($0, at: now) }
+        case "/": overview.map { renderPage($0, at: now) }
         case "/state": overview.map { Response(.ok, .json, $0.json) }
-        case "/metrics": exposition.map { Response(.ok, .metrics, $0.text) }
+        case "/metrics": mergedMetrics.map { Response(.ok, .metrics, $0.text) }
         case "*": Response(.ok)
         default: Response(.notFound)
         }
@@ -62,7 +62,7 @@ struct StartPage {
 
     /// Discards the data that no waiting request needs, so that a later request does not get stale
     /// data.
-    mutating func forget(keepingFor paths: [String]) {
+    mutating func discardResults(exceptFor paths: [String]) {
         if !paths.contains(where: { $0 == "/" || $0 == "/state" }) {
             views = views.map { _ in nil }
         }
@@ -70,17 +70,17 @@ struct StartPage {
     }
 
     /// The grid of all clusters, or `nil` if the state of some cluster is still missing.
-    private var overview: Overview? {
-        let rows = zip(services, views).compactMap { service, view in
-            view.map { Overview.Row(service: service, view: $0) }
+    private var overview: MultiClusterOverview? {
+        let rows = zip(clusters, views).compactMap { cluster, view in
+            view.map { MultiClusterOverview.Row(cluster: cluster, view: $0) }
         }
-        return rows.count == services.count ? Overview(rows: rows) : nil
+        return rows.count == clusters.count ? MultiClusterOverview(rows: rows) : nil
     }
 
     /// The merged metrics of all clusters, or `nil` if those of some cluster are still missing.
-    private var exposition: Exposition? {
+    private var mergedMetrics: PrometheusExposition? {
         guard !metrics.contains(nil) else { return nil }
-        var exposition = Exposition()
+        var exposition = PrometheusExposition()
         for text in metrics { exposition.add(text ?? "") }
         return exposition
     }
@@ -89,7 +89,7 @@ struct StartPage {
 extension StartPage {
     /// Renders the HTML start page, which lists any problems above the grid of `raftctl state
     /// --all`.
-    private func page(_ overview: Overview, at now: Instant) -> Response {
+    private func renderPage(_ overview: MultiClusterOverview, at now: Instant) -> Response {
         let headlines = overview.rows.map { headline(of: $0, at: now) }
         let unhealthyCount = headlines.count { $0.tone != .good } + problems.count
         let total = counted(headlines.count + problems.count, "service")
@@ -107,11 +107,11 @@ extension StartPage {
             ? "All is well with \(total)" : "Look at \(unhealthyCount) of \(total)"
         let findings =
             zip(overview.rows, headlines).flatMap { row, headline in
-                headline.findings.map { $0.html(about: row.service.name) }
-            } + problems.map { #"<li data-tone="bad"><b>\#($0.inHTML)</b></li>"# }
+                headline.findings.map { $0.htmlListItem(serviceName: row.cluster.name) }
+            } + problems.map { #"<li data-tone="bad"><b>\#($0.htmlEscaped)</b></li>"# }
         let columns = (["service"] + overview.machines + ["state"])
-            .map { #"<th scope="col">\#($0.inHTML)</th>"# }
-        let rows = zip(overview.rows, headlines).map { html(of: $0, $1, in: overview) }
+            .map { #"<th scope="col">\#($0.htmlEscaped)</th>"# }
+        let rows = zip(overview.rows, headlines).map { htmlRow(for: $0, $1, in: overview) }
         let page = StillPage(
             title: title,
             body: """
@@ -129,8 +129,8 @@ extension StartPage {
     ///
     /// The start page is static, so a fixed duration replaces the `{since}` and `{for}`
     /// placeholders that a cluster's live page fills in.
-    private func headline(of row: Overview.Row, at now: Instant) -> Headline {
-        var watch = ServiceWatch(MachineNames(row.service.configuration))
+    private func headline(of row: MultiClusterOverview.Row, at now: Instant) -> Headline {
+        var watch = HeadlineBuilder(MachineNames(row.cluster.configuration))
         var headline = watch.headline(for: row.view, at: now)
         for placeholder in ["since {since}", "for {for}"] where headline.text.hasSuffix(placeholder)
         {
@@ -141,27 +141,29 @@ extension StartPage {
     }
 
     /// Returns the HTML table row for one cluster.
-    private func html(of row: Overview.Row, _ headline: Headline, in overview: Overview) -> String {
-        let name = row.service.name.inHTML
+    private func htmlRow(
+        for row: MultiClusterOverview.Row, _ headline: Headline, in overview: MultiClusterOverview
+    ) -> String {
+        let name = row.cluster.name.htmlEscaped
         let cells = overview.cells(of: row).map {
-            #"<td data-tone="\#($0.colour.tone.rawValue)"><span class="doing">\#($0.text.inHTML)</span></td>"#
+            #"<td data-tone="\#($0.colour.tone.rawValue)"><span class="doing">\#($0.text.htmlEscaped)</span></td>"#
         }
         return #"<tr><th scope="row"><a href="cluster/\#(name)/">\#(name)</a></th>"#
-            + "\(cells.joined())<td>\(headline.text.inHTML)</td></tr>"
+            + "\(cells.joined())<td>\(headline.text.htmlEscaped)</td></tr>"
     }
 }
 
-extension Headline.Remark {
+extension Headline.DisplayedFinding {
     /// Returns this finding as an HTML list item that begins with the service's name.
-    fileprivate func html(about service: String) -> String {
-        #"<li data-tone="\#(tone.rawValue)"><b>\#(service.inHTML): \#(cause.inHTML)</b>"#
-            + ": \(remedy.inHTML).</li>"
+    fileprivate func htmlListItem(serviceName service: String) -> String {
+        #"<li data-tone="\#(tone.rawValue)"><b>\#(service.htmlEscaped): \#(cause.htmlEscaped)</b>"#
+            + ": \(remedy.htmlEscaped).</li>"
     }
 }
 
 extension String {
     /// The text with the characters that are special in HTML replaced by character references.
-    fileprivate var inHTML: String {
+    fileprivate var htmlEscaped: String {
         unicodeScalars.map { "&<>\"'".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }
             .joined()
     }

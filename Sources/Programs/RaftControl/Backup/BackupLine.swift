@@ -50,17 +50,17 @@ extension BackupLine {
     /// Exports from etcd and Consul are rejected, because their Base64 values would otherwise be
     /// imported as plain text.
     private init(_ object: JSONValue) throws(StoreProblem) {
-        guard !object.isDocument else { throw .oneDocument }
-        guard let name = try object.string("key") else { throw .lacking("key") }
-        guard object["create_revision"] == nil else { throw .ofEtcd }
-        guard !object.isOfConsul else { throw .ofConsul }
-        switch (try object.string("value"), try object.string("value64")) {
-        case (nil, nil): throw .lacking("value")
-        case (_?, _?): throw .invalid("the line has both value and value64: remove one")
+        guard !object.containsListOfEntries else { throw .singleJSONDocument }
+        guard let name = try object.stringField("key") else { throw .missingField("key") }
+        guard object["create_revision"] == nil else { throw .etcdExport }
+        guard !object.isConsulEntry else { throw .consulExport }
+        switch (try object.stringField("value"), try object.stringField("value64")) {
+        case (nil, nil): throw .missingField("value")
+        case (_?, _?): throw .invalidLine("the line has both value and value64: remove one")
         case (let text?, nil): value = Array(text.utf8)
         case (nil, let encoded?):
             guard let bytes = Base64.bytes(of: encoded) else {
-                throw .invalid("value64 is padded Base64")
+                throw .invalidLine("value64 is padded Base64")
             }
             value = bytes
         }
@@ -87,13 +87,13 @@ extension BackupLine.ParseError {
         let isCutOff = offset == bytes.count || stopsNearEnd
         let isEscape = ["an escape that JSON knows", "four hexadecimal digits"].contains(
             error.expected)
-        let beginsMultilineObject = nonBlank == [UInt8(ascii: "{")] && line.isEnded
+        let beginsMultilineObject = nonBlank == [UInt8(ascii: "{")] && line.hasTerminator
         if nonBlank.first == UInt8(ascii: "[") || beginsMultilineObject {
-            self.init(problem: .oneDocument)
-        } else if nonBlank.first == UInt8(ascii: "{"), !line.isEnded, isCutOff,
+            self.init(problem: .singleJSONDocument)
+        } else if nonBlank.first == UInt8(ascii: "{"), !line.hasTerminator, isCutOff,
             error.expected != "the end of the file"
         {
-            self.init(problem: .invalid("the file ends in the middle of a line"))
+            self.init(problem: .invalidLine("the file ends in the middle of a line"))
         } else if validUTF8Count < bytes.count {
             self.init(
                 "this character is not UTF-8: save the file as UTF-8", at: validUTF8Count, in: bytes
@@ -107,21 +107,21 @@ extension BackupLine.ParseError {
             let expected = error.expected == "the end of the file" ? "the end of the line" : nil
             self.init("expected \(expected ?? error.expected)", at: offset, in: bytes)
         } else {
-            self.init(problem: .noEntry)
+            self.init(problem: .notAnEntry)
         }
     }
 
     /// Creates an error for the given byte offset in a line, converting the offset to a column.
     private init(_ message: String, at offset: Int, in bytes: [UInt8]) {
         let column = String(decoding: bytes[..<offset], as: UTF8.self).count + 1
-        self.init(problem: .invalid(message), column: column)
+        self.init(problem: .invalidLine(message), column: column)
     }
 }
 
 extension JSONValue {
     /// Whether this value is a whole document that contains a list of entries, rather than a single
     /// entry.
-    fileprivate var isDocument: Bool {
+    fileprivate var containsListOfEntries: Bool {
         if case .list = self { return true }
         guard case .object(let members) = self, self["key"] == nil else { return false }
         return members.contains { if case .list = $0.value { true } else { false } }
@@ -131,7 +131,7 @@ extension JSONValue {
     ///
     /// Such an entry has a number in `flags`, followed by Base64 in `value`, and no fields that
     /// Consul does not write.
-    fileprivate var isOfConsul: Bool {
+    fileprivate var isConsulEntry: Bool {
         guard case .object(let members) = self, case .number? = self["flags"] else { return false }
         let names = members.map(\.key).filter { !["key", "namespace", "partition"].contains($0) }
         switch self["value"] {
@@ -145,44 +145,44 @@ extension JSONValue {
     /// Returns the string in the named field, or `nil` if the field is missing or null.
     ///
     /// It is an error if the field occurs twice or has another type.
-    fileprivate func string(_ name: String) throws(StoreProblem) -> String? {
+    fileprivate func stringField(_ name: String) throws(StoreProblem) -> String? {
         guard case .object(let members) = self else { return nil }
         guard members.count(where: { $0.key == name }) <= 1 else {
-            throw .invalid("\(name) is there twice")
+            throw .invalidLine("\(name) is there twice")
         }
         switch self[name] {
         case nil, .null?: return nil
         case .string(let text)?: return text
-        case .number?: throw .invalid("\(name) is a number: write it in quotation marks")
-        case .bool(let flag)?: throw .invalid("\(name) is \(flag): write it in quotation marks")
+        case .number?: throw .invalidLine("\(name) is a number: write it in quotation marks")
+        case .bool(let flag)?: throw .invalidLine("\(name) is \(flag): write it in quotation marks")
         case .list?, .object?:
-            throw .invalid(
+            throw .invalidLine(
                 "\(name) is not a string: turn it into one, for example with jq's tojson")
         }
     }
 }
 
 extension StoreProblem {
-    fileprivate static func invalid(_ message: String) -> Self { Self(.badRequest, message) }
+    fileprivate static func invalidLine(_ message: String) -> Self { Self(.badRequest, message) }
 
     /// The error for a line that is not a JSON object.
-    fileprivate static let noEntry = invalid(#"expected {"key":"…","value":"…"}"#)
+    fileprivate static let notAnEntry = invalidLine(#"expected {"key":"…","value":"…"}"#)
 
-    fileprivate static func lacking(_ field: String) -> Self {
-        invalid("\(noEntry.message), but \(field) is missing or null")
+    fileprivate static func missingField(_ field: String) -> Self {
+        invalidLine("\(notAnEntry.message), but \(field) is missing or null")
     }
 
     /// The error for a file that is one JSON document instead of one object per line.
-    fileprivate static let oneDocument = invalid(
+    fileprivate static let singleJSONDocument = invalidLine(
         "this is one JSON document; import takes one object on each line, as jq -c prints them")
 
     /// The error for a file that was exported from Consul, with the command that converts it.
-    fileprivate static let ofConsul = invalid(
+    fileprivate static let consulExport = invalidLine(
         "flags shows that this is Consul's export, and its Base64 belongs in value64; convert it "
             + #"with jq -c '{key, value64: (.value // "")}'"#)
 
     /// The error for a file that was exported from etcd, with the command that converts it.
-    fileprivate static let ofEtcd = invalid(
+    fileprivate static let etcdExport = invalidLine(
         "create_revision shows that this is etcd's output, with keys and values in Base64; convert "
             + #"it with jq -c '{key: (.key | @base64d), value64: (.value // "")}'"#)
 }

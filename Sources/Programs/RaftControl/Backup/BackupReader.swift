@@ -9,7 +9,7 @@ struct BackupReader {
     /// The maximum size of a backup in bytes, which is many times the size of a full store.
     ///
     /// The limit makes sure that reading an endless stream comes to an end.
-    static let longestFile = 1 << 26
+    static let maximumFileSize = 1 << 26
 
     /// The name of the file as it appears in error messages.
     private let name: String
@@ -30,11 +30,11 @@ struct BackupReader {
     /// - Throws: An error that describes the first problem and gives its line number.
     mutating func append(_ bytes: [UInt8]) throws(StoreProblem) {
         bytesRead += bytes.count
-        guard bytesRead <= Self.longestFile else {
+        guard bytesRead <= Self.maximumFileSize else {
             throw StoreProblem(
-                .tooLarge, "\(name): the file is longer than \(Self.longestFile >> 20) MiB")
+                .tooLarge, "\(name): the file is longer than \(Self.maximumFileSize >> 20) MiB")
         }
-        for line in try split(bytes) { try add(line) }
+        for line in try splitIntoLines(bytes) { try parseAndAdd(line) }
     }
 
     /// Parses the rest of the input at the end of the file, and returns all lines.
@@ -42,7 +42,7 @@ struct BackupReader {
     /// - Throws: An error if the last line is invalid, or if the file has fewer keys than were
     ///   exported.
     mutating func finish() throws(StoreProblem) -> [BackupLine] {
-        for line in try split(nil) { try add(line) }
+        for line in try splitIntoLines(nil) { try parseAndAdd(line) }
         // Count the lines of each export separately, because several exports may have been
         // concatenated, and lines may have been added by hand.
         let counts = lines.compactMap(\.exportedKeys)
@@ -57,12 +57,14 @@ struct BackupReader {
 
     /// Passes a chunk to the line reader, or `nil` at the end of the file, and returns the lines
     /// that it completes.
-    private mutating func split(_ bytes: [UInt8]?) throws(StoreProblem) -> [LineReader.Line] {
+    private mutating func splitIntoLines(_ bytes: [UInt8]?) throws(StoreProblem) -> [LineReader
+        .Line]
+    {
         do throws(LineReader.Failure) {
             return try reader.consume(bytes)
         } catch {
             switch error {
-            case .longLine(let number):
+            case .lineTooLong(let number):
                 throw StoreProblem(
                     .tooLarge,
                     "\(name), line \(number): the line is longer than any key and value; import "
@@ -76,7 +78,7 @@ struct BackupReader {
     }
 
     /// Parses one line and keeps it, unless its key is a duplicate or would overflow the store.
-    private mutating func add(_ text: LineReader.Line) throws(StoreProblem) {
+    private mutating func parseAndAdd(_ text: LineReader.Line) throws(StoreProblem) {
         var location: String { "\(name), line \(text.number)" }
         let line: BackupLine
         do throws(BackupLine.ParseError) {

@@ -14,13 +14,13 @@ struct LineReader {
         var bytes: [UInt8] = []
 
         /// Whether the line ends with a line terminator, which the last line of a file may lack.
-        var isEnded = true
+        var hasTerminator = true
     }
 
     /// A reason why the input cannot be split into lines.
     enum Failure: Error, Hashable {
         /// The line with this number is longer than `maximumLineLength`.
-        case longLine(number: Int)
+        case lineTooLong(number: Int)
         /// The input is in UTF-32, which is not supported.
         case utf32
         /// The input begins with the signature of a gzip, zstd, xz, bzip2 or zip file.
@@ -33,7 +33,7 @@ struct LineReader {
     /// The maximum length of a line in bytes.
     ///
     /// The longest key and value together take 0.4 MiB if every byte is escaped.
-    static let longestLine = 1 << 20
+    static let maximumLineLength = 1 << 20
 
     /// The detected encoding of the input.
     ///
@@ -44,10 +44,10 @@ struct LineReader {
     private var undecoded: [UInt8] = []
 
     /// The line that is currently being read.
-    private var line = Line()
+    private var currentLine = Line()
     /// Whether the last byte was a CR, so that an LF at the start of the next chunk does not count
     /// as another line.
-    private var isAfterReturn = false
+    private var isAfterCarriageReturn = false
 
     /// Consumes the next chunk of input, and returns the lines that it completes.
     ///
@@ -55,9 +55,9 @@ struct LineReader {
     mutating func consume(_ bytes: [UInt8]?) throws(Failure) -> [Line] {
         undecoded += bytes ?? []
         guard encoding != nil || undecoded.count >= 4 || bytes == nil else { return [] }
-        if encoding == nil { encoding = try Self.encoding(of: Array(undecoded.prefix(4))) }
-        var lines = try split(decode(isLast: bytes == nil))
-        line.isEnded = bytes != nil
+        if encoding == nil { encoding = try Self.detectEncoding(of: Array(undecoded.prefix(4))) }
+        var lines = try splitIntoLines(decode(isLast: bytes == nil))
+        currentLine.hasTerminator = bytes != nil
         if bytes == nil { endLine(into: &lines) }
         return lines
     }
@@ -66,7 +66,7 @@ struct LineReader {
     ///
     /// JSON begins with an ASCII character, so in UTF-16 one of the first two bytes is zero even if
     /// there is no byte-order mark.
-    private static func encoding(of start: [UInt8]) throws(Failure) -> Encoding {
+    private static func detectEncoding(of start: [UInt8]) throws(Failure) -> Encoding {
         let signatures: [[UInt8]] = [
             [0x1F, 0x8B], [0x28, 0xB5, 0x2F, 0xFD], [0xFD, 0x37, 0x7A, 0x58], Array("BZh".utf8),
             Array("PK\u{3}\u{4}".utf8),
@@ -111,32 +111,32 @@ struct LineReader {
     }
 
     /// Appends UTF-8 text to the current line, and returns the lines that the text completes.
-    private mutating func split(_ text: [UInt8]) throws(Failure) -> [Line] {
+    private mutating func splitIntoLines(_ text: [UInt8]) throws(Failure) -> [Line] {
         var lines: [Line] = []
         var start = 0
         while start < text.count {
             var end = start
             while end < text.count, text[end] != 0x0A, text[end] != 0x0D { end += 1 }
             if end > start {
-                line.bytes += text[start..<end]
-                isAfterReturn = false
-                guard line.bytes.count <= Self.longestLine else {
-                    throw .longLine(number: line.number)
+                currentLine.bytes += text[start..<end]
+                isAfterCarriageReturn = false
+                guard currentLine.bytes.count <= Self.maximumLineLength else {
+                    throw .lineTooLong(number: currentLine.number)
                 }
             }
             guard end < text.count else { break }
-            if !line.bytes.isEmpty { endLine(into: &lines) }
+            if !currentLine.bytes.isEmpty { endLine(into: &lines) }
             // Skip all consecutive line terminators in one tight loop, because there may be
             // millions.
-            var number = line.number
-            var isReturn = isAfterReturn
+            var number = currentLine.number
+            var isReturn = isAfterCarriageReturn
             while end < text.count, text[end] == 0x0A || text[end] == 0x0D {
                 if !isReturn || text[end] == 0x0D { number += 1 }
                 isReturn = text[end] == 0x0D
                 end = end + 1
             }
-            line.number = number
-            isAfterReturn = isReturn
+            currentLine.number = number
+            isAfterCarriageReturn = isReturn
             start = end
         }
         return lines
@@ -147,8 +147,10 @@ struct LineReader {
     /// A byte-order mark is removed from every line, not just the first, because several files may
     /// have been concatenated.
     private mutating func endLine(into lines: inout [Line]) {
-        if line.bytes.starts(with: "\u{FEFF}".utf8) { line.bytes.removeFirst(3) }
-        if line.bytes.contains(where: { $0 != 0x20 && $0 != 0x09 }) { lines.append(line) }
-        line.bytes.removeAll(keepingCapacity: true)
+        if currentLine.bytes.starts(with: "\u{FEFF}".utf8) { currentLine.bytes.removeFirst(3) }
+        if currentLine.bytes.contains(where: { $0 != 0x20 && $0 != 0x09 }) {
+            lines.append(currentLine)
+        }
+        currentLine.bytes.removeAll(keepingCapacity: true)
     }
 }

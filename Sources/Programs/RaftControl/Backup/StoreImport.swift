@@ -19,7 +19,7 @@ struct StoreImport {
     func write(to store: any StoreAccess) throws -> Int {
         var written = 0
         do {
-            var rest = Self.batches(of: try differences(from: store))[...]
+            var rest = Self.batches(of: try linesToWrite(to: store))[...]
             while let batch = rest.popFirst() {
                 let conditions = batch.map { StoreCondition($0.key, .revision(.zero)) }
                 do {
@@ -30,7 +30,7 @@ struct StoreImport {
                 } catch let problem as StoreProblem where problem.kind == .conflict {
                     // Another client has written one of the keys in the meantime, so compare with
                     // the store again.
-                    rest = Self.batches(of: try differences(from: store))[...]
+                    rest = Self.batches(of: try linesToWrite(to: store))[...]
                 }
             }
         } catch var problem as StoreProblem where written > 0 {
@@ -49,8 +49,8 @@ struct StoreImport {
     ///
     /// - Throws: `StoreProblem` if the result would not fit in the store, or if a key has another
     ///   value and `overwrites` is false.
-    private func differences(from store: any StoreAccess) throws -> [BackupLine] {
-        let present = try store.listing(of: "", hasValues: true).elements
+    private func linesToWrite(to store: any StoreAccess) throws -> [BackupLine] {
+        let present = try store.listKeys(withPrefix: "", hasValues: true).elements
         let existing = Dictionary(uniqueKeysWithValues: present.map { ($0.key, $0) })
         let differing = lines.filter { existing[$0.key]?.value != $0.value }
         if !overwrites, let element = differing.lazy.compactMap({ existing[$0.key] }).first {
@@ -60,12 +60,12 @@ struct StoreImport {
                     + "or leave it out", key: element.key, revision: element.revision)
         }
         func growth(_ line: BackupLine) -> Int { line.cost - (existing[line.key]?.cost ?? 0) }
-        try Self.checkRoom(for: differing.map(growth).reduce(0, +), beside: present)
+        try Self.checkRoom(for: differing.map(growth).reduce(0, +), existing: present)
         return differing.filter { growth($0) < 0 } + differing.filter { growth($0) >= 0 }
     }
 
     /// Throws if the store cannot grow by `bytes` in addition to the keys that it already has.
-    private static func checkRoom(for bytes: Int, beside present: [StoreListing.Element]) throws {
+    private static func checkRoom(for bytes: Int, existing present: [StoreListing.Element]) throws {
         let room = StoreLimits.storeBytes - present.map(\.cost).reduce(0, +)
         guard bytes > room else { return }
         throw StoreProblem(

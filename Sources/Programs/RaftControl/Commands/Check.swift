@@ -27,7 +27,7 @@ extension Command {
                 """,
             flags: [.all], examples: ["raftctl check --timeout 2000", "raftctl check --json"])
     ) { context in
-        let (verdict, checklist) = try context.check(context.connect())
+        let (verdict, checklist) = try context.checkCluster(context.makeClient())
         try context.write(
             json: verdict.json + "\n", lines: checklist.lines.wrapped(to: context.console.width))
         return verdict.passesCheck ? .done : .no
@@ -40,7 +40,7 @@ extension CommandContext {
     ///
     /// The checklist begins with the checks that passed, continues with the findings, and ends with
     /// a summary.
-    func check(_ client: ClusterClient) throws -> (verdict: Verdict, checklist: Checklist) {
+    func checkCluster(_ client: ClusterClient) throws -> (verdict: Verdict, checklist: Checklist) {
         let file = client.configuration
         try client.resolveNames(until: deadline)
         var extraFindings =
@@ -48,7 +48,7 @@ extension CommandContext {
         var (view, roundTrips) = try client.examine(
             until: .now + timeout, isGood: \.verdict.isSettled)
         try client.addMembershipBlocker(to: &view, until: .now + timeout)
-        view = annotated(view)
+        view = addingMessageDetails(to: view)
         var checklist = Checklist()
         checklist.add(
             .good,
@@ -77,7 +77,7 @@ extension CommandContext {
             timeout: max(timeout, .seconds(1))
         ).map { Finding(.narrowPath, [view.peers[$0].id]) }
         let verdict = Verdict(
-            view, adding: extraFindings + view.findings(roundTrips: roundTrips, file.timing))
+            view, adding: extraFindings + view.slowRoundTripFindings(roundTrips, file.timing))
         for finding in verdict.findings {
             checklist.add(finding.severity.mark, verdict.text(of: finding))
         }
@@ -103,7 +103,7 @@ extension ClusterView {
     ///
     /// If the peers run a service, the limit is tighter. The service is asked to stop some time
     /// before the lease expires, so the lease must be renewed before then.
-    func findings(roundTrips: [Duration?], _ timing: Timing) -> [Finding] {
+    func slowRoundTripFindings(_ roundTrips: [Duration?], _ timing: Timing) -> [Finding] {
         var timing = timing
         if reports.contains(where: { $0.command != nil }) {
             let plan = GuardPlan(electionTimeout: timing.electionTimeout.lowerBound)

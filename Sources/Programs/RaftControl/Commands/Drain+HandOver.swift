@@ -48,15 +48,15 @@ struct Drain {
     /// It counts as a success if the service is still starting on the new leader when the time runs
     /// out.
     func handOver() throws -> String {
-        let viewBefore = try awaitSuccessor {
-            let view = try viewWithOwnReports()
+        let viewBefore = try waitUntilSuccessorIsReady {
+            let view = try waitForRepliesFromPeersToDrain()
             return (view, view.handOverBlocker(from: ids))
         }
-        let (status, view) = try moveService(from: viewBefore, usualWait: context.timeout)
+        let (status, view) = try moveService(from: viewBefore, defaultTimeout: context.timeout)
         guard let agreedLeader = view.agreement.agreedLeader, status != .undecided else {
             throw serviceError(view)
         }
-        let outcome = "\(subject) drained; \(machines.describe(agreedLeader))"
+        let outcome = "\(subjectAndVerb) drained; \(machines.describe(agreedLeader))"
         guard status == .starting else { return outcome }
         return "\(outcome); the service is still starting there: see raftctl state"
     }
@@ -69,22 +69,22 @@ struct Drain {
         guard ids.count < client.configuration.peers.count else {
             throw CommandError("all its peers are on this machine, so nothing was drained")
         }
-        let viewBefore = try awaitSuccessor {
+        let viewBefore = try waitUntilSuccessorIsReady {
             let deadline = Instant.now + context.timeout / 4
             let view = try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
             return (view, view.drainBlocker(for: ids))
         }
         let (status, viewAfterMove) = try moveService(
-            from: viewBefore, usualWait: context.timeout * 2)
+            from: viewBefore, defaultTimeout: context.timeout * 2)
         guard status == .works else { throw serviceError(viewAfterMove) }
         let (newLeader, view) = try client.leader(until: .now + context.timeout) {
             $1.reasonNotToStop(ids) == nil
         }
         guard let newLeader else {
             let reason = view.reasonNotToStop(ids) ?? view.verdict.summaryWithCause
-            throw CommandError("\(subject) drained, but \(reason)")
+            throw CommandError("\(subjectAndVerb) drained, but \(reason)")
         }
-        return "\(subject) drained; \(machines.describe(newLeader))"
+        return "\(subjectAndVerb) drained; \(machines.describe(newLeader))"
     }
 
     /// Waits until another peer could take over the service at once, and returns the last view of
@@ -93,7 +93,7 @@ struct Drain {
     /// `examine` returns a fresh view, and the finding that blocks a hand-over, if any. Only a
     /// standby or a state machine that is still warming up is worth waiting for. Any other blocker
     /// is an error.
-    private func awaitSuccessor(_ examine: () throws -> (ClusterView, Finding?)) throws
+    private func waitUntilSuccessorIsReady(_ examine: () throws -> (ClusterView, Finding?)) throws
         -> ClusterView
     {
         let deadline = serviceContext.deadline
@@ -105,7 +105,7 @@ struct Drain {
                 let wasDrained = ids.allSatisfy { view.report(of: $0)?.isDrained == true }
                 let outcome =
                     wasDrained
-                    ? "\(subject) still drained, and the service was not moved"
+                    ? "\(subjectAndVerb) still drained, and the service was not moved"
                     : "nothing was drained"
                 throw CommandError("\(outcome), because \(view.verdict.text(of: blocker))")
             }
@@ -120,11 +120,11 @@ struct Drain {
     ///
     /// - Throws: `CommandError` if no other peer takes over, or if the service fails on all other
     ///   peers.
-    private func moveService(from before: ClusterView, usualWait: Duration) throws
+    private func moveService(from before: ClusterView, defaultTimeout: Duration) throws
         -> (ServiceMove.Status, ClusterView)
     {
         var move = ServiceMove(awayFrom: ids, before: before, at: .now)
-        try drainPeers(context.waitingByDefault(usualWait).restarted)
+        try drainPeers(context.withDefaultTimeout(defaultTimeout).withFreshDeadline)
         var wait = ExtendableDeadline(serviceContext)
         while true {
             let view = try currentView()
@@ -140,16 +140,18 @@ struct Drain {
 
     /// Drains the peers, and waits until another peer leads.
     private func drainPeers(_ context: CommandContext) throws {
-        for id in ids { _ = try context.demand(.drain, of: id, client) }
-        if try context.successor(client, where: { !ids.contains($0.leader) }) != nil { return }
+        for id in ids { _ = try context.sendRequiringAcceptance(.drain, to: id, client) }
+        if try context.waitForSuccessor(client, where: { !ids.contains($0.leader) }) != nil {
+            return
+        }
         let waited = context.elapsed.inWords
         let view = try currentView()
         guard view.reports.contains(where: { $0.isLeader && ids.contains($0.id) }) else {
             if view.leaderReport != nil { return }
-            throw CommandError("\(subject) drained, but there is \(view.verdict)")
+            throw CommandError("\(subjectAndVerb) drained, but there is \(view.verdict)")
         }
         throw CommandError(
-            "\(subject) drained, and leads on until it can hand over: no other peer took over "
+            "\(subjectAndVerb) drained, and leads on until it can hand over: no other peer took over "
                 + "within \(waited); see raftctl state")
     }
 
@@ -166,9 +168,12 @@ struct Drain {
         }
         let cause = "the service does not work on another machine: \(failureReason(in: failure))"
         do {
-            for id in idsToUndrain { _ = try context.restarted.demand(.undrain, of: id, client) }
+            for id in idsToUndrain {
+                _ = try context.withFreshDeadline.sendRequiringAcceptance(.undrain, to: id, client)
+            }
         } catch {
-            return CommandError("\(subject) still drained (\(error)), and \(cause); \(remedy)")
+            return CommandError(
+                "\(subjectAndVerb) still drained (\(error)), and \(cause); \(recoveryAdvice)")
         }
         let undone = "\(cause); the drain of \(machines.names(idsToUndrain)) was undone"
         guard let leader = try? bringServiceBack(to: host) else {
@@ -196,7 +201,7 @@ struct Drain {
                 } else {
                     // The leader refuses the transfer until it learns of the undrain, and also
                     // while it is stepping down. The loop simply tries again.
-                    _ = try? context.restarted.sendControlRequest(
+                    _ = try? context.withFreshDeadline.sendControlRequest(
                         .transfer(to: host), to: leader, client)
                 }
             }
@@ -210,8 +215,8 @@ struct Drain {
     ///
     /// Without those replies, the command could not tell that one of these peers leads, and would
     /// skip the safety checks.
-    private func viewWithOwnReports() throws -> ClusterView {
-        let deadline = context.restarted.deadline
+    private func waitForRepliesFromPeersToDrain() throws -> ClusterView {
+        let deadline = context.withFreshDeadline.deadline
         while true {
             let view = try currentView()
             let silent = ids.filter { view.report(of: $0) == nil }
@@ -232,7 +237,9 @@ struct Drain {
     /// service.
     ///
     /// Warming up a standby or passing a health check takes longer than a hand-over of leadership.
-    private var serviceContext: CommandContext { context.waitingByDefault(.seconds(30)).restarted }
+    private var serviceContext: CommandContext {
+        context.withDefaultTimeout(.seconds(30)).withFreshDeadline
+    }
 }
 
 // The parts of the drain's messages.
@@ -241,10 +248,10 @@ extension Drain {
 
     /// The names of the drained machines with a matching verb, such as `db1 is`, to begin a
     /// message.
-    private var subject: String { "\(machines.names(ids)) \(ids.count == 1 ? "is" : "are")" }
+    private var subjectAndVerb: String { "\(machines.names(ids)) \(ids.count == 1 ? "is" : "are")" }
 
     /// The advice that tells the user how to bring the service back to the drained machine.
-    private var remedy: String {
+    private var recoveryAdvice: String {
         let raftctl = "raftctl --config \(context.configurationPath.shellQuoted)"
         return "to run the service here, type: "
             + "\(raftctl) undrain \(ids[0]) && sleep 1 && \(raftctl) transfer --to \(ids[0])"
@@ -258,6 +265,6 @@ extension Drain {
     /// Returns the error for a drain that remains in effect although the service does not work
     /// elsewhere.
     private func serviceError(_ view: ClusterView) -> CommandError {
-        CommandError("\(subject) drained, but \(failureReason(in: view)); \(remedy)")
+        CommandError("\(subjectAndVerb) drained, but \(failureReason(in: view)); \(recoveryAdvice)")
     }
 }

@@ -39,17 +39,20 @@ extension Command {
                 "raftctl drain db2 --timeout 5000",
             ])
     ) { context in
-        let client = try context.connect()
-        let context = context.allowing(electionTimeouts: 1, of: client.configuration.timing)
-        let id = try context.peer(client)
+        let client = try context.makeClient()
+        let context = context.extendingDefaultTimeout(
+            forElectionTimeouts: 1, of: client.configuration.timing)
+        let id = try context.targetPeer(client)
         var drain = Drain([id], context, client)
-        let state = try context.state(of: id, client)
+        let state = try context.fetchState(of: id, client)
         if !state.isLeader {
-            let report = try context.restarted.demand(.drain, of: id, client)
+            let report = try context.withFreshDeadline.sendRequiringAcceptance(
+                .drain, to: id, client)
             // The peer may have become leader since it reported its state.
             if report.leader != id {
                 let machines = MachineNames(client.configuration)
-                return try context.say("\(machines.names([id])) is drained", report, machines)
+                return try context.printOutcome(
+                    "\(machines.names([id])) is drained", report, machines)
             }
             if !state.isDrained { drain.drainedByThisCommand = [id] }
         }
@@ -67,20 +70,20 @@ extension Command {
             flags: [.all], operands: [.init("ID", isOptional: true)],
             examples: ["raftctl undrain 2"])
     ) { context in
-        let client = try context.connect()
-        let id = try context.peer(client)
-        let report = try context.demand(.undrain, of: id, client)
+        let client = try context.makeClient()
+        let id = try context.targetPeer(client)
+        let report = try context.sendRequiringAcceptance(.undrain, to: id, client)
         let machines = MachineNames(client.configuration)
-        return try context.say("\(machines.names([id])) may lead", report, machines)
+        return try context.printOutcome("\(machines.names([id])) may lead", report, machines)
     }
 }
 
 extension CommandContext {
     /// Returns the peer that the command line names, or else the only peer on this machine.
-    fileprivate func peer(_ client: ClusterClient) throws -> NodeID {
-        let named = try arguments.operands.first.map { try id($0, client) }
-        let ids = try peersHere(
-            client, named: named, by: "raftctl \(arguments.command ?? "drain") ID")
+    fileprivate func targetPeer(_ client: ClusterClient) throws -> NodeID {
+        let named = try arguments.operands.first.map { try peerID(named: $0, client) }
+        let ids = try localPeerIDs(
+            client, named: named, suggesting: "raftctl \(arguments.command ?? "drain") ID")
         guard ids.count == 1 else {
             throw arguments.usageError(
                 "\(ids.asPeers) have an address of this machine: name one of them")
@@ -90,8 +93,9 @@ extension CommandContext {
 
     /// Prints the outcome of a drain or undrain, followed by the leader that the peer's reply
     /// names.
-    fileprivate func say(_ outcome: String, _ report: TransferReport, _ machines: MachineNames)
-        throws
+    fileprivate func printOutcome(
+        _ outcome: String, _ report: TransferReport, _ machines: MachineNames
+    ) throws
         -> ExitStatus
     {
         let leader =

@@ -23,10 +23,12 @@ extension Command {
             flags: [.output],
             examples: ["raftctl export --output store.jsonl", "raftctl export | grep jobs/"])
     ) { context in
-        let elements = try context.store().listing(of: "", hasValues: true).elements
+        let elements = try context.openStore().listKeys(withPrefix: "", hasValues: true).elements
         let path = context.arguments.value(.output)
         let count = path == nil ? nil : elements.count
-        let text = elements.map { $0.key.json(value: $0.value ?? [], $0.revision, oneOf: count) }
+        let text = elements.map {
+            $0.key.jsonLine(value: $0.value ?? [], $0.revision, exportedKeyCount: count)
+        }
         try context.write(Array(text.joined().utf8), to: path ?? "-")
         if count == 0 { context.console.printNotice("exported 0 keys: the store is empty") }
         return .done

@@ -5,7 +5,7 @@ internal import Raft
 internal import RaftStore
 
 extension Flag {
-    fileprivate static let fallback = Flag(
+    fileprivate static let defaultValue = Flag(
         "--default", .required("VALUE"), "what to print if the key is not there", mayBeEmpty: true)
     fileprivate static let watch = Flag(
         "--watch", "print a line whenever the value has changed, until interrupted")
@@ -30,20 +30,22 @@ extension Command {
                 --default, or with --json a null, and otherwise nothing. If no peer answers for --timeout,
                 it says so on standard error too, and keeps asking.
                 """,
-            flags: [.fallback, .watch], operands: [.init("KEY")],
+            flags: [.defaultValue, .watch], operands: [.init("KEY")],
             examples: ["cursor=$(raftctl get cursor --default 0)", "raftctl get config --watch"])
     ) { context in
         let key = try context.storeKey()
-        let store = try context.store()
-        guard !context.arguments.has(.watch) else { return try context.watch(key, in: store) }
+        let store = try context.openStore()
+        guard !context.arguments.has(.watch) else { return try context.watchKey(key, in: store) }
         guard case .value(let entry) = try store.read(.value(key, unless: nil)) else {
             throw StoreProblem.notUnderstood
         }
-        guard let value = entry?.value ?? context.fallback else { throw StoreProblem.missing(key) }
+        guard let value = entry?.value ?? context.defaultValue else {
+            throw StoreProblem.missing(key)
+        }
         if context.isJSON {
-            try context.write(key, value, entry?.revision ?? .zero)
+            try context.printValueLine(key, value, entry?.revision ?? .zero)
         } else {
-            try context.console.write(context.console.shown(value, keeping: "\n\t"))
+            try context.console.write(context.console.displayBytes(for: value, keeping: "\n\t"))
         }
         return .done
     }
@@ -51,58 +53,62 @@ extension Command {
 
 extension CommandContext {
     /// How often `get --watch` reads the key.
-    private static let interval = Duration.milliseconds(100)
+    private static let watchInterval = Duration.milliseconds(100)
 
     /// The value of `--default`, or `nil` if the flag is absent.
-    fileprivate var fallback: [UInt8]? { arguments.value(.fallback)?.systemBytes }
+    fileprivate var defaultValue: [UInt8]? { arguments.value(.defaultValue)?.systemBytes }
 
     /// Runs `get --watch`, which polls a key and prints each new value until a signal arrives or
     /// the reader goes away.
-    fileprivate func watch(_ key: StoreKey, in initialStore: any StoreAccess) throws -> ExitStatus {
+    fileprivate func watchKey(_ key: StoreKey, in initialStore: any StoreAccess) throws
+        -> ExitStatus
+    {
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
         // Signals are noticed only between requests, so every request after the first has a short
         // timeout.
-        let pollingStore = try store(waitingAtMost: .seconds(1))
+        let pollingStore = try openStore(waitingAtMost: .seconds(1))
         var watch = KeyWatch(key, silenceTimeout: storeTimeout)
         while signals.next() == nil, StandardStream.output.hasReader {
-            let isFirst = watch.known == nil
+            let isFirst = watch.knownRevision == nil
             let events: [KeyWatch.Event]
             do {
                 let answer = try (isFirst ? initialStore : pollingStore).read(
-                    .value(key, unless: watch.known))
+                    .value(key, unless: watch.knownRevision))
                 events = watch.handleResponse(answer, at: .now)
             } catch let problem as StoreProblem where problem.kind == .busy && !isFirst {
-                events = watch.miss(at: .now)
+                events = watch.handleTimeout(at: .now)
             }
-            for event in events { try write(event, about: key, isFirst: isFirst) }
+            for event in events { try printEvent(event, about: key, isFirst: isFirst) }
             _ = try Poll.wait(
                 for: [signals.descriptor], hangUpOf: StandardStream.output.descriptor,
-                until: .now + Self.interval)
+                until: .now + Self.watchInterval)
         }
         return .done
     }
 
     /// Prints one event of `get --watch`, with values on standard output and everything else on
     /// standard error.
-    private func write(_ event: KeyWatch.Event, about key: StoreKey, isFirst: Bool) throws {
+    private func printEvent(_ event: KeyWatch.Event, about key: StoreKey, isFirst: Bool) throws {
         switch event {
         case .value(let entry):
-            let value = entry?.value ?? fallback
+            let value = entry?.value ?? defaultValue
             let printsMissingKey = isJSON && !isFirst
             guard value != nil || printsMissingKey else { return }
-            try write(key, value, entry?.revision ?? .zero)
+            try printValueLine(key, value, entry?.revision ?? .zero)
         case .notice(let sentence): if !isJSON { console.printNotice(sentence) }
-        case .blind(let problem):
+        case .storeUnresponsive(let problem):
             guard isJSON else { return console.printNotice(problem.message) }
-            console.warn(String(decoding: problem.object, as: UTF8.self) + "\n")
+            console.writeToStandardError(String(decoding: problem.object, as: UTF8.self) + "\n")
         }
     }
 
     /// Prints a key's value on one line, or with `--json` an object with the key, the value and the
     /// revision.
-    fileprivate func write(_ key: StoreKey, _ value: [UInt8]?, _ revision: LogIndex) throws {
-        guard !isJSON else { return try console.write(key.json(value: value, revision)) }
-        try console.write(console.shown(value ?? [], keeping: "\t") + [UInt8(ascii: "\n")])
+    fileprivate func printValueLine(_ key: StoreKey, _ value: [UInt8]?, _ revision: LogIndex) throws
+    {
+        guard !isJSON else { return try console.write(key.jsonLine(value: value, revision)) }
+        try console.write(
+            console.displayBytes(for: value ?? [], keeping: "\t") + [UInt8(ascii: "\n")])
     }
 }
 
@@ -111,7 +117,9 @@ extension StoreKey {
     ///
     /// For a backup, `count` is the total number of exported keys, which lets `raftctl import`
     /// detect a truncated file.
-    func json(value: [UInt8]?, _ revision: LogIndex, oneOf count: Int? = nil) -> String {
+    func jsonLine(value: [UInt8]?, _ revision: LogIndex, exportedKeyCount count: Int? = nil)
+        -> String
+    {
         JSONWriter.line { json in
             json.write("\(self)", "key")
             if let value { json.write(value: value) } else { json.writeNull("value") }

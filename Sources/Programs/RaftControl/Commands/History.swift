@@ -29,7 +29,7 @@ extension Command {
                 """,
             examples: ["raftctl history"])
     ) { context in
-        let client = try context.connect()
+        let client = try context.makeClient()
         let targets = try client.replies(to: .leaderChanges(after: 0), until: context.deadline)
         guard let timeline = client.configuration.timeline(of: targets) else {
             throw client.configuration.noReplyError(within: context.timeout)

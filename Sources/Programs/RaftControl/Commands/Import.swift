@@ -27,9 +27,9 @@ extension Command {
             flags: [.overwrite, .term, .unfenced], operands: [.init("FILE")],
             examples: ["raftctl import store.jsonl", "raftctl import store.jsonl --overwrite"])
     ) { context in
-        let lines = try BackupReader.lines(of: context.arguments.operands[0])
+        let lines = try BackupReader.readLines(from: context.arguments.operands[0])
         let written = try StoreImport(lines: lines, overwrites: context.arguments.has(.overwrite))
-            .write(to: context.store())
+            .write(to: context.openStore())
         let unchanged = lines.count - written
         let suffix = unchanged > 0 ? "; \(unchanged) had the same value already" : ""
         context.console.printNotice(
@@ -49,11 +49,11 @@ extension Command {
 extension BackupReader {
     /// Reads and validates all lines of a backup file, or of standard input if the path is a
     /// hyphen.
-    fileprivate static func lines(of path: String) throws -> [BackupLine] {
+    fileprivate static func readLines(from path: String) throws -> [BackupLine] {
         var reader = BackupReader(of: path)
         do {
             let file = try path == "-" ? FileDescriptor(owning: 0) : FileDescriptor(reading: path)
-            while let bytes = try file.nextBytes() { try reader.append(bytes) }
+            while let bytes = try file.readNextChunk() { try reader.append(bytes) }
         } catch let error as SystemError {
             throw StoreProblem(.badRequest, "cannot read \(path.printable): \(error.number)")
         }

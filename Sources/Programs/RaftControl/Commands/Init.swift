@@ -23,10 +23,10 @@ extension Flag {
     /// The global flags that `init`, `invite` and `leave` do not accept.
     ///
     /// These commands identify the cluster by their NAME operand, and have no JSON output.
-    static let foreignToSetup = foreignToChange + [.json]
+    static let excludedFromSetup = excludedFromJoinAndUpdate + [.json]
     /// The global flags that `join` and `update` do not accept, because these commands find the
     /// cluster's files by its name.
-    static let foreignToChange: [Flag] = [.configuration, .cluster, .keyFile]
+    static let excludedFromJoinAndUpdate: [Flag] = [.configuration, .cluster, .keyFile]
 }
 
 extension Command {
@@ -62,10 +62,11 @@ extension Command {
                 runs here and fails the health check. It does not try a check that names a new floating
                 address, a RAFT_ variable or raftctl.
                 """,
-            flags: Layout.flags + [.force, .untriedCheck, .dryRun] + ServiceOptions.flags,
+            flags: ClusterFileEditor.flags + [.force, .untriedCheck, .dryRun]
+                + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isRepeated: true)],
             trailingArguments: .init("COMMAND ARG...", "run on the leader, as the user raft"),
-            excluding: Flag.foreignToSetup,
+            excluding: Flag.excludedFromSetup,
             examples: [
                 "raftctl init web db1 db2 db3 --unit nginx --floating-ip 10.0.1.99/24",
                 "raftctl init jobs db1 db2 --witness db3 --port 7002 -- /usr/bin/scheduler",
@@ -73,40 +74,42 @@ extension Command {
     ) { context in
         let founding = try InitRequest(context.arguments)
         let machine = try Installation(founding.name, for: "init", isDryRun: context.isDryRun)
-        let interruptions = try Interruptions()
+        let interruptions = try InterruptionMonitor()
         var executor = SetupExecutor(
-            installation: machine, context: context, interruptions: interruptions)
-        if machine.traces.hasUnfinishedInit {
+            installation: machine, context: context, interruptionMonitor: interruptions)
+        if machine.installedState.hasUnfinishedInit {
             let facts = try machine.facts(cluster: founding.name)
             let undo = SetupPlan.undoingInit(on: facts, data: .setAside)
             if !context.isDryRun { context.console.printNotice("undoing an unfinished init") }
             try executor.run(undo)
             if context.isDryRun {
-                try founding.check(on: machine).expectSuitableUnits()
+                try founding.makeCheckedSetup(on: machine).requireSuitableUnits()
                 context.console.printNotice(
                     "init would first undo an unfinished init, and then begin again")
                 return try context.reportDryRun(undo, machine.paths)
             }
         }
-        if let blocker = machine.traces.reasonToRefuseInit { throw CommandError(blocker) }
-        let setup = try founding.check(on: machine)
+        if let blocker = machine.installedState.reasonToRefuseInit { throw CommandError(blocker) }
+        let setup = try founding.makeCheckedSetup(on: machine)
         let id = setup.id
-        try setup.expectSuitableUnits()
+        try setup.requireSuitableUnits()
         if let taken = setup.service.options.addresses.first(where: \.isLeasedHere) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
         executor.reservation = try setup.checkOtherMachines(isForced: context.arguments.has(.force))
         for warning in setup.warnings { context.console.printNotice("warning: \(warning)") }
-        var trial = try machine.trial(of: setup.service, nil, context.arguments)
+        var trial = try machine.healthCheckTrial(of: setup.service, nil, context.arguments)
         // Test the health check even if a leftover drop-in already contains it, because that does
         // not prove that it works.
         trial.knownChecks = []
         if trial.decision == .run {
-            let failure = try machine.failureOfCheck(
+            let failure = try machine.runHealthCheck(
                 of: setup.service, id: id, in: setup.configuration, nil)
-            try interruptions.expectNone()
-            if let failure { throw CheckTrial.refusal(failure, remedy: "Correct --check-command") }
+            try interruptions.throwIfInterrupted()
+            if let failure {
+                throw HealthCheckTrial.failureError(failure, remedy: "Correct --check-command")
+            }
         }
         let facts = try machine.facts(for: setup)
         let plan = SetupPlan.initializing(founding, setup, on: facts)
@@ -117,12 +120,15 @@ extension Command {
                 "\(gate) blocks a unit that is not part of the service; remove the file")
         }
         try context.console.write(
-            lines: [founding.timingInWords, founding.service.checkInWords, founding.move(from: id)]
-                .compactMap(\.self))
-        let subject = founding.service.words.isEmpty ? "leads" : "runs the service of"
+            lines: [
+                founding.timingSummary, founding.service.healthCheckScopeNotice,
+                founding.preferredMachineNotice(ownID: id),
+            ]
+            .compactMap(\.self))
+        let subject = founding.service.raftdArguments.isEmpty ? "leads" : "runs the service of"
         try context.console.write(
             lines: ["This machine \(subject) \(founding.name), as peer \(id). Next, type:", ""]
-                + founding.nextSteps(after: id).map { "  \($0)" })
+                + founding.nextCommands(ownID: id).map { "  \($0)" })
         return .done
     }
 }
@@ -130,18 +136,18 @@ extension Command {
 extension InitRequest {
     /// Generates the cluster's key, and checks that this machine can run the first peer and the
     /// service.
-    fileprivate func check(on machine: Installation) throws -> CheckedSetup {
+    fileprivate func makeCheckedSetup(on machine: Installation) throws -> ValidatedSetup {
         let id = try machine.ownID(in: file, owner: nil)
         guard file.peer(id)?.priority != 0 else {
             throw CommandError("this machine is a witness; type init on one that runs the service")
         }
         let files = SharedFiles(
-            configuration: configuration, keys: KeyFile.randomLine(), service: service)
-        return try machine.check(files, file, as: id, running: service)
+            configuration: clusterFileText, keys: KeyFile.randomLine(), service: service)
+        return try machine.validate(files, file, as: id, running: service)
     }
 }
 
-extension CheckedSetup {
+extension ValidatedSetup {
     /// Makes sure that no other machine already runs this cluster or has one of its floating
     /// addresses.
     ///
@@ -156,13 +162,13 @@ extension CheckedSetup {
     fileprivate func checkOtherMachines(isForced: Bool) throws -> PortReservation {
         let reservation = PortReservation(configuration.peers[0].address.port)
         let secondProbeTime = Instant.now + .milliseconds(600)
-        try expectRefusals(isForced: isForced)
+        try checkPortIsClosedElsewhere(isForced: isForced)
         for address in service.options.addresses {
             guard let holder = try address.otherHolder() else { continue }
             throw CommandError("another machine has \(address.address.hostText) already: \(holder)")
         }
         _ = try Poll.wait(for: [], until: secondProbeTime)
-        if !isForced { try expectRefusals(isForced: false) }
+        if !isForced { try checkPortIsClosedElsewhere(isForced: false) }
         return reservation
     }
 
@@ -170,7 +176,7 @@ extension CheckedSetup {
     /// port is closed.
     ///
     /// If `isForced` is true, a machine that does not respond at all is accepted too.
-    private func expectRefusals(isForced: Bool) throws {
+    private func checkPortIsClosedElsewhere(isForced: Bool) throws {
         guard configuration.peers.count > 1 else { return }
         let client = try ClusterClient(configuration)
         // Linux sends this machine only one ICMP "port unreachable" a second. A local peer that

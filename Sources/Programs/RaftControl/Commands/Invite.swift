@@ -17,7 +17,7 @@ extension Command {
 
                 After raftctl update on one machine, invite all others again.
                 """,
-            operands: [.init("NAME")], excluding: Flag.foreignToSetup + [.timeout],
+            operands: [.init("NAME")], excluding: Flag.excludedFromSetup + [.timeout],
             examples: ["raftctl invite web | ssh db2 raftctl join"])
     ) { context in
         let name = try context.arguments.instanceName()
@@ -26,7 +26,7 @@ extension Command {
                 "an invitation has the cluster's key, so it is not printed to a terminal; type: "
                     + "raftctl invite \(name) | ssh MACHINE raftctl join")
         }
-        let invitation = try Installation(name, for: "invite").invitation()
+        let invitation = try Installation(name, for: "invite").makeInvitation()
         try context.console.write(invitation.text)
         return .done
     }
@@ -35,48 +35,53 @@ extension Command {
 extension Installation {
     /// Reads the cluster file, the key file and the service that are currently installed on this
     /// machine.
-    func sharedFiles() throws -> SharedFiles {
-        let traces = traces
-        if let blocker = traces.reasonToRefuseInvite { throw CommandError(blocker) }
-        let file = try ClusterConfiguration.load(paths.configuration)
+    func readSharedFiles() throws -> SharedFiles {
+        let installedState = installedState
+        if let blocker = installedState.reasonToRefuseInvite { throw CommandError(blocker) }
+        let file = try ClusterConfiguration.load(paths.clusterFile)
         if let path = file.keyFile { _ = try KeyFile.load(path) }
         return SharedFiles(
-            configuration: try text(of: paths.configuration), keys: try file.keyFile.map(text),
-            service: try service(in: file, traces))
+            configuration: try readText(of: paths.clusterFile),
+            keys: try file.keyFile.map(readText),
+            service: try readService(in: file, installedState))
     }
 
     /// Creates an invitation from this machine's files.
     ///
     /// If the files have changed since the last invitation, this also records the time of that
     /// change, so that `join` can reject older invitations.
-    fileprivate func invitation() throws -> Invitation {
-        let files = try sharedFiles()
-        let traces = traces
-        var note = traces.note ?? SetupNote()
-        let age = note.issue(files, at: WallClock.millisecondsSince1970)
-        if note != traces.note { try write(note) }
-        return Invitation(name: paths.name, files: files, clusterIDs: traces.clusterIDs, age: age)
+    fileprivate func makeInvitation() throws -> Invitation {
+        let files = try readSharedFiles()
+        let installedState = installedState
+        var note = installedState.note ?? SetupNote()
+        let age = note.issueVersion(for: files, at: WallClock.millisecondsSince1970)
+        if note != installedState.note { try write(note) }
+        return Invitation(
+            name: paths.name, files: files, clusterIDs: installedState.clusterIDs, version: age)
     }
 
     /// Returns the service that this machine's `raftd` unit is configured to run.
     ///
     /// A witness votes but never runs the service, so its unit has none. On a witness, the result
     /// is the service from the invitation that it joined with.
-    private func service(in file: ClusterConfiguration, _ traces: Traces) throws -> Service {
-        let line = try checkedStartLine()
+    private func readService(in file: ClusterConfiguration, _ traces: InstalledState) throws
+        -> ServiceDefinition
+    {
+        let line = try validatedExecStartLine()
         let pathFlag = [Flag.configuration, .keyFile].first { flag in
-            line.own.contains { $0.spelling.hasPrefix(flag.name) }
+            line.machineArguments.contains { $0.spelling.hasPrefix(flag.name) }
         }
         if let pathFlag {
             throw CommandError(
-                "\(paths.unit) has \(pathFlag.name), but an invitation has only \(paths.configuration) "
+                "\(paths.peerUnit) has \(pathFlag.name), but an invitation has only \(paths.clusterFile) "
                     + "and the key file that it names", status: .badConfiguration)
         }
-        guard !line.service.isEmpty else { return try serviceOfWitness(in: file, traces) }
+        guard !line.serviceArguments.isEmpty else { return try savedService(in: file, traces) }
         do throws(UsageError) {
-            return try Service(line)
+            return try ServiceDefinition(line)
         } catch {
-            throw CommandError("ExecStart= of \(paths.unit): \(error)", status: .badConfiguration)
+            throw CommandError(
+                "ExecStart= of \(paths.peerUnit): \(error)", status: .badConfiguration)
         }
     }
 
@@ -84,12 +89,15 @@ extension Installation {
     ///
     /// - Throws: `CommandError` if this machine has left the cluster, or is a witness that does not
     ///   know the service.
-    private func serviceOfWitness(in file: ClusterConfiguration, _ traces: Traces) throws -> Service
+    private func savedService(in file: ClusterConfiguration, _ traces: InstalledState) throws
+        -> ServiceDefinition
     {
-        let savedArguments = traces.note?.service ?? []
+        let savedArguments = traces.note?.serviceArguments ?? []
         let isWitness = traces.owner.flatMap(file.peer)?.priority == 0
         let mayHaveService = !savedArguments.isEmpty || isWitness
-        guard !traces.hasDropIn, mayHaveService else { return try Service(savedArguments) }
+        guard !traces.hasDropIn, mayHaveService else {
+            return try ServiceDefinition(savedArguments)
+        }
         throw CommandError(
             "this machine has left \(paths.name), or is a witness that does not know the service; "
                 + "type this on another machine")

@@ -32,7 +32,7 @@ extension Command {
                 At the end it says which machines are still to be invited, or why the cluster is
                 stuck (default --timeout 10s).
                 """,
-            flags: [.untriedCheck, .dryRun], excluding: Flag.foreignToChange,
+            flags: [.untriedCheck, .dryRun], excluding: Flag.excludedFromJoinAndUpdate,
             examples: ["raftctl invite web | ssh db2 raftctl join"]
         )
     ) { baseContext in
@@ -41,21 +41,23 @@ extension Command {
                 "join reads an invitation from a pipe or a file: raftctl invite NAME | ssh MACHINE "
                     + "raftctl join")
         }
-        let invitation = try Invitation(baseContext.standardInput(atMost: Invitation.greatestBytes))
-        var context = baseContext.waitingByDefault(.seconds(10))
-        context.configurationPath = SetupPaths(name: invitation.name).configuration
-        let view = try? context.connect().view(until: .now + .milliseconds(300))
+        let invitation = try Invitation(
+            baseContext.readStandardInput(atMost: Invitation.maximumSize))
+        var context = baseContext.withDefaultTimeout(.seconds(10))
+        context.configurationPath = SetupPaths(name: invitation.name).clusterFile
+        let view = try? context.makeClient().view(until: .now + .milliseconds(300))
         let (outcome, plan) = try context.install(invitation, view)
         if context.isDryRun {
-            let lines = plan.preview(outcome.paths) + outcome.forecast.map(\.printable)
-            return try context.report(outcome, lines + [CommandContext.endOfDryRun])
+            let lines = plan.preview(outcome.paths) + outcome.dryRunLines.map(\.printable)
+            return try context.printSetupResult(outcome, lines + [CommandContext.endOfDryRun])
         }
-        let outcomeLines = outcome.sentences.map(\.printable)
+        let outcomeLines = outcome.summaryLines.map(\.printable)
         if !context.isJSON { try context.console.write(lines: outcomeLines) }
-        let remainingSteps = try context.restarted.awaitCluster(after: outcome).map(\.printable)
+        let remainingSteps = try context.withFreshDeadline.waitForCluster(after: outcome).map(
+            \.printable)
         let unprintedLines = context.isJSON ? outcomeLines : []
-        let closingLines = remainingSteps.isEmpty ? [outcome.readiness] : remainingSteps
-        return try context.report(outcome, unprintedLines + closingLines)
+        let closingLines = remainingSteps.isEmpty ? [outcome.readyMessage] : remainingSteps
+        return try context.printSetupResult(outcome, unprintedLines + closingLines)
     }
 }
 
@@ -65,17 +67,17 @@ extension CommandContext {
     /// `view` is the state of the cluster beforehand. It is `nil` if the peers could not be
     /// queried, for example because this machine has no cluster file yet.
     fileprivate func install(_ invitation: Invitation, _ view: ClusterView?) throws
-        -> (JoinOutcome, SetupPlan)
+        -> (SetupOutcome, SetupPlan)
     {
         let machine = try Installation(invitation.name, for: "join", isDryRun: isDryRun)
-        if let blocker = machine.traces.reasonToReject(invitation) {
+        if let blocker = machine.installedState.reasonToReject(invitation) {
             throw CommandError(blocker)
         }
-        let setup = try machine.check(invitation.files)
-        try expectWorkingCheck(of: setup, on: machine, view)
+        let setup = try machine.validate(invitation.files)
+        try verifyNewHealthCheck(of: setup, on: machine, view)
         let facts = try machine.facts(for: setup)
-        var outcome = JoinOutcome(
-            installing: setup, over: try? machine.sharedFiles(), on: facts, view)
+        var outcome = SetupOutcome(
+            installing: setup, over: try? machine.readSharedFiles(), on: facts, view)
         if facts.peer == nil { outcome.isChanged = true }
         let plan = SetupPlan.joining(invitation, setup, on: facts)
         try SetupExecutor(installation: machine, context: self).run(plan)
@@ -84,21 +86,21 @@ extension CommandContext {
 
     /// Runs the invitation's health check if it is new and this machine can test it, and throws if
     /// it fails.
-    private func expectWorkingCheck(
-        of setup: CheckedSetup, on machine: Installation, _ view: ClusterView?
+    private func verifyNewHealthCheck(
+        of setup: ValidatedSetup, on machine: Installation, _ view: ClusterView?
     ) throws {
         guard setup.service.options.check != nil else { return }
         var report = view?.report(of: setup.id)
         // A busy leader may have missed the first, short query. Ask again, or the health check
         // would go untested.
-        if report == nil, try machine.process() != nil {
-            let secondView = try? connect().view(until: .now + .seconds(2)) {
+        if report == nil, try machine.peerProcessID() != nil {
+            let secondView = try? makeClient().view(until: .now + .seconds(2)) {
                 $0.report(of: setup.id) != nil
             }
             report = secondView?.report(of: setup.id)
         }
-        guard try machine.trial(of: setup.service, report, arguments).decision == .run,
-            let failure = try machine.failureOfCheck(
+        guard try machine.healthCheckTrial(of: setup.service, report, arguments).decision == .run,
+            let failure = try machine.runHealthCheck(
                 of: setup.service, id: setup.id, in: setup.configuration, report)
         else { return }
         var remedy =
@@ -107,11 +109,11 @@ extension CommandContext {
         if report == nil {
             remedy += ". If the check works on the leader, repair or stop the service here instead"
         }
-        throw CheckTrial.refusal(failure, remedy: remedy)
+        throw HealthCheckTrial.failureError(failure, remedy: remedy)
     }
 
     /// Prints the result of `join` or `update`, as text or as JSON.
-    func report(_ outcome: JoinOutcome, _ lines: [String]) throws -> ExitStatus {
+    func printSetupResult(_ outcome: SetupOutcome, _ lines: [String]) throws -> ExitStatus {
         let json = JSONWriter.line { json in
             json.write(outcome.isChanged, "changed")
             json.write(outcome.needsRestart, "needsRestart")
@@ -125,18 +127,18 @@ extension CommandContext {
     /// be done.
     ///
     /// The result is empty if the cluster is ready.
-    fileprivate func awaitCluster(after outcome: JoinOutcome) throws -> [String] {
-        let client = try connect()
+    fileprivate func waitForCluster(after outcome: SetupOutcome) throws -> [String] {
+        let client = try makeClient()
         func fetchProgress() throws -> JoinProgress {
             let status = try client.membersStatus(within: .milliseconds(500))
-            return JoinProgress(cluster: outcome.paths.name, own: outcome.id, members: status)
+            return JoinProgress(cluster: outcome.paths.name, ownID: outcome.id, members: status)
         }
         var progress = try fetchProgress()
         let start = Instant.now
         // If all peers have the same ids in their files, the membership change finishes by itself
         // and is worth waiting for. Otherwise it probably needs the operator, so wait only briefly.
         while !progress.members.waitingFor.isEmpty, .now < deadline,
-            progress.members.isUnanimous || .now < start + progress.gracePeriod
+            progress.members.allPeersAgreeOnIDs || .now < start + progress.gracePeriod
         {
             Poll.sleep(for: .milliseconds(50))
             progress = try fetchProgress()
@@ -146,6 +148,6 @@ extension CommandContext {
         let view = try client.examine(
             until: limit, settlingTime: .seconds(1), isGood: \.verdict.isReady
         ).view
-        return progress.lines(about: view.verdict)
+        return progress.linesAboutReadiness(view.verdict)
     }
 }

@@ -16,10 +16,10 @@ extension Command {
             examples: ["raftctl keys", "raftctl keys jobs/"])
     ) { context in
         let prefix = StoreKey.Prefix(context.arguments.operands.first?.systemBytes ?? [])
-        let listing = try context.store().listing(of: prefix, hasValues: false)
+        let listing = try context.openStore().listKeys(withPrefix: prefix, hasValues: false)
         try context.write(
             json: String(decoding: listing.object, as: UTF8.self) + "\n",
-            lines: listing.elements.map { context.console.shown($0.key) })
+            lines: listing.elements.map { context.console.displayText(for: $0.key) })
         return .done
     }
 }
@@ -28,7 +28,7 @@ extension StoreAccess {
     /// Fetches the keys that begin with a prefix, sorted by their bytes.
     ///
     /// If `hasValues` is true, the listing includes each key's value.
-    func listing(of prefix: StoreKey.Prefix, hasValues: Bool) throws -> StoreListing {
+    func listKeys(withPrefix prefix: StoreKey.Prefix, hasValues: Bool) throws -> StoreListing {
         guard case .keys(let listing) = try read(.keys(withPrefix: prefix, hasValues: hasValues))
         else { throw StoreProblem.notUnderstood }
         return StoreListing(

@@ -25,7 +25,7 @@ extension Command {
             throw context.arguments.usageError(
                 "lead works only in a command that raftd has started: RAFT_SOCKET is not set")
         }
-        let term = try SocketStore(path: path, timeout: context.storeTimeout).lead()
+        let term = try SocketStore(path: path, timeout: context.storeTimeout).waitForLease()
         try context.write(
             json: JSONWriter.line { $0.write(term.number, "term") }, lines: ["\(term)"])
         return .done

@@ -35,7 +35,7 @@ extension Command {
             ])
     ) { context in
         let arguments = context.arguments
-        let client = try context.connect()
+        let client = try context.makeClient()
         guard arguments.has(.here) || !arguments.has(.running) else {
             throw arguments.usageError("--running needs --here")
         }
@@ -47,7 +47,7 @@ extension Command {
             try context.write(agreedLeader, client)
             return .done
         }
-        if let id = try context.id(.here, client) { client.designateLocalPeer(id) }
+        if let id = try context.peerID(from: .here, client) { client.designateLocalPeer(id) }
         let (found, view) = try client.leaderPreferringLocalPeer(until: context.deadline)
         guard let leader = found?.leader else {
             throw CommandError(context.healthSummary(of: view))

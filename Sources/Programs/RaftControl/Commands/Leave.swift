@@ -32,7 +32,7 @@ extension Command {
                 them stopped. One of several members changes nothing, and exits with 1.
                 """,
             flags: [.undo, .force, .dryRun], operands: [.init("NAME")],
-            excluding: Flag.foreignToSetup + [.timeout],
+            excluding: Flag.excludedFromSetup + [.timeout],
             examples: ["raftctl leave web", "raftctl leave web --undo"])
     ) { baseContext in
         let isUndo = baseContext.arguments.has(.undo)
@@ -41,31 +41,33 @@ extension Command {
         }
         let name = try baseContext.arguments.instanceName()
         let machine = try Installation(name, for: "leave", isDryRun: baseContext.isDryRun)
-        let traces = machine.traces
+        let installedState = machine.installedState
         var context = baseContext
-        context.configurationPath = machine.paths.configuration
-        let cluster = (try? context.configuration())?.cluster ?? name
-        let hasClusterFiles = traces.hasConfiguration || traces.hasDropIn || traces.note != nil
+        context.configurationPath = machine.paths.clusterFile
+        let cluster = (try? context.loadConfiguration())?.cluster ?? name
+        let hasClusterFiles =
+            installedState.hasConfiguration || installedState.hasDropIn
+            || installedState.note != nil
         guard hasClusterFiles || !machine.gatedUnits(of: cluster).isEmpty else {
             throw CommandError("this machine has no cluster \(name)")
         }
-        let view = try? context.connect().view(until: .now + .seconds(1))
+        let view = try? context.makeClient().view(until: .now + .seconds(1))
         let executor = SetupExecutor(installation: machine, context: context, view: view)
         guard isUndo else { return try executor.leave(cluster) }
-        try context.expectUndoable(traces, view)
-        let canRevertInit = traces.note?.undo != nil || traces.record == nil
-        if traces.hasUnfinishedInit, canRevertInit {
+        try context.checkUndoIsAllowed(installedState, view)
+        let canRevertInit = installedState.note?.undoCommands != nil || installedState.record == nil
+        if installedState.hasUnfinishedInit, canRevertInit {
             let plan = SetupPlan.undoingInit(on: try machine.facts(cluster: name), data: .setAside)
-            return try executor.run(plan, thenSay: ["This machine is as it was before init."])
+            return try executor.run(plan, thenPrint: ["This machine is as it was before init."])
         }
-        return try executor.leaveForPlainService(cluster)
+        return try executor.leaveAndUndoSetup(cluster)
     }
 }
 
 extension CommandContext {
     /// Throws if `leave --undo` is not safe on this machine, for example because it is one of
     /// several members.
-    func expectUndoable(_ traces: Traces, _ view: ClusterView?) throws {
+    func checkUndoIsAllowed(_ traces: InstalledState, _ view: ClusterView?) throws {
         if let blocker = traces.reasonToRefuseUndo(view, isForced: arguments.has(.force)) {
             throw CommandError(blocker)
         }
@@ -74,7 +76,7 @@ extension CommandContext {
 
 extension SetupExecutor {
     /// Runs a plan and then prints `lines`, or in a dry run only prints the plan.
-    fileprivate func run(_ plan: SetupPlan, thenSay lines: @autoclosure () -> [String]) throws
+    fileprivate func run(_ plan: SetupPlan, thenPrint lines: @autoclosure () -> [String]) throws
         -> ExitStatus
     {
         try run(plan)
@@ -87,47 +89,56 @@ extension SetupExecutor {
     /// the files and the data.
     fileprivate func leave(_ cluster: String) throws -> ExitStatus {
         let facts = try installation.facts(cluster: cluster)
-        let generated = facts.gatedUnits.filter { facts.unitFiles[$0] == .generated }
+        let generated = facts.gatedUnits.filter { facts.unitFileKinds[$0] == .generated }
         let disabled = facts.gatedUnits.filter { !generated.contains($0) }.map(\.description)
-        let names = ([facts.paths.unit] + disabled).listed(with: "and")
+        let names = ([facts.paths.peerUnit] + disabled).listed(with: "and")
         let lines =
-            ["Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.data) stay."]
-            + generated.map(\.warningAboutGenerator)
+            [
+                "Stopped and disabled \(names). The files in /etc/raft and \(facts.paths.dataDirectory) stay."
+            ]
+            + generated.map(\.generatedUnitWarning)
         return try run(
-            .leaving(on: facts), thenSay: lines + [installation.traces.adviceAfterLeaving(view)])
+            .leaving(on: facts),
+            thenPrint: lines + [installation.installedState.adviceAfterLeaving(view)])
     }
 
     /// Runs `leave --undo`, which removes the cluster from this machine.
     ///
     /// Only the last member enables and starts the service's units again. On any other machine,
     /// that would run a second copy of the service.
-    fileprivate func leaveForPlainService(_ cluster: String) throws -> ExitStatus {
-        let traces = installation.traces
-        let configured = installation.configuredService.flatMap { $0.words.isEmpty ? nil : $0 }
-        let service = try (configured ?? Service(traces.note?.service ?? []).withRealNames).options
-        let isLastMember = traces.members(view) == [traces.owner]
-        let facts = try installation.facts(cluster: cluster, units: service.units)
+    fileprivate func leaveAndUndoSetup(_ cluster: String) throws -> ExitStatus {
+        let installedState = installation.installedState
+        let configured = installation.configuredService.flatMap {
+            $0.raftdArguments.isEmpty ? nil : $0
+        }
+        let serviceArguments = try
+            (configured
+            ?? ServiceDefinition(installedState.note?.serviceArguments ?? []).resolvingUnitAliases)
+            .options
+        let isLastMember = installedState.currentMembers(consulting: view) == [installedState.owner]
+        let facts = try installation.facts(cluster: cluster, units: serviceArguments.units)
         var lines = ["This machine no longer has the cluster \(facts.paths.name)."]
-        for unit in service.units {
-            switch (isLastMember, facts.unitFiles[unit] == .generated) {
+        for unit in serviceArguments.units {
+            switch (isLastMember, facts.unitFileKinds[unit] == .generated) {
             case (true, false): lines.append("\(unit) is enabled and started.")
             case (true, true): lines.append("\(unit) is started; its generator enables it.")
             case (false, false): lines.append("\(unit) stays stopped and disabled.")
-            case (false, true): lines.append(unit.warningAboutGenerator)
+            case (false, true): lines.append(unit.generatedUnitWarning)
             }
         }
         if isLastMember {
-            lines += service.addresses.map { "The floating address \($0.host) is gone." }
+            lines += serviceArguments.addresses.map { "The floating address \($0.host) is gone." }
         }
         return try run(
-            .leavingForPlainService(isLastMember ? service.units : [], on: facts), thenSay: lines)
+            .leavingAndRestoringUnits(isLastMember ? serviceArguments.units : [], on: facts),
+            thenPrint: lines)
     }
 }
 
 extension UnitName {
     /// The warning that this unit may start at the next boot, because a unit from a systemd
     /// generator cannot be disabled.
-    fileprivate var warningAboutGenerator: String {
+    fileprivate var generatedUnitWarning: String {
         "\(self) is stopped, but systemctl cannot disable a generated unit. To keep it from "
             + "starting at the next boot, type: systemctl mask \(description.shellQuoted)"
     }

@@ -32,8 +32,8 @@ extension Command {
             examples: ["systemctl reload raftd@web && raftctl members --wait"])
     ) { baseContext in
         let isWaiting = baseContext.arguments.has(.untilSettled)
-        let context = isWaiting ? baseContext.waitingByDefault(.seconds(60)) : baseContext
-        let client = try context.connect()
+        let context = isWaiting ? baseContext.withDefaultTimeout(.seconds(60)) : baseContext
+        let client = try context.makeClient()
         let queryTimeout = isWaiting ? min(context.timeout, .seconds(1)) : context.timeout
         var status = try client.membersStatus(within: queryTimeout)
         // Give silent members a moment to reply, because one that is just starting may turn out to
@@ -75,12 +75,12 @@ extension ClusterClient {
         if let record = status.record, addMembers(from: record) {
             status = MembersStatus(configuration, try membersReports(until: .now + timeout))
         }
-        status.moved = status.answering.compactMap { id in
+        status.moved = status.answeringPeers.compactMap { id in
             index(of: id).flatMap(otherAddress).map { MovedPeer(id, at: "\($0)") }
         }
         guard status.needsStates else { return status }
         var query = makeQuery(.state)
-        query.limit(to: status.answering.compactMap(index))
+        query.limit(to: status.answeringPeers.compactMap(index))
         try run(&query, until: .now + timeout)
         status.states = query.view(of: configuration, at: .now).reports
         return status

@@ -34,11 +34,11 @@ extension Command {
                     + "mv raft.new raft.prom"
             ])
     ) { context in
-        let client = try context.connect()
+        let client = try context.makeClient()
         var asked = Array(client.configuration.peers.indices)
         if context.arguments.has(.metricsHere) {
-            let ids = try context.peersHere(
-                client, named: context.id(.metricsHere, client), by: "--here ID")
+            let ids = try context.localPeerIDs(
+                client, named: context.peerID(from: .metricsHere, client), suggesting: "--here ID")
             asked = ids.compactMap(client.index)
         }
         let targets = try client.replies(
@@ -49,7 +49,7 @@ extension Command {
         let text: String
         if context.arguments.has(.metricsHere) {
             let view = try client.view(ofPeersAt: answering, until: deadline)
-            text = configuration.exposition(of: targets, at: asked, outagesIn: view)
+            text = configuration.metricsText(of: targets, at: asked, partialView: view)
         } else {
             // A silent peer has already cost one full timeout, so query only the peers that have
             // replied.
@@ -57,10 +57,10 @@ extension Command {
                 try answering == asked
                 ? client.examine(until: deadline, isGood: \.verdict.isSettled).view
                 : client.view(ofPeersAt: answering, until: deadline)
-            text = configuration.exposition(of: targets, at: asked, judging: view)
+            text = configuration.metricsText(of: targets, at: asked, fullView: view)
         }
         try context.console.write(text)
-        guard targets.haveMetrics else {
+        guard targets.containsCompleteMetrics else {
             throw client.configuration.noReplyError(fromPeersAt: asked, within: context.timeout)
         }
         return .done
@@ -73,12 +73,12 @@ extension ClusterConfiguration {
     /// The text also says whether each peer has replied. If a full `view` is given, it adds the
     /// verdict on the cluster's health and the peers' outages. A `partial` view covers only this
     /// machine, which is not enough for a verdict, so it adds only the outages.
-    func exposition(
-        of targets: [PeerQuery.Target], at indices: [Int], judging view: ClusterView? = nil,
-        outagesIn partial: ClusterView? = nil
+    func metricsText(
+        of targets: [PeerQuery.Target], at indices: [Int], fullView view: ClusterView? = nil,
+        partialView partial: ClusterView? = nil
     ) -> String {
         let texts = indices.map { (peers[$0].id, targets[$0].metrics) }
-        var exposition = Exposition()
+        var exposition = PrometheusExposition()
         exposition.add(reachable: texts.map { ($0, $1 != nil) }, of: cluster)
         if let view { exposition.add(view.verdict, of: cluster) }
         exposition.add(peerOutages: (view ?? partial)?.peerOutages ?? [], of: cluster)
@@ -89,7 +89,7 @@ extension ClusterConfiguration {
 
 extension [PeerQuery.Target] {
     /// Whether any peer has sent all of its metrics.
-    var haveMetrics: Bool { contains { $0.metrics != nil } }
+    var containsCompleteMetrics: Bool { contains { $0.metrics != nil } }
 }
 
 extension PeerQuery.Target {

@@ -23,7 +23,7 @@ extension Command {
             examples: ["raftctl pause && systemctl stop app && migrate && raftctl resume"])
     ) { context in
         try context.console.write(lines: [
-            "\(context.pause(true)) is paused until raftctl resume.",
+            "\(context.setPaused(true)) is paused until raftctl resume.",
             "If this machine dies or is cut off, or its raftd stops, another one takes over and starts "
                 + "the service. To prevent that, drain the others, and undrain them afterwards.",
         ])
@@ -40,7 +40,7 @@ extension Command {
                 """,
             examples: ["raftctl resume && raftctl wait --ready"])
     ) { context in
-        try context.console.write("\(context.pause(false)) is no longer paused.\n")
+        try context.console.write("\(context.setPaused(false)) is no longer paused.\n")
         return .done
     }
 }
@@ -50,23 +50,26 @@ extension CommandContext {
     /// the leader's machine.
     ///
     /// It is an error if the leader is not on this machine.
-    fileprivate func pause(_ isPaused: Bool) throws -> String {
-        let client = try connect()
-        let context = waitingByDefault(.seconds(2))
-            .allowing(electionTimeouts: 2, of: client.configuration.timing)
+    fileprivate func setPaused(_ isPaused: Bool) throws -> String {
+        let client = try makeClient()
+        let context = withDefaultTimeout(.seconds(2))
+            .extendingDefaultTimeout(forElectionTimeouts: 2, of: client.configuration.timing)
         let (found, view) = try client.leader(until: context.deadline)
         guard let leader = found?.leader else {
             throw CommandError(context.healthSummary(of: view))
         }
         let name = view.machines.names([leader])
-        guard (try? restarted.peersHere(client, named: nil, by: ""))?.contains(leader) == true
+        guard
+            (try? withFreshDeadline.localPeerIDs(client, named: nil, suggesting: ""))?.contains(
+                leader) == true
         else {
             let host = client.configuration.peer(leader)?.address.host ?? name
             throw CommandError(
                 "the leader is on \(host), "
                     + (isPaused ? "so type this there" : "which is in charge of the service"))
         }
-        _ = try context.restarted.demand(.pause(isPaused), of: leader, client)
+        _ = try context.withFreshDeadline.sendRequiringAcceptance(
+            .pause(isPaused), to: leader, client)
         return name
     }
 }

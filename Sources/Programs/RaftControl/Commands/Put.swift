@@ -15,7 +15,7 @@ extension Flag {
 
 /// The paragraph about fencing and exit statuses that appears in the help of both `put` and
 /// `delete`.
-private let fencing = """
+private let fencingHelp = """
     In the guarded command, this takes effect only while its leadership lasts; with --term, only in that
     term. Exits with 1 if the condition is not met, with 73 if the store is full, and with 77 if the
     leadership is over. 75 means that no peer answered in time: the message says whether nothing was
@@ -31,7 +31,7 @@ extension Command {
                 Writes a value of up to 65,536 bytes, or what standard input has if VALUE is a hyphen. If
                 VALUE begins with a hyphen, write -- before it.
 
-                \(fencing)
+                \(fencingHelp)
                 """,
             flags: [.create, .ifRevision, .term, .unfenced],
             operands: [.init("KEY"), .init("VALUE")],
@@ -44,8 +44,8 @@ extension Command {
         let operand = context.arguments.operands[1]
         let value =
             try operand == "-"
-            ? context.standardInput(atMost: StoreLimits.valueBytes) : operand.systemBytes
-        try context.change(key, .put(key, value: value))
+            ? context.readStandardInput(atMost: StoreLimits.valueBytes) : operand.systemBytes
+        try context.changeKey(key, .put(key, value: value))
         return .done
     }
 
@@ -60,14 +60,14 @@ extension Command {
                 With --prefix, it removes the keys that raftctl keys KEY lists, 256 at a time, and says on
                 standard error how many. If it stops halfway, it can be repeated.
 
-                \(fencing)
+                \(fencingHelp)
                 """,
             flags: [.prefix, .ifRevision, .term, .unfenced], operands: [.init("KEY")],
             examples: ["raftctl delete cursor", "raftctl delete --prefix jobs/"])
     ) { context in
         guard !context.arguments.has(.prefix) else { return try context.deletePrefix() }
         let key = try context.storeKey()
-        try context.change(key, .delete(key))
+        try context.changeKey(key, .delete(key))
         return .done
     }
 }
@@ -78,7 +78,7 @@ extension StoreAccess {
     /// The keys are deleted in batches, so a failure can leave some of them deleted. The error then
     /// says how many.
     func delete(prefix: StoreKey.Prefix) throws -> Int {
-        let keys = try listing(of: prefix, hasValues: false).elements.map(\.key)
+        let keys = try listKeys(withPrefix: prefix, hasValues: false).elements.map(\.key)
         for start in stride(from: 0, to: keys.count, by: StoreLimits.requestParts) {
             do {
                 _ = try change(
@@ -101,21 +101,21 @@ extension CommandContext {
         }
         // An unset shell variable yields an empty prefix, which must not delete the whole store.
         guard !prefix.isEmpty else { throw arguments.usageError("the prefix is empty") }
-        let count = try store().delete(prefix: StoreKey.Prefix(prefix))
+        let count = try openStore().delete(prefix: StoreKey.Prefix(prefix))
         console.printNotice("deleted \(counted(count, "key"))")
         if isJSON { try console.write(JSONWriter.line { $0.write(UInt64(count), "deleted") }) }
         return .done
     }
 
     /// Writes or deletes one key, subject to the condition that `--create` or `--if-revision` sets.
-    fileprivate func change(_ key: StoreKey, _ change: StoreChange) throws {
+    fileprivate func changeKey(_ key: StoreKey, _ change: StoreChange) throws {
         let revision = try arguments.number(.ifRevision, in: 0...UInt64(Int64.max))
         guard revision == nil || !arguments.has(.create) else {
             throw arguments.usageError("--create and --if-revision exclude each other")
         }
         let expected = arguments.has(.create) ? 0 : revision
         let conditions = expected.map { [StoreCondition(key, .revision(LogIndex($0)))] } ?? []
-        let newRevision = try store().change(if: conditions, [change])
+        let newRevision = try openStore().change(if: conditions, [change])
         guard isJSON else { return }
         try console.write(
             JSONWriter.line { json in

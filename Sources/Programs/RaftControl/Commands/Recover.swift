@@ -34,12 +34,12 @@ extension Command {
                 """,
             flags: [.gone], examples: ["raftctl recover --gone db2,db3"])
     ) { baseContext in
-        let gone = try baseContext.goneIDs()
-        let client = try baseContext.connect()
+        let gone = try baseContext.lostMemberIDs()
+        let client = try baseContext.makeClient()
         // Allow three election timeouts for the recovery to begin, and one for the election that
         // follows.
-        let context = baseContext.waitingByDefault(.seconds(15))
-            .allowing(electionTimeouts: 4, of: client.configuration.timing)
+        let context = baseContext.withDefaultTimeout(.seconds(15))
+            .extendingDefaultTimeout(forElectionTimeouts: 4, of: client.configuration.timing)
         let remaining = client.configuration.peers.map(\.id)
         if let id = gone.first(where: remaining.contains) {
             throw CommandError(
@@ -50,7 +50,7 @@ extension Command {
         // majority is gone.
         let limit = min(
             context.deadline, .now + client.configuration.timing.electionTimeout.upperBound * 3)
-        while let blocker = try context.recover(remaining, without: gone, client) {
+        while let blocker = try context.tryToStartRecovery(remaining, without: gone, client) {
             guard .now < limit else { throw CommandError("nothing was changed: \(blocker)") }
             Poll.sleep(for: .milliseconds(50))
         }
@@ -69,13 +69,13 @@ extension Command {
 
 extension CommandContext {
     /// Returns the ids of the members that `--gone` lists by id or by host.
-    fileprivate func goneIDs() throws -> [NodeID] {
+    fileprivate func lostMemberIDs() throws -> [NodeID] {
         let words = arguments.value(.gone)?.split(separator: ",", omittingEmptySubsequences: false)
         return try (words ?? []).map { word in
             if let number = UInt64(word), number <= Term.last.number { return NodeID(number) }
             // Use a separate client, because looking up a host adds the lost members to the
             // client's list of peers.
-            return try restarted.id(String(word), connect())
+            return try withFreshDeadline.peerID(named: String(word), makeClient())
         }
     }
 
@@ -84,7 +84,7 @@ extension CommandContext {
     ///
     /// - Returns: The reason why the recovery has not started, which may be the peer's reason for
     ///   refusing. It is `nil` if the recovery has started.
-    fileprivate func recover(
+    fileprivate func tryToStartRecovery(
         _ remaining: [NodeID], without gone: [NodeID], _ client: ClusterClient
     ) throws -> String? {
         let view = try client.view(until: .now + .milliseconds(400))
@@ -104,7 +104,7 @@ extension CommandContext {
             ?? remaining[0]
         let report = try sendControlRequest(.recover(gone: gone), to: id, client)
         guard report.reason != TransferReport.notLocal else {
-            throw client.refusal(report, of: id, "refuses")
+            throw client.refusalError(report, from: id, "refuses")
         }
         guard !report.isAccepted else { return nil }
         // If another peer has refused to reload its file, report that instead. The queried peer
@@ -114,6 +114,6 @@ extension CommandContext {
             $0.code == .reloadRefused && !$0.peers.contains(id)
         }
         return refusal.map(view.verdict.text)
-            ?? "\(client.refusal(report, of: id, "refuses"))"
+            ?? "\(client.refusalError(report, from: id, "refuses"))"
     }
 }

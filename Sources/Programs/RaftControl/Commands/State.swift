@@ -27,24 +27,25 @@ extension Command {
             flags: [.all],
             examples: ["raftctl state", "raftctl state --json --config /etc/raft/cluster.json"])
     ) { context in
-        let view = try context.state()
+        let view = try context.fetchClusterView()
         let console = context.console
-        try context.write(json: view.json, lines: view.table(console.paint, width: console.width))
+        try context.write(
+            json: view.json, lines: view.tableLines(console.paint, width: console.width))
         return view.verdict.hasOneLeader ? .done : .no
     }
 }
 
 extension CommandContext {
     /// Queries every peer for its state, and returns the view that `raftctl state` prints.
-    func state() throws -> ClusterView {
+    func fetchClusterView() throws -> ClusterView {
         // Asking for the lease delays the next leader. So ask only for JSON output, whose readers
         // are programs that may rely on the lease.
-        let client = try connect()
+        let client = try makeClient()
         var view =
             isJSON
             ? try client.view(asking: .lease, until: deadline)
             : try client.examine(until: deadline) { $0.pathFindings.isEmpty }.view
         try client.addMembershipBlocker(to: &view, until: .now + timeout)
-        return annotated(view)
+        return addingMessageDetails(to: view)
     }
 }

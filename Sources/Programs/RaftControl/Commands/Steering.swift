@@ -13,11 +13,11 @@ extension CommandContext {
     ///
     /// Unless `--timeout` is given, the wait is extended for as long as the old leader's service
     /// takes to stop. Returns `nil` if the time runs out.
-    func successor(_ client: ClusterClient, where isWanted: (LeaderAndTerm) -> Bool) throws
+    func waitForSuccessor(_ client: ClusterClient, where isWanted: (LeaderAndTerm) -> Bool) throws
         -> LeaderAndTerm?
     {
         var wait = ExtendableDeadline(self, while: [.stopping])
-        return try wait.leader(of: client) { found, _ in isWanted(found) }.leadership
+        return try wait.waitForLeader(using: client) { found, _ in isWanted(found) }.leadership
     }
 
     /// Sends one control request to a peer, and returns its reply, which may be a refusal.
@@ -28,7 +28,7 @@ extension CommandContext {
     }
 
     /// Queries one peer for its state, and throws if it does not reply.
-    func state(of id: NodeID, _ client: ClusterClient) throws -> StateReport {
+    func fetchState(of id: NodeID, _ client: ClusterClient) throws -> StateReport {
         try send(.state, to: id, client) { reply in
             if case .state(let report) = reply { report } else { nil }
         }
@@ -62,9 +62,11 @@ extension CommandContext {
     }
 
     /// Sends one control request to a peer and returns its reply, or throws if the peer refuses.
-    func demand(_ query: Query, of id: NodeID, _ client: ClusterClient) throws -> TransferReport {
+    func sendRequiringAcceptance(_ query: Query, to id: NodeID, _ client: ClusterClient) throws
+        -> TransferReport
+    {
         let report = try sendControlRequest(query, to: id, client)
-        guard report.isAccepted else { throw client.refusal(report, of: id, "refuses") }
+        guard report.isAccepted else { throw client.refusalError(report, from: id, "refuses") }
         return report
     }
 }
@@ -73,9 +75,9 @@ extension ClusterClient {
     /// Returns the error for a control request that a peer has refused.
     ///
     /// `verb` describes the refusal in the message, as in "peer 2 does not hand over".
-    func refusal(_ report: TransferReport, of id: NodeID, _ verb: String) -> CommandError {
+    func refusalError(_ report: TransferReport, from id: NodeID, _ verb: String) -> CommandError {
         let host = configuration.peer(id)?.address.host ?? "-"
-        return CommandError("peer \(id) \(verb): \(report.refusal(at: host))")
+        return CommandError("peer \(id) \(verb): \(report.refusalMessage(peerHost: host))")
     }
 }
 
@@ -84,7 +86,7 @@ extension TransferReport {
     ///
     /// If the peer accepts such requests only from its own machine, the text tells the user to run
     /// the command on `host`.
-    func refusal(at host: String) -> String {
+    func refusalMessage(peerHost host: String) -> String {
         let advice = reason == Self.notLocal ? "; run this on \(host), its machine" : ""
         return (reason?.printable ?? "it gives no reason") + advice
     }

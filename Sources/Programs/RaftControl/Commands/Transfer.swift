@@ -7,7 +7,7 @@ internal import RaftVerdict
 internal import RaftWire
 
 extension Flag {
-    fileprivate static let to = Flag(
+    fileprivate static let transferTarget = Flag(
         "--to", .required("ID"),
         "the id or host of the peer that is to lead (default: the most up-to-date one)")
 }
@@ -28,11 +28,13 @@ extension Command {
                 If another machine is preferred, the service moves there after about 30 s, and transfer
                 says so. To keep the service off a machine, use raftctl drain.
                 """,
-            flags: [.to], examples: ["raftctl transfer --to 3", "raftctl transfer --to db2"])
+            flags: [.transferTarget],
+            examples: ["raftctl transfer --to 3", "raftctl transfer --to db2"])
     ) { context in
-        let client = try context.connect()
-        let context = context.allowing(electionTimeouts: 1, of: client.configuration.timing)
-        let target = try context.id(.to, client)
+        let client = try context.makeClient()
+        let context = context.extendingDefaultTimeout(
+            forElectionTimeouts: 1, of: client.configuration.timing)
+        let target = try context.peerID(from: .transferTarget, client)
         let (found, view) = try client.leader(until: context.deadline)
         guard let old = found else {
             throw CommandError(
@@ -44,7 +46,7 @@ extension Command {
             return .done
         }
         let start = Instant.now
-        let new = try context.transfer(old, to: target, client)
+        let new = try context.transferLeadership(from: old, to: target, client)
         if let failure = new.transferFailureMessage(after: old, target: target) {
             throw CommandError(failure)
         }
@@ -78,16 +80,17 @@ extension CommandContext {
     /// retransmitted, peer 2 leads in term 6, and peer 1 refuses because it is now a follower. The
     /// transfer has succeeded, and passing the request on to peer 2 would move the leadership a
     /// second time.
-    fileprivate func transfer(_ old: LeaderAndTerm, to target: NodeID?, _ client: ClusterClient)
-        throws
+    fileprivate func transferLeadership(
+        from old: LeaderAndTerm, to target: NodeID?, _ client: ClusterClient
+    ) throws
         -> LeaderAndTerm
     {
         let report = try sendControlRequest(.transfer(to: target), to: old.leader, client)
         let stillLeads = report.leader == old.leader && report.term == old.term
         guard report.isAccepted || !stillLeads else {
-            throw client.refusal(report, of: old.leader, "does not hand over")
+            throw client.refusalError(report, from: old.leader, "does not hand over")
         }
-        guard let new = try successor(client, where: { $0.term > old.term }) else {
+        guard let new = try waitForSuccessor(client, where: { $0.term > old.term }) else {
             throw CommandError(
                 "peer \(old.leader) was asked to hand over term \(old.term), but no later leader "
                     + "was agreed on within \(elapsed.inWords); see raftctl state")

@@ -15,7 +15,7 @@ extension Flag {
 
     /// A hidden `--force` that has no effect, so that a script can pass `update` the same arguments
     /// as `init`.
-    fileprivate static let forceOfInit = Flag("--force", .none, "", isHidden: true)
+    fileprivate static let ignoredForce = Flag("--force", .none, "", isHidden: true)
 }
 
 extension Command {
@@ -54,11 +54,11 @@ extension Command {
                 It writes this machine's files, reloads the peer, and prints whom to invite and what to
                 restart. It restarts nothing. With --json, it prints changed and needsRestart.
                 """,
-            flags: Layout.flags + [.without, .untriedCheck, .dryRun, .forceOfInit]
+            flags: ClusterFileEditor.flags + [.without, .untriedCheck, .dryRun, .ignoredForce]
                 + ServiceOptions.flags,
             operands: [.init("NAME"), .init("MACHINE", isOptional: true, isRepeated: true)],
             trailingArguments: .init("COMMAND ARG...", "run on the leader, as the user raft"),
-            excluding: Flag.foreignToChange,
+            excluding: Flag.excludedFromJoinAndUpdate,
             examples: [
                 "raftctl update web db1 db2 db3 db4 db5",
                 "raftctl update web --floating-ip 10.0.1.98/24 --without check-command",
@@ -68,21 +68,22 @@ extension Command {
         try arguments.checkRemovals()
         let machine = try Installation(
             arguments.instanceName(), for: "update", isDryRun: baseContext.isDryRun)
-        let oldFiles = try machine.sharedFiles()
+        let oldFiles = try machine.readSharedFiles()
 
         var context = baseContext
-        context.configurationPath = machine.paths.configuration
-        let client = try context.connect()
+        context.configurationPath = machine.paths.clusterFile
+        let client = try context.makeClient()
         try client.followLocalRedirects()
-        let view = try client.view(until: context.waitingByDefault(.seconds(1)).restarted.deadline)
+        let view = try client.view(
+            until: context.withDefaultTimeout(.seconds(1)).withFreshDeadline.deadline)
 
-        let changingFlags = Layout.flags + [.without] + ServiceOptions.flags
+        let changingFlags = ClusterFileEditor.flags + [.without] + ServiceOptions.flags
         let listsMachines = arguments.operands.count > 1
         let givesCommand = arguments.trailingArguments != nil
         if listsMachines || givesCommand || changingFlags.contains(where: arguments.has) {
-            return try context.update(oldFiles, on: machine, view)
+            return try context.applyUpdate(to: oldFiles, on: machine, view)
         }
-        let currentSettings = ["raftctl update", machine.paths.name] + oldFiles.phrases
+        let currentSettings = ["raftctl update", machine.paths.name] + oldFiles.shellArguments
         return try context.renewOutdatedGates(
             on: machine, view, currentSettings.joined(separator: " "))
     }
@@ -98,14 +99,14 @@ extension CommandContext {
     fileprivate func renewOutdatedGates(
         on installation: Installation, _ view: ClusterView, _ settingsLine: String
     ) throws -> ExitStatus {
-        let file = try configuration()
+        let file = try loadConfiguration()
         let facts = try installation.facts(cluster: file.cluster)
-        let id = try installation.ownID(in: file, owner: facts.traces.owner)
+        let id = try installation.ownID(in: file, owner: facts.installedState.owner)
         let units = try facts.gatedUnits.map { try GatedUnit($0, cluster: file.cluster) }
         let outdated = units.filter(\.hasOutdatedGate).map {
-            CheckedSetup.Gate(unit: $0.gate.unit, text: $0.dropIn)
+            ValidatedSetup.Gate(unit: $0.gate.unit, text: $0.dropIn)
         }
-        let plan = SetupPlan.renewing(outdated, on: facts)
+        let plan = SetupPlan.renewingGates(outdated, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
         if !isJSON {
             for gate in outdated where !isDryRun {
@@ -115,23 +116,23 @@ extension CommandContext {
                 console.printNotice(warning.printable)
             }
         }
-        var outcome = JoinOutcome(of: id, in: file, on: facts, view)
+        var outcome = SetupOutcome(of: id, in: file, on: facts, view)
         outcome.isChanged = !outdated.isEmpty
         let preview = isDryRun ? plan.preview(facts.paths) + [Self.endOfDryRun] : []
-        return try report(outcome, [settingsLine] + preview)
+        return try printSetupResult(outcome, [settingsLine] + preview)
     }
 
     /// Runs a new health check once if this machine can test it, and returns the lines to print
     /// about the result.
     ///
     /// - Throws: `CommandError` if the health check runs and fails.
-    private func tryCheck(
-        of setup: CheckedSetup, after oldService: Service, on machine: Installation,
+    private func tryNewHealthCheck(
+        of setup: ValidatedSetup, replacing oldService: ServiceDefinition, on machine: Installation,
         _ view: ClusterView
     ) throws -> [String] {
         let service = setup.files.service
         let report = view.report(of: setup.id)
-        var trial = try machine.trial(of: service, report, arguments)
+        var trial = try machine.healthCheckTrial(of: service, report, arguments)
         trial.knownChecks = [oldService.options.check].compactMap(\.self)
         let hasPeer =
             try report?.command != nil && machine.peerProcess(running: service.options) != nil
@@ -147,18 +148,18 @@ extension CommandContext {
             lines = ["The new health check is untried, because \(reason)."]
             if !trial.isWaived, !trial.isServiceRunning {
                 lines.append(
-                    CheckTrial.adviceForRefusal(
+                    HealthCheckTrial.adviceForDeferredTrial(
                         cluster: machine.paths.name, oldCheck: oldService.options.check))
             }
         case .run:
-            if let failure = try machine.failureOfCheck(
-                of: service, id: setup.id, in: configuration(), report)
+            if let failure = try machine.runHealthCheck(
+                of: service, id: setup.id, in: loadConfiguration(), report)
             {
-                throw CheckTrial.refusal(failure, remedy: "Correct --check-command")
+                throw HealthCheckTrial.failureError(failure, remedy: "Correct --check-command")
             }
             lines = ["The new health check has passed."]
         }
-        return lines + [service.checkInWords].compactMap(\.self)
+        return lines + [service.healthCheckScopeNotice].compactMap(\.self)
     }
 
     /// Applies the options of `raftctl update` to this machine's files, and prints what the
@@ -166,34 +167,37 @@ extension CommandContext {
     ///
     /// All checks come before the first change, so an error in the options leaves the machine as it
     /// was. `view` is the state of the cluster before the update.
-    fileprivate func update(_ old: SharedFiles, on installation: Installation, _ view: ClusterView)
+    fileprivate func applyUpdate(
+        to old: SharedFiles, on installation: Installation, _ view: ClusterView
+    )
         throws -> ExitStatus
     {
-        let traces = installation.traces
-        let oldFile = try configuration()
+        let installedState = installation.installedState
+        let oldFile = try loadConfiguration()
 
         // Apply the options to a copy of the files in memory.
         var files = old
-        var layout = Layout(old.configuration)
-        layout.isSameMachine = { !$0.places.isDisjoint(with: $1.places) }
-        files.configuration = try layout.text(after: arguments, traces.record) ?? old.configuration
-        files.service = try old.service.changed(by: arguments)
+        var layout = ClusterFileEditor(old.configuration)
+        layout.isSameMachine = { !$0.comparableAddresses.isDisjoint(with: $1.comparableAddresses) }
+        files.configuration =
+            try layout.text(applying: arguments, installedState.record) ?? old.configuration
+        files.service = try old.service.applying(arguments)
 
         // Check that this machine and the cluster can use the new files.
-        let setup = try installation.check(files)
+        let setup = try installation.validate(files)
         let file = setup.configuration
         let service = setup.files.service
         let facts = try installation.facts(for: setup)
-        let formerID = try installation.ownID(in: oldFile, owner: traces.owner)
+        let formerID = try installation.ownID(in: oldFile, owner: installedState.owner)
         // An earlier update may still be waiting for a restart of the peer.
-        let pending = JoinOutcome(of: formerID, in: oldFile, on: facts, view)
+        let pending = SetupOutcome(of: formerID, in: oldFile, on: facts, view)
         if file.peers != oldFile.peers,
-            let problem = file.file.validationError(against: traces.record)
+            let problem = file.file.validationError(against: installedState.record)
         {
             throw CommandError(problem)
         }
         if let path = facts.overridingDropIn,
-            try Service(setup.line).withRealNames != setup.service
+            try ServiceDefinition(setup.execStart).resolvingUnitAliases != setup.service
         {
             throw CommandError(
                 "\(path) overrides the service; rename it to 10-local.conf, and type this again")
@@ -204,19 +208,20 @@ extension CommandContext {
             let oldPort = oldFile.peer(pending.id)?.address.port,
             port != oldPort, !pending.restartKeys.contains("peers")
         {
-            try installation.expectUsable(port)
+            try installation.checkPortIsUsable(port)
         }
-        try setup.expectSuitableUnits(besides: old.service.withRealNames.options.units)
-        try setup.expectFreeAddresses(besides: old.service, view)
-        let healthCheckLines = try tryCheck(of: setup, after: old.service, on: installation, view)
+        try setup.requireSuitableUnits(except: old.service.resolvingUnitAliases.options.units)
+        try setup.checkAddressesAreFree(except: old.service, view)
+        let healthCheckLines = try tryNewHealthCheck(
+            of: setup, replacing: old.service, on: installation, view)
 
         // Install the files and reload the peer. In a dry run, the executor changes nothing.
-        let outcome = JoinOutcome(installing: setup, over: old, on: facts, view)
+        let outcome = SetupOutcome(installing: setup, over: old, on: facts, view)
         let plan = SetupPlan.updating(to: setup, on: facts)
         try SetupExecutor(installation: installation, context: self).run(plan)
 
         // Work out the commands that carry the change to the other machines.
-        let isServiceNew = service != old.service.withRealNames || pending.isServiceOutdated
+        let isServiceNew = service != old.service.resolvingUnitAliases || pending.isServiceOutdated
         let peersToRestart = file.peers.filter { peer in
             guard peer.id != outcome.id else { return outcome.needsRestart }
             let report = view.report(of: peer.id)
@@ -229,21 +234,22 @@ extension CommandContext {
             return getsNewService || changesWitnessRole || awaitsRestart || changesAddress
         }
         let rollout = Rollout(
-            name: installation.paths.name, own: outcome.id, view: view, file: file,
-            outdated: peersToRestart.map(\.id), isCheckWaived: arguments.has(.untriedCheck))
+            name: installation.paths.name, ownID: outcome.id, view: view, file: file,
+            peersNeedingRestart: peersToRestart.map(\.id),
+            isCheckWaived: arguments.has(.untriedCheck))
 
         // Print what has changed, and what is left to do.
         let differences = outcome.isChanged ? outcome.differences : ["Nothing differs."]
-        let warnings = isDryRun ? outcome.warningsOfChecks : outcome.warnings
+        let warnings = isDryRun ? outcome.validationWarnings : outcome.warnings
         var lines = (differences + healthCheckLines + warnings).map(\.printable)
         if isDryRun { lines += plan.preview(installation.paths) }
-        if !outcome.hasReloaded {
+        if !outcome.wasPeerRunning {
             lines.append("The peer is stopped here; type systemctl start raftd@\(rollout.name)")
         }
-        lines += rollout.silent.map {
+        lines += rollout.silentHosts.map {
             "\($0) does not answer, so a restart can cost the majority. When it is back, invite it."
         }
-        if !rollout.lost.isEmpty {
+        if !rollout.lostMembers.isEmpty {
             lines.append(
                 "There is no majority. Recover only if the silent machines are off, or the service runs twice."
             )
@@ -253,16 +259,18 @@ extension CommandContext {
             lines += rollout.commands.map { "  \($0)" }
         }
         if isDryRun { lines.append(Self.endOfDryRun) }
-        return try report(outcome, lines)
+        return try printSetupResult(outcome, lines)
     }
 }
 
-extension CheckedSetup {
+extension ValidatedSetup {
     /// Throws if a new floating address is already in use, on this machine or on another one.
     ///
     /// The cluster's own addresses are exempt. They include those that the peers report, because a
     /// peer can hold an address that the files no longer list until it is restarted.
-    fileprivate func expectFreeAddresses(besides old: Service, _ view: ClusterView) throws {
+    fileprivate func checkAddressesAreFree(except old: ServiceDefinition, _ view: ClusterView)
+        throws
+    {
         let clusterAddresses =
             old.options.addresses.map(\.host)
             + view.reports.compactMap(\.command?.addresses).flatMap {
@@ -286,16 +294,16 @@ extension CheckedSetup {
 extension Installation {
     /// Throws if the UDP port is in use, or if it is a privileged port that root can bind but the
     /// peer cannot.
-    fileprivate func expectUsable(_ port: UInt16) throws {
+    fileprivate func checkPortIsUsable(_ port: UInt16) throws {
         do throws(SystemError) {
             _ = try UDPSocket(boundTo: .wildcard(.ipv4, port: port))
         } catch {
             guard error.number == .addressInUse else { throw error }
             throw CommandError("\(error); choose another port with --port")
         }
-        let setting = try text(of: "/proc/sys/net/ipv4/ip_unprivileged_port_start")
+        let setting = try readText(of: "/proc/sys/net/ipv4/ip_unprivileged_port_start")
         let firstUnprivilegedPort = UInt16(setting.dropLast()) ?? 1_024
-        let capabilities = try property("CapabilityBoundingSet").split(separator: " ")
+        let capabilities = try unitProperty("CapabilityBoundingSet").split(separator: " ")
         guard port < firstUnprivilegedPort, !capabilities.contains("cap_net_bind_service") else {
             return
         }
@@ -311,7 +319,7 @@ extension PeerAddress {
     /// Every address of this machine appears as the empty string. These addresses must compare as
     /// equal, because the machine's own host name may resolve to 127.0.1.1 rather than to its
     /// network address.
-    fileprivate var places: Set<String> {
+    fileprivate var comparableAddresses: Set<String> {
         let own = (try? SocketAddress.ownAddresses()) ?? []
         return Set(
             ((try? resolve(host: host, port: port)) ?? []).map {
@@ -322,10 +330,10 @@ extension PeerAddress {
 
 extension ParsedArguments {
     /// The names that were given to `--without`, with any leading dashes removed.
-    var removals: [String] { values(.without).map { String($0.drop { $0 == "-" }) } }
+    var removedSettingNames: [String] { values(.without).map { String($0.drop { $0 == "-" }) } }
 
     /// Returns whether `--without` names the given flag.
-    func removes(_ flag: Flag) -> Bool { removals.contains { "--\($0)" == flag.name } }
+    func removes(_ flag: Flag) -> Bool { removedSettingNames.contains { "--\($0)" == flag.name } }
 
     /// Throws if `--without` names an unknown setting, or a setting that the same command line also
     /// gives.
@@ -333,8 +341,10 @@ extension ParsedArguments {
     /// The exception is `--witness`, which may be both removed and given, because giving it only
     /// adds to the current witnesses.
     func checkRemovals() throws(UsageError) {
-        for name in removals where name != "witness" {
-            let flag = (Layout.flags + ServiceOptions.flags).first { $0.name == "--\(name)" }
+        for name in removedSettingNames where name != "witness" {
+            let flag = (ClusterFileEditor.flags + ServiceOptions.flags).first {
+                $0.name == "--\(name)"
+            }
             guard flag != nil || name == "command" else {
                 throw invalidValueError(
                     for: .without,

@@ -46,9 +46,9 @@ extension Command {
                 "vouch needs --never-ran (no process has ever run under this peer's id) or "
                     + "--current-file (its cluster.json is the current one)")
         }
-        let client = try context.connect()
-        let id = try context.id(context.arguments.operands[0], client)
-        _ = try context.demand(isForFile ? .vouchForFile : .vouch, of: id, client)
+        let client = try context.makeClient()
+        let id = try context.peerID(named: context.arguments.operands[0], client)
+        _ = try context.sendRequiringAcceptance(isForFile ? .vouchForFile : .vouch, to: id, client)
         try context.console.write("peer \(id) may vote\n")
         return .done
     }

@@ -9,7 +9,8 @@ internal import RaftWire
 extension Flag {
     fileprivate static let termAfter = Flag(
         "--term-after", .required("T"), "only a leader in a term above T")
-    fileprivate static let not = Flag("--not", .required("ID"), "only a leader other than ID")
+    fileprivate static let excludedLeader = Flag(
+        "--not", .required("ID"), "only a leader other than ID")
     fileprivate static let here = Flag(
         "--here", .optional("ID"), "only this machine's peer, once it holds the lease")
     fileprivate static let ready = Flag(
@@ -36,7 +37,7 @@ extension Command {
                 rolling restart. Without --timeout, the limit grows by the longest stop and the longest
                 start of the service, but not by repeated ones.
                 """,
-            flags: [.termAfter, .not, .here, .ready],
+            flags: [.termAfter, .excludedLeader, .here, .ready],
             examples: [
                 "raftctl wait --term-after 4 --not 2 --timeout 5000",
                 "raftctl wait --here --timeout 86400000 && ./only-on-the-leader",
@@ -44,20 +45,22 @@ extension Command {
             ])
     ) { baseContext in
         guard !baseContext.arguments.has(.ready) else {
-            return try baseContext.waitingByDefault(.seconds(60)).waitUntilReady()
+            return try baseContext.withDefaultTimeout(.seconds(60)).waitUntilReady()
         }
-        let client = try baseContext.connect()
+        let client = try baseContext.makeClient()
         // Allow one election timeout to notice that the leader has died silently, and another for a
         // split vote.
-        let context = baseContext.allowing(electionTimeouts: 2, of: client.configuration.timing)
+        let context = baseContext.extendingDefaultTimeout(
+            forElectionTimeouts: 2, of: client.configuration.timing)
         let termToExceed = try context.arguments.number(.termAfter, in: 0...Term.last.number)
-        let excludedID = try context.id(.not, client)
-        let namedID = try context.id(.here, client)
+        let excludedID = try context.peerID(from: .excludedLeader, client)
+        let namedID = try context.peerID(from: .here, client)
         let isHere = context.arguments.has(.here)
-        let localIDs = try isHere ? context.peersHere(client, named: namedID, by: "--here ID") : nil
+        let localIDs =
+            try isHere ? context.localPeerIDs(client, named: namedID, suggesting: "--here ID") : nil
         var wait = ExtendableDeadline(context, while: [.stopping])
         while true {
-            let (leadership, view) = try wait.leader(of: client) { found, view in
+            let (leadership, view) = try wait.waitForLeader(using: client) { found, view in
                 guard found.leader != excludedID else { return false }
                 if let termToExceed, found.term <= Term(termToExceed) { return false }
                 guard let localIDs else { return true }
@@ -84,11 +87,11 @@ extension CommandContext {
     /// Runs `wait --ready`, which returns once the service runs and the cluster can lose any one
     /// peer.
     fileprivate func waitUntilReady() throws -> ExitStatus {
-        if let other = [Flag.termAfter, .not, .here].first(where: arguments.has) {
+        if let other = [Flag.termAfter, .excludedLeader, .here].first(where: arguments.has) {
             throw arguments.usageError(
                 "--ready is about the whole cluster, so it excludes \(other.name)")
         }
-        let client = try connect()
+        let client = try makeClient()
         var wait = ExtendableDeadline(self)
         var deadline: Instant { wait.deadline }
         func examine(until limit: Instant) throws -> ClusterView {

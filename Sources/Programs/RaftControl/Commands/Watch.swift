@@ -24,7 +24,7 @@ extension Command {
         var watch = try ClusterWatch(context)
         let signals = try SignalPipe([.interrupt, .terminate, .hangUp])
         while signals.next() == nil, StandardStream.output.hasReader {
-            try watch.advance(or: signals.descriptor)
+            try watch.advance(interruptedBy: signals.descriptor)
         }
         return .done
     }
@@ -37,33 +37,33 @@ extension Command {
 struct ClusterWatch {
     private let context: CommandContext
     private let client: ClusterClient
-    private var watcher: Watcher
-    private var screen = Screen()
+    private var detector: LeaderChangeDetector
+    private var statusArea = TerminalStatusArea()
     private var query: PeerQuery
 
     /// The timestamp of the most recently printed change.
-    private var lastTime = Instant.zero
+    private var lastChangeTime = Instant.zero
 
     init(_ context: CommandContext) throws {
         self.context = context
-        client = try context.connect()
+        client = try context.makeClient()
         query = client.makeQuery(.state, .slowPolling)
-        watcher = Watcher(from: .now, initialTimeout: context.timeout)
+        detector = LeaderChangeDetector(from: .now, initialTimeout: context.timeout)
     }
 
     /// Waits for the next reply from a peer, and prints any leader change that it reveals.
     ///
     /// The wait also ends when a timer is due, when the `signals` descriptor becomes readable, or
     /// when the reader of standard output closes its pipe.
-    mutating func advance(or signals: CInt) throws {
-        let limit = watcher.deadline ?? .now + RetryPolicy.slowPolling.longestDelay
+    mutating func advance(interruptedBy signals: CInt) throws {
+        let limit = detector.deadline ?? .now + RetryPolicy.slowPolling.longestDelay
         try client.advance(
             &query, until: limit, or: [signals], hangUpOf: StandardStream.output.descriptor)
         let now = Instant.now
         let view = query.view(of: client.configuration, at: now, notOlderThan: context.timeout)
-        let change = watcher.detectChange(in: view, at: now)
-        try show(change, view)
-        query.adjustPollingRate(isLeaderLost: watcher.hasLostLeader, at: now)
+        let change = detector.detectChange(in: view, at: now)
+        try printChange(change, view)
+        query.adjustPollingRate(isLeaderLost: detector.hasLostLeader, at: now)
         if client.discoverMembers(in: view, until: now + context.timeout) {
             query = client.makeQuery(.state, .slowPolling)
         }
@@ -74,7 +74,7 @@ struct ClusterWatch {
     ///
     /// If that election happened before the previously printed change, the leader was merely
     /// unreachable for a while, and the current time is used instead.
-    private mutating func time(of change: LeaderChangeNotice) throws -> String {
+    private mutating func timestamp(for change: LeaderChangeNotice) throws -> String {
         var electionTime: Instant?
         if let leader = change.leader, let index = client.index(of: leader) {
             let targets = try client.replies(
@@ -84,25 +84,25 @@ struct ClusterWatch {
                 .last { $0.leadership.leader == leader && $0.leadership.term == change.term }?.since
         }
         let now = Instant.now
-        if let electionTime, electionTime > lastTime {
-            lastTime = electionTime
+        if let electionTime, electionTime > lastChangeTime {
+            lastChangeTime = electionTime
         } else {
-            lastTime = now
+            lastChangeTime = now
         }
-        return WallClock.timestamp(of: lastTime, at: now)
+        return WallClock.timestamp(of: lastChangeTime, at: now)
     }
 
     /// Prints a leader change if there is one, and redraws the table of peers if the output is a
     /// terminal.
-    private mutating func show(_ change: LeaderChangeNotice?, _ view: ClusterView) throws {
-        guard !context.isJSON, context.console.isScreen else {
+    private mutating func printChange(_ change: LeaderChangeNotice?, _ view: ClusterView) throws {
+        guard !context.isJSON, context.console.supportsCursorMovement else {
             guard let change else { return }
-            let time = try time(of: change)
+            let time = try timestamp(for: change)
             return try context.write(json: change.json(at: time), lines: [change.line(at: time)])
         }
-        guard view.isComplete || change != nil || screen.isInUse else { return }
-        let lines = try change.map { [$0.line(at: try time(of: $0))] } ?? []
-        let table = view.table(context.console.paint, width: context.console.width)
-        try context.console.write(screen.update(table, above: lines))
+        guard view.isComplete || change != nil || statusArea.isInUse else { return }
+        let lines = try change.map { [$0.line(at: try timestamp(for: $0))] } ?? []
+        let table = view.tableLines(context.console.paint, width: context.console.width)
+        try context.console.write(statusArea.update(table, above: lines))
     }
 }

@@ -27,7 +27,7 @@ struct LeaderTimeline: Equatable {
     ///
     /// A frozen leader that wakes up needs a moment to hear of its successor, even if the successor
     /// was elected long ago. A shorter gap may be no more than that moment.
-    private static let leastBound = Duration.seconds(1)
+    private static let minimumLowerBound = Duration.seconds(1)
 
     /// The period during which one peer was the leader of one term.
     struct Tenure: Equatable {
@@ -47,7 +47,7 @@ struct LeaderTimeline: Equatable {
         /// It is `nil` if the gap is exact.
         var endBound: Bound?
         /// Whether a follower, and not only the leader itself, remembers the end of the tenure.
-        var isEndWitnessed = false
+        var isEndSeenByFollower = false
         /// How long each follower was without a leader before this tenure began.
         var measuredGaps: [MeasuredGap] = []
         /// A single word that says why the leader was elected.
@@ -65,7 +65,7 @@ struct LeaderTimeline: Equatable {
         /// When this leader first started the service.
         ///
         /// It is `nil` if the leader has not started a service, or if the time is unknown.
-        var commandSince: Instant?
+        var serviceStartTime: Instant?
         /// When the service last stopped before this tenure began.
         ///
         /// It is `nil` if that is unknown.
@@ -75,7 +75,7 @@ struct LeaderTimeline: Equatable {
         /// It is `nil` if the length is exact.
         var serviceBound: Bound?
         /// The peers that remember this tenure.
-        var witnesses: [NodeID]
+        var reportingPeers: [NodeID]
         /// The outages of the service during this tenure, as the leader remembers them.
         var outages: [Outage]
         /// The outage that began during or at the end of this tenure, and that this leader did not
@@ -114,21 +114,21 @@ struct LeaderTimeline: Equatable {
             tenures.append(
                 Tenure(
                     leadership: leadership, since: change.at, beganEarlier: change.beganEarlier,
-                    cause: change.cause, commandSince: change.commandSince,
-                    witnesses: [history.peer], outages: change.outages))
+                    cause: change.cause, serviceStartTime: change.serviceStartTime,
+                    reportingPeers: [history.peer], outages: change.outages))
             return
         }
         // The leader was the first to know of its election, so its own time wins, even if a slow
         // reply makes that time look later.
-        if !tenures[index].witnesses.contains(leader) {
+        if !tenures[index].reportingPeers.contains(leader) {
             let earliest = min(tenures[index].since, change.at)
             tenures[index].since = history.peer == leader ? change.at : earliest
         }
         tenures[index].cause = tenures[index].cause ?? change.cause
-        tenures[index].commandSince = tenures[index].commandSince ?? change.commandSince
+        tenures[index].serviceStartTime = tenures[index].serviceStartTime ?? change.serviceStartTime
         tenures[index].outages += change.outages
-        guard !tenures[index].witnesses.contains(history.peer) else { return }
-        tenures[index].witnesses.append(history.peer)
+        guard !tenures[index].reportingPeers.contains(history.peer) else { return }
+        tenures[index].reportingPeers.append(history.peer)
         tenures[index].beganEarlier = tenures[index].beganEarlier && change.beganEarlier
     }
 
@@ -179,8 +179,8 @@ struct LeaderTimeline: Equatable {
             tenure.until = end.at
             tenure.endBound = Bound(after: end, of: tenure.leadership, isOwn: isOwn)
         }
-        if !isOwn { tenure.isEndWitnessed = true }
-        if tenure.isEndWitnessed, tenure.endBound == .atLeast { tenure.endBound = nil }
+        if !isOwn { tenure.isEndSeenByFollower = true }
+        if tenure.isEndSeenByFollower, tenure.endBound == .atLeast { tenure.endBound = nil }
         tenures[index] = tenure
     }
 
@@ -207,9 +207,11 @@ struct LeaderTimeline: Equatable {
             var old = tenures[index - 1]
             var new = tenures[index]
             old.correctEnd(before: new)
-            if old.endBound == .atLeast, let end = old.until, new.since - end < Self.leastBound {
+            if old.endBound == .atLeast, let end = old.until,
+                new.since - end < Self.minimumLowerBound
+            {
                 old.until = nil
-                if new.witnesses == [old.leadership.leader] { new.beganEarlier = true }
+                if new.reportingPeers == [old.leadership.leader] { new.beganEarlier = true }
             }
             recordServiceEnd(after: &old, noLaterThan: new.since)
             if old.openOutage?.cause == .failed,
@@ -235,7 +237,7 @@ struct LeaderTimeline: Equatable {
     /// Whether any peer remembers a start of the service.
     ///
     /// If none does, the cluster may have no service at all.
-    var hasCommand: Bool { tenures.contains { $0.commandSince != nil } }
+    var hasService: Bool { tenures.contains { $0.serviceStartTime != nil } }
 
     /// Determines the final outage of a tenure, and moves the timeline's `serviceEnd` to its
     /// beginning.
@@ -247,7 +249,7 @@ struct LeaderTimeline: Equatable {
     {
         let loss = tenure.until.map { Outage(since: min($0, limit ?? $0), bound: tenure.endBound) }
         tenure.lastOutage = [tenure.openOutage, loss].compactMap(\.self).min { $0.since < $1.since }
-        guard !tenure.hadNoService, hasCommand else { return }
+        guard !tenure.hadNoService, hasService else { return }
         serviceEnd = tenure.lastOutage?.since
         serviceBound = tenure.lastOutage?.bound
     }
@@ -268,9 +270,9 @@ extension LeaderTimeline.Tenure {
     /// from one peer's loss of the leader to another peer's election would therefore differ from
     /// query to query.
     fileprivate mutating func correctEnd(before next: Self) {
-        guard let gap = next.measuredGaps.best(from: leadership, to: next) else {
+        guard let gap = next.measuredGaps.bestMeasurement(from: leadership, to: next) else {
             // A follower that was frozen dates the old leader's last heartbeat too late.
-            if isEndWitnessed, let end = until, end > next.since { until = nil }
+            if isEndSeenByFollower, let end = until, end > next.since { until = nil }
             return
         }
         // An exact end that is earlier than every follower's bound is more accurate, so it stays.
@@ -284,13 +286,13 @@ extension LeaderTimeline.Tenure {
 
     /// The outages after which this leader has restarted the service, or may still do so because it
     /// still leads.
-    var restarts: [Outage] { outages.filter { $0.until != nil || until == nil } }
+    var outagesWithinTenure: [Outage] { outages.filter { $0.until != nil || until == nil } }
 
     /// Whether it is certain that this leader never started the service.
     ///
     /// Only the leader itself remembers a start, so this requires its own report.
     var hadNoService: Bool {
-        commandSince == nil && witnesses.contains(leadership.leader)
+        serviceStartTime == nil && reportingPeers.contains(leadership.leader)
     }
 
     /// Returns how long the service was down before this leader started it, or has been down if the
@@ -300,7 +302,7 @@ extension LeaderTimeline.Tenure {
     func serviceGap(at now: Instant) -> Duration? {
         let isStartPending = until == nil && hadNoService
         let pendingEnd = isStartPending ? now : nil
-        guard let serviceEnd, let end = commandSince ?? pendingEnd else { return nil }
+        guard let serviceEnd, let end = serviceStartTime ?? pendingEnd else { return nil }
         return max(.zero, end - serviceEnd)
     }
 }

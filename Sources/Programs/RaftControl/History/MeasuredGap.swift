@@ -30,7 +30,7 @@ extension [MeasuredGap] {
     /// leader's, because the leader is the most likely peer to be killed or restarted next, which
     /// would change the figure. Among equals the longest gap wins, because a busy peer notices the
     /// loss late. The order of the peers does not matter.
-    func best(from old: LeaderAndTerm, to new: LeaderTimeline.Tenure) -> MeasuredGap? {
+    func bestMeasurement(from old: LeaderAndTerm, to new: LeaderTimeline.Tenure) -> MeasuredGap? {
         func rank(_ gap: MeasuredGap) -> (Int, Int, Duration) {
             (gap.bound == nil ? 1 : 0, gap.peer == new.leadership.leader ? 0 : 1, gap.length)
         }

@@ -37,7 +37,7 @@ extension LeaderTimeline {
     ///
     /// An outage that lasts through several leaders appears only once.
     var outages: [Outage] {
-        parts.sorted { $0.since < $1.since }.reduce(into: []) { all, next in
+        unmergedOutages.sorted { $0.since < $1.since }.reduce(into: []) { all, next in
             let leastRun = next.cause == .failed ? ServiceGap.leastRun : .zero
             guard let last = all.last else { return all.append(next) }
             guard let end = last.until else { return }
@@ -47,14 +47,16 @@ extension LeaderTimeline {
     }
 
     /// The outages during and after each tenure, before overlapping ones are merged.
-    private var parts: [Outage] {
+    private var unmergedOutages: [Outage] {
         tenures.indices.flatMap { index in
             let old = tenures[index]
-            let next = tenures[(index + 1)...].first { !hasCommand || !$0.hadNoService }
-            guard var last = old.lastOutage, next?.beganEarlier != true else { return old.restarts }
-            last.until = next.map { $0.commandSince ?? $0.since }
+            let next = tenures[(index + 1)...].first { !hasService || !$0.hadNoService }
+            guard var last = old.lastOutage, next?.beganEarlier != true else {
+                return old.outagesWithinTenure
+            }
+            last.until = next.map { $0.serviceStartTime ?? $0.since }
             let hasDuration = last.until.map { $0 > last.since } ?? true
-            return old.restarts + (hasDuration ? [last] : [])
+            return old.outagesWithinTenure + (hasDuration ? [last] : [])
         }
     }
 }

@@ -16,7 +16,7 @@ struct RememberedChanges: Equatable {
         /// When the new leader first started the service.
         ///
         /// It is `nil` unless the reporting peer is that leader and has started the service.
-        var commandSince: Instant?
+        var serviceStartTime: Instant?
         /// Whether the leader was already leading when the reporting peer started, so that it was
         /// elected before `at`.
         var beganEarlier = false
@@ -47,7 +47,7 @@ extension RememberedChanges {
                 Change(
                     term: change.term, leader: change.leader, cause: change.cause,
                     at: received.arrivalTime - change.age,
-                    commandSince: change.commandAge.map { received.arrivalTime - $0 },
+                    serviceStartTime: change.commandAge.map { received.arrivalTime - $0 },
                     beganEarlier: change.beganEarlier, gaps: change.gaps)
             }
         }

@@ -46,7 +46,7 @@ struct CommandContext {
 
     /// Returns a copy of this context with the given timeout counted from now, unless the user has
     /// given `--timeout`.
-    func waitingByDefault(_ defaultTimeout: Duration) -> CommandContext {
+    func withDefaultTimeout(_ defaultTimeout: Duration) -> CommandContext {
         var context = self
         if !arguments.has(.timeout) {
             context.timeout = defaultTimeout
@@ -61,13 +61,15 @@ struct CommandContext {
     /// A command's default timeout is chosen for the default timing. If the cluster's election
     /// timeout is longer, the default grows by `count` times the difference. An explicit
     /// `--timeout` is not changed.
-    func allowing(electionTimeouts count: Int, of timing: Timing) -> CommandContext {
+    func extendingDefaultTimeout(forElectionTimeouts count: Int, of timing: Timing)
+        -> CommandContext
+    {
         let excess = timing.electionTimeout.upperBound - Timing().electionTimeout.upperBound
-        return waitingByDefault(timeout + max(.zero, excess) * count)
+        return withDefaultTimeout(timeout + max(.zero, excess) * count)
     }
 
     /// A copy of this context whose deadline is one full timeout from now.
-    var restarted: CommandContext {
+    var withFreshDeadline: CommandContext {
         var context = self
         context.deadline = .now + timeout
         return context
@@ -82,7 +84,7 @@ struct CommandContext {
     /// Loads the cluster file.
     ///
     /// If the user has not named a file and this machine has several, the error lists them.
-    func configuration() throws -> ClusterConfiguration {
+    func loadConfiguration() throws -> ClusterConfiguration {
         let isGuess =
             configurationPath == ClusterConfiguration.localPath
             && ClusterConfiguration.usualPath(given: arguments.value(.configuration)) == nil
@@ -91,9 +93,9 @@ struct CommandContext {
     }
 
     /// Loads the cluster file and the keys, and returns a client for querying the peers.
-    func connect() throws -> ClusterClient {
-        let configuration = try configuration()
-        return try ClusterClient(configuration, keys: keys(of: configuration))
+    func makeClient() throws -> ClusterClient {
+        let configuration = try loadConfiguration()
+        return try ClusterClient(configuration, keys: loadKeys(for: configuration))
     }
 
     /// Loads the keys from the file that `--key-file` names, or else from the key file that the
@@ -101,7 +103,7 @@ struct CommandContext {
     ///
     /// Returns `nil` if the cluster file names no key file, or one that cannot be read. `raftctl`
     /// then continues without keys, which is enough to read the peers' state.
-    func keys(of configuration: ClusterConfiguration) throws -> KeyRing? {
+    func loadKeys(for configuration: ClusterConfiguration) throws -> KeyRing? {
         if let path = arguments.value(.keyFile) { return try KeyFile.load(path) }
         return try configuration.keyFile.flatMap { try KeyFile.loadIfReadable($0) }
     }
@@ -110,16 +112,16 @@ struct CommandContext {
     /// no value.
     ///
     /// It is a usage error to name an unknown peer.
-    func id(_ flag: Flag, _ client: ClusterClient) throws -> NodeID? {
+    func peerID(from flag: Flag, _ client: ClusterClient) throws -> NodeID? {
         guard let word = arguments.value(flag), !word.isEmpty else { return nil }
-        return try id(word, client)
+        return try peerID(named: word, client)
     }
 
     /// Returns the id of the peer that a command-line argument names, either by its id or by its
     /// host.
     ///
     /// It is a usage error to name an unknown peer, or a host that has several peers.
-    func id(_ argument: String, _ client: ClusterClient) throws -> NodeID {
+    func peerID(named argument: String, _ client: ClusterClient) throws -> NodeID {
         var matches: [NodeID] {
             client.configuration.peers.filter { peer in
                 if let number = UInt64(argument) { return number == peer.id.number }
@@ -150,8 +152,8 @@ struct CommandContext {
     /// If the user has named a peer, the result is just that `id`. Otherwise it is every peer that
     /// has one of this machine's addresses. If there is no such peer, the error tells the user to
     /// name one with `syntax`, such as `--here ID`.
-    func peersHere(
-        _ client: ClusterClient, named id: NodeID?, by syntax: String
+    func localPeerIDs(
+        _ client: ClusterClient, named id: NodeID?, suggesting syntax: String
     ) throws -> [NodeID] {
         if let id {
             client.designateLocalPeer(id)
@@ -160,7 +162,7 @@ struct CommandContext {
         // In case the name server does not respond, keep half of the time for querying a peer whose
         // address needs no lookup.
         try client.resolveNames(until: deadline - timeout / 2)
-        try searchHere(client)
+        try searchForLocalPeersIfNeeded(client)
         if try client.localPeerIndices().isEmpty { try client.resolveNames(until: deadline) }
         let ids = try client.localPeerIndices().map { client.configuration.peers[$0].id }
         guard !ids.isEmpty else {
@@ -176,7 +178,7 @@ struct CommandContext {
     /// Most commands search only if the cluster file lists no peer on this machine. `drain` and
     /// `undrain` always search, because a user who drains is about to stop every peer on this
     /// machine.
-    func searchHere(_ client: ClusterClient) throws {
+    func searchForLocalPeersIfNeeded(_ client: ClusterClient) throws {
         let isDrain = arguments.command == "drain" || arguments.command == "undrain"
         if try isDrain || client.localPeerIndices().isEmpty {
             try client.searchForLocalPeers(until: deadline)
@@ -186,16 +188,18 @@ struct CommandContext {
     /// Returns a one-line summary of the cluster's health, for use in an error message.
     ///
     /// If some peers have not replied, the summary can say how long the command waited for them.
-    func healthSummary(of view: ClusterView) -> String { annotated(view).verdict.description }
+    func healthSummary(of view: ClusterView) -> String {
+        addingMessageDetails(to: view).verdict.description
+    }
 
     /// Returns a copy of the view with the details that its messages need.
     ///
     /// These are the command's timeout, and the path of `run-cluster.sh` if that script started the
     /// cluster.
-    func annotated(_ view: ClusterView) -> ClusterView {
+    func addingMessageDetails(to view: ClusterView) -> ClusterView {
         var view = view
         view.replyTimeout = timeout
-        view.script = ScriptCluster.find()?.script(ifItRuns: view.fileName)
+        view.script = DevelopmentCluster.find()?.scriptPath(ifRunning: view.fileName)
         return view
     }
 

@@ -10,7 +10,7 @@ struct Console {
     let isTerminal: Bool
 
     /// Whether standard output is a terminal that supports cursor movement.
-    let isScreen: Bool
+    let supportsCursorMovement: Bool
 
     /// The width of the terminal in columns.
     ///
@@ -18,16 +18,16 @@ struct Console {
     let width: Int?
 
     /// Colours text if the terminal supports colours and the user has not turned them off.
-    let paint: Paint
+    let paint: TextPainter
 
     /// Writes bytes to standard output.
-    private let print: Print
+    private let print: OutputWriter
 
     /// Writes text to standard error exactly as given.
-    let warn: @Sendable (String) -> Void
+    let writeToStandardError: @Sendable (String) -> Void
 
     /// A function that writes bytes to standard output, or to a replacement for it.
-    typealias Print = @Sendable ([UInt8]) throws(SystemError) -> Void
+    typealias OutputWriter = @Sendable ([UInt8]) throws(SystemError) -> Void
 
     /// The console that writes to the real standard output and standard error of this process.
     static var standard: Console {
@@ -42,18 +42,20 @@ struct Console {
     /// (<https://no-color.org>).
     init(
         isTerminal: Bool, width: Int? = nil, environment: Environment,
-        print: @escaping Print = { bytes throws(SystemError) in
+        print: @escaping OutputWriter = { bytes throws(SystemError) in
             try StandardStream.output.print(bytes)
         },
-        warn: @escaping @Sendable (String) -> Void = { StandardStream.error.write($0) }
+        writeToStandardError: @escaping @Sendable (String) -> Void = {
+            StandardStream.error.write($0)
+        }
     ) {
         self.isTerminal = isTerminal
         self.print = print
-        self.warn = warn
+        self.writeToStandardError = writeToStandardError
         self.width = width
-        isScreen = isTerminal && environment["TERM"] != "dumb"
+        supportsCursorMovement = isTerminal && environment["TERM"] != "dumb"
         let wantsColour = (environment["NO_COLOR"] ?? "").isEmpty
-        paint = Paint(isOn: isScreen && wantsColour)
+        paint = TextPainter(isOn: supportsCursorMovement && wantsColour)
     }
 
     /// Writes bytes to standard output unchanged.
@@ -73,7 +75,9 @@ struct Console {
 
     /// Prints a message on standard error, where a script cannot confuse it with the command's
     /// result.
-    func printNotice(_ sentence: String) { warn("raftctl: \(sentence.printable)\n") }
+    func printNotice(_ sentence: String) {
+        writeToStandardError("raftctl: \(sentence.printable)\n")
+    }
 
     func write(lines: [String]) throws { try write(lines.map { $0 + "\n" }.joined()) }
 }

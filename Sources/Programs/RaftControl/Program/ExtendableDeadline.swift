@@ -25,16 +25,16 @@ struct ExtendableDeadline {
     private(set) var deadline: Instant
     private let context: CommandContext
     /// The states of the service during which the deadline is extended.
-    private let states: [CommandReport.State]
+    private let extendingStates: [CommandReport.State]
 
     /// The longest stop and the longest start of the service that have been seen so far, on any
     /// machine.
     ///
     /// The deadline is extended by at most their sum plus `margin`.
-    private var longest: [CommandReport.State: Duration] = [:]
+    private var longestDurations: [CommandReport.State: Duration] = [:]
 
     /// The progress messages that have been printed, so that none is printed twice.
-    private var printed: Set<String> = []
+    private var printedMessages: Set<String> = []
 
     /// The extra time for noticing that a stop or start is still in progress, however short the
     /// timeout is.
@@ -42,9 +42,12 @@ struct ExtendableDeadline {
 
     /// Starts with the context's deadline, which is extended while the service is in one of the
     /// given states.
-    init(_ context: CommandContext, while states: [CommandReport.State] = [.stopping, .starting]) {
+    init(
+        _ context: CommandContext,
+        while extendingStates: [CommandReport.State] = [.stopping, .starting]
+    ) {
         self.context = context
-        self.states = states
+        self.extendingStates = extendingStates
         deadline = context.deadline
     }
 
@@ -58,21 +61,22 @@ struct ExtendableDeadline {
     /// for. A service that is reported as stuck gets no extension.
     mutating func extendIfNeeded(for view: ClusterView, at now: Instant = .now) {
         guard let leader = view.leaderReport, let command = leader.command,
-            states.contains(command.state), command.failing != .stuck
+            extendingStates.contains(command.state), command.failing != .stuck
         else { return }
         let message =
             "the service is \(command.state.rawValue) on \(view.machines.names([leader.id]))"
-        if command.since >= .seconds(2), printed.insert(message).inserted {
+        if command.since >= .seconds(2), printedMessages.insert(message).inserted {
             context.console.printNotice("waiting: \(message)")
         }
         // If the stop or start began before this wait, that earlier part has used none of the
         // timeout and does not count.
         let waited = context.timeout + (now - context.deadline)
         let duration = min(command.since, waited)
-        guard !context.arguments.has(.timeout), duration > longest[command.state, default: .zero]
+        guard !context.arguments.has(.timeout),
+            duration > longestDurations[command.state, default: .zero]
         else { return }
-        longest[command.state] = duration
-        let latest = context.deadline + longest.values.reduce(Self.margin, +)
+        longestDurations[command.state] = duration
+        let latest = context.deadline + longestDurations.values.reduce(Self.margin, +)
         deadline = max(deadline, min(latest, now + max(context.timeout, Self.margin)))
     }
 
@@ -81,8 +85,8 @@ struct ExtendableDeadline {
     ///
     /// - Returns: The leader, or `nil` if the deadline passed first, and the last view of the
     ///   cluster.
-    mutating func leader(
-        of client: ClusterClient, where isWanted: (LeaderAndTerm, ClusterView) -> Bool
+    mutating func waitForLeader(
+        using client: ClusterClient, where isWanted: (LeaderAndTerm, ClusterView) -> Bool
     )
         throws -> (leadership: LeaderAndTerm?, view: ClusterView)
     {

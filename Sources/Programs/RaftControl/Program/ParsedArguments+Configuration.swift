@@ -10,7 +10,7 @@ extension ParsedArguments {
     /// it must never start the wrong cluster.
     func configurationPath(
         in directory: String = ClusterConfiguration.systemDirectory,
-        usual: (_ given: String?) -> String? = ParsedArguments.usualPath
+        usual: (_ given: String?) -> String? = ParsedArguments.preferredConfigurationPath
     ) throws(UsageError) -> String {
         if let name = try clusterName() { return "\(directory)/\(name).json" }
         if let path = usual(value(.configuration)) { return path }
@@ -23,9 +23,9 @@ extension ParsedArguments {
     ///
     /// The given path comes first, followed by `RAFT_CONFIG`, the file of a cluster that
     /// `run-cluster.sh` is running, and finally the file that `raftd` would use.
-    static func usualPath(given path: String?) -> String? {
+    static func preferredConfigurationPath(given path: String?) -> String? {
         let isNamed = path != nil || Environment.inherited["RAFT_CONFIG"]?.isEmpty == false
-        if !isNamed, let running = ScriptCluster.find()?.configurationPath { return running }
+        if !isNamed, let running = DevelopmentCluster.find()?.configurationPath { return running }
         return ClusterConfiguration.usualPath(given: path)
     }
 

@@ -43,9 +43,9 @@ package enum Raftctl {
     package static func run(_ arguments: [String]) -> Int32 {
         SignalPipe.ignoreBrokenPipes()
         do {
-            return try status(of: arguments).rawValue
+            return try runCommand(arguments).rawValue
         } catch {
-            StandardStream.error.write(message(for: error, arguments))
+            StandardStream.error.write(errorMessage(for: error, arguments))
             return ExitStatus(error).rawValue
         }
     }
@@ -54,7 +54,7 @@ package enum Raftctl {
     ///
     /// The arguments are inspected as plain strings, because the error may be that they cannot be
     /// parsed.
-    static func message(for error: any Error, _ arguments: [String]) -> String {
+    static func errorMessage(for error: any Error, _ arguments: [String]) -> String {
         let words = arguments.prefix { $0 != "--" }
         let name = words.first { word in commands.contains { $0.syntax.name == word } }
         if words.contains(Flag.json.name), storeCommands.contains(where: { $0.syntax.name == name })
@@ -67,8 +67,8 @@ package enum Raftctl {
 
     /// Parses the arguments, runs the command that they name on the given console, and returns its
     /// exit status.
-    static func status(
-        of arguments: [String], on console: Console = .standard
+    static func runCommand(
+        _ arguments: [String], on console: Console = .standard
     ) throws -> ExitStatus {
         switch try syntax.parse(arguments) {
         case .print(let text):
@@ -80,7 +80,7 @@ package enum Raftctl {
             try checkRepeatedFlags(arguments)
             let context = try CommandContext(arguments, console)
             guard arguments.has(.all) else { return try command.run(context) }
-            return try Services(in: arguments.value(.configuration)).run(context)
+            return try ClusterDirectory(in: arguments.value(.configuration)).run(context)
         }
     }
 
@@ -140,7 +140,7 @@ package enum Raftctl {
                 78  bad configuration, or a key file that is missing or bad; this machine
                     cannot run the service
                 """),
-        ], examples: ["raftctl state", "raftctl help wait"], referenceSections: reference)
+        ], examples: ["raftctl state", "raftctl help wait"], referenceSections: referenceSections)
 }
 
 extension Flag {

@@ -4,7 +4,7 @@ internal import RaftVerdict
 extension Raftctl {
     /// The sections of the manual page that document the JSON fields, finding codes and events that
     /// other programs read.
-    static let reference: [ProgramSyntax.Section] = [
+    static let referenceSections: [ProgramSyntax.Section] = [
         .init(
             "JSON of state",
             """

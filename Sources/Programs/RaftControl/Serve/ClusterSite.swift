@@ -20,7 +20,7 @@ internal import RaftWire
 final class ClusterSite {
     /// The query results that are available in one iteration of the server's loop, from which the
     /// start page of `serve --all` is built.
-    struct Findings {
+    struct QueryResults {
         var view: ClusterView?
         var metrics: String?
     }
@@ -30,14 +30,14 @@ final class ClusterSite {
     private static let refreshInterval = Duration.seconds(1)
 
     let client: ClusterClient
-    private(set) var service: WebService
+    private(set) var handler: ClusterRequestHandler
     private var scheduler: QueryScheduler
     private var lastLocalPeerSearch: Instant?
-    private var nextFollowing = Instant.zero
+    private var nextMemberLookup = Instant.zero
     /// The earliest time at which all peers may be queried again in order to find a local peer that
     /// the cluster file omits.
-    private var nextSurvey = Instant.zero
-    private var nextReading = Instant.zero
+    private var nextDiscoveryQuery = Instant.zero
+    private var nextFileReload = Instant.zero
 
     /// The command context that locates the cluster file and the keys, so that they can be reloaded
     /// while there are HTTP clients.
@@ -50,22 +50,22 @@ final class ClusterSite {
 
     /// Whether the leader history has to be queried again, because the cluster has changed or a new
     /// client is watching.
-    private var isHistoryOld = false
+    private var needsHistoryRefresh = false
 
     /// Creates a site that waits up to `timeout` for the peers to answer a query.
     ///
     /// `name` identifies the cluster in URL paths. It is `nil` if the server has only this cluster.
-    init(_ client: ClusterClient, named name: String?, hosts: HostNames, timeout: Duration) {
+    init(_ client: ClusterClient, named name: String?, hosts: AllowedHostNames, timeout: Duration) {
         self.client = client
-        service = WebService(client.configuration, named: name, hosts: hosts)
-        scheduler = QueryScheduler(freshness: service.freshness, timeout: timeout)
+        handler = ClusterRequestHandler(client.configuration, named: name, hosts: hosts)
+        scheduler = QueryScheduler(maximumResultAge: handler.maximumResultAge, timeout: timeout)
     }
 
     /// Lends the HTTP connections, which all sites share, to this site's request handler while
     /// `body` runs.
-    private func using<Value>(_ server: inout HTTPServer, _ body: () -> Value) -> Value {
-        swap(&server, &service.server)
-        defer { swap(&server, &service.server) }
+    private func withServer<Value>(_ server: inout HTTPServer, _ body: () -> Value) -> Value {
+        swap(&server, &handler.server)
+        defer { swap(&server, &handler.server) }
         return body()
     }
 
@@ -75,7 +75,7 @@ final class ClusterSite {
     ///
     /// It is `nil` if there is nothing to wait for.
     var deadline: Instant? {
-        let requests = scheduler.kinds.map { scheduler.rounds[$0]?.query.deadline }
+        let requests = scheduler.activeKinds.map { scheduler.queriesByKind[$0]?.query.deadline }
         return (requests + [scheduler.deadline]).compactMap(\.self).min()
     }
 
@@ -84,47 +84,51 @@ final class ClusterSite {
     func startQueries(
         for server: inout HTTPServer, and others: [QueryScheduler.Kind], at now: Instant
     ) {
-        using(&server) {
-            var needs = service.needs + others
-            if !needs.isEmpty { readFiles(at: now) }
-            let needsLocalPeers = needs.contains(.here) || hasReadinessRequest
-            if needsLocalPeers { findPeersHere(at: now) }
+        withServer(&server) {
+            var neededQueries = handler.neededQueries + others
+            if !neededQueries.isEmpty { reloadFiles(at: now) }
+            let needsLocalPeers = neededQueries.contains(.localState) || hasReadinessRequest
+            if needsLocalPeers { findLocalPeers(at: now) }
             // If the cluster file omits this machine's peer, only the other peers can report its
             // address.
-            if needsLocalPeers, service.peersHere.isEmpty, now >= nextSurvey {
-                nextSurvey = now + Self.refreshInterval
-                needs.append(.state)
+            if needsLocalPeers, handler.localPeerIndices.isEmpty, now >= nextDiscoveryQuery {
+                nextDiscoveryQuery = now + Self.refreshInterval
+                neededQueries.append(.state)
             }
             // The metrics include the cluster's health verdict, which is computed from the state.
-            if needs.contains(.metrics) { needs.append(.state) }
-            for kind in needs where scheduler.isNeeded(kind, at: now) { begin(kind, at: now) }
-            if service.watchers.isEmpty { scheduler.endWatching() }
+            if neededQueries.contains(.metrics) { neededQueries.append(.state) }
+            for kind in neededQueries where scheduler.isNeeded(kind, at: now) {
+                startQuery(kind, at: now)
+            }
+            if handler.watchers.isEmpty { scheduler.endWatching() }
         }
     }
 
-    private var hasReadinessRequest: Bool { service.waiting.contains { $0.path == "/ready" } }
+    private var hasReadinessRequest: Bool {
+        handler.waitingRequests.contains { $0.path == "/ready" }
+    }
 
     /// Sends the requests that are due, and waits until a peer replies, one of the descriptors
     /// becomes readable, or `limit` is reached.
     func advance(until limit: Instant?, or descriptors: [CInt] = []) throws(SystemError) {
-        let kinds = scheduler.kinds
-        var queries = kinds.compactMap { scheduler.rounds[$0]?.query }
+        let activeKinds = scheduler.activeKinds
+        var queries = activeKinds.compactMap { scheduler.queriesByKind[$0]?.query }
         try client.advance(&queries, until: limit, or: descriptors)
-        for (kind, query) in zip(kinds, queries) { scheduler.update(kind, query) }
+        for (kind, query) in zip(activeKinds, queries) { scheduler.update(kind, query) }
     }
 
-    private func begin(_ kind: QueryScheduler.Kind, at now: Instant) {
+    private func startQuery(_ kind: QueryScheduler.Kind, at now: Instant) {
         // One peer's reply may become stale while the server waits for another peer or for a
         // connectivity check, so the requests are repeated.
         let policy = RetryPolicy(
-            retries: RetryPolicy.once.retries, pollInterval: scheduler.freshness)
+            retries: RetryPolicy.once.retries, pollInterval: scheduler.maximumResultAge)
         switch kind {
-        case .here:
+        case .localState:
             var query = client.makeQuery(.state, policy)
-            query.limit(to: service.peersHere)
+            query.limit(to: handler.localPeerIndices)
             scheduler.begin(kind, query, at: now)
         case .state:
-            let isWatched = !service.watchers.isEmpty
+            let isWatched = !handler.watchers.isEmpty
             scheduler.begin(
                 kind, client.makeQuery(.paths, isWatched ? .slowPolling : policy),
                 isRepeated: isWatched,
@@ -138,124 +142,127 @@ final class ClusterSite {
     ///
     /// The search has to be repeated, because host names may resolve late and the machine's
     /// addresses may change.
-    private func findPeersHere(at now: Instant) {
+    private func findLocalPeers(at now: Instant) {
         if let lastSearch = lastLocalPeerSearch, now - lastSearch < Self.refreshInterval { return }
         if (try? client.localPeerIndices())?.isEmpty == true {
             try? client.followLocalRedirects()
-            if client.configuration != service.configuration { beginAnew() }
+            if client.configuration != handler.configuration { resetQueries() }
         }
         lastLocalPeerSearch = now
         // This fails if no file descriptor is available. The previous result then stays in use.
-        if let found = try? client.localPeerIndices() { service.peersHere = found }
-        if service.peersHere.isEmpty { try? client.refreshNameLookups() }
+        if let found = try? client.localPeerIndices() { handler.localPeerIndices = found }
+        if handler.localPeerIndices.isEmpty { try? client.refreshNameLookups() }
     }
 
     // MARK: Answers
 
     /// Answers the HTTP requests about this cluster whose queries have finished, and returns the
     /// results of those queries.
-    func answer(_ server: inout HTTPServer, at now: Instant) -> Findings {
-        using(&server) { answer(at: now) }
+    func answer(_ server: inout HTTPServer, at now: Instant) -> QueryResults {
+        withServer(&server) { answerWaitingRequests(at: now) }
     }
 
-    private func answer(at now: Instant) -> Findings {
-        if service.answerAtOnce(at: now) {
+    private func answerWaitingRequests(at now: Instant) -> QueryResults {
+        if handler.answerImmediateRequests(at: now) {
             scheduler.beginWatching()
-            isHistoryOld = true
+            needsHistoryRefresh = true
         }
         // A request may be answered from a fresh result without starting a query, so the local
         // peers have to be looked up here too.
-        if hasReadinessRequest { findPeersHere(at: now) }
-        answerHere(at: now)
+        if hasReadinessRequest { findLocalPeers(at: now) }
+        answerHealthChecks(at: now)
         let view = answerState(at: now)
         if let view { lastView = (view, now) }
-        let results = Findings(view: view, metrics: answerMetrics(at: now))
+        let results = QueryResults(view: view, metrics: answerMetrics(at: now))
         updateHistory(at: now)
-        if let view = results.view ?? hereView(at: now) { followMembers(in: view, at: now) }
+        if let view = results.view ?? localView(at: now) { followMembers(in: view, at: now) }
         return results
     }
 
-    private func hereView(at now: Instant) -> ClusterView? {
-        scheduler.rounds[.here]?.query.view(of: client.configuration, at: now)
+    private func localView(at now: Instant) -> ClusterView? {
+        scheduler.queriesByKind[.localState]?.query.view(of: client.configuration, at: now)
     }
 
     /// Reloads the cluster file and the keys, and restarts the queries if either has changed.
     ///
     /// A file that cannot be read, or that belongs to another cluster, is ignored.
-    private func readFiles(at now: Instant) {
-        guard let context, now >= nextReading else { return }
-        nextReading = now + Self.refreshInterval
+    private func reloadFiles(at now: Instant) {
+        guard let context, now >= nextFileReload else { return }
+        nextFileReload = now + Self.refreshInterval
         if let file = try? ClusterConfiguration.load(context.configurationPath),
             file.cluster == client.configuration.cluster,
             file != client.configuration.withoutAddedPeers,
             (try? client.switchTo(file: file)) != nil
         {
-            beginAnew()
+            resetQueries()
         }
         // A client without keys stays without them. That way it can read the state of every peer,
         // even while keys are being introduced.
-        if client.isSigning, let keys = try? context.keys(of: client.configuration),
+        if client.isSigning, let keys = try? context.loadKeys(for: client.configuration),
             keys != client.keys, (try? client.use(keys: keys)) != nil
         {
-            beginAnew()
+            resetQueries()
         }
     }
 
     /// Makes the client query the members that the cluster file omits, and forget them once they
     /// are no longer members.
     private func followMembers(in view: ClusterView, at now: Instant) {
-        guard !client.dropFormerMembers(in: view) else { return beginAnew() }
-        guard view.hasUnknownMembers, now >= nextFollowing else { return }
-        nextFollowing = now + Self.refreshInterval
-        if client.discoverMembers(in: view, until: now + scheduler.timeout) { beginAnew() }
+        guard !client.dropFormerMembers(in: view) else { return resetQueries() }
+        guard view.hasUnknownMembers, now >= nextMemberLookup else { return }
+        nextMemberLookup = now + Self.refreshInterval
+        if client.discoverMembers(in: view, until: now + scheduler.timeout) { resetQueries() }
     }
 
     /// Discards all queries and the list of local peers, because the client's peers or keys have
     /// changed.
-    private func beginAnew() {
-        service.configuration = client.configuration
-        service.peersHere = []
+    private func resetQueries() {
+        handler.configuration = client.configuration
+        handler.localPeerIndices = []
         lastLocalPeerSearch = nil
         for kind in QueryScheduler.Kind.allCases { scheduler.end(kind) }
-        isHistoryOld = true
+        needsHistoryRefresh = true
     }
 
     /// Answers the requests for `/leader` and `/health` if the query of this machine's peers has
     /// got far enough.
-    private func answerHere(at now: Instant) {
-        guard let round = scheduler.rounds[.here] else { return }
-        let isKnown = service.isKnown(here: round.query, at: now)
-        if let query = scheduler.outcome(of: .here, isKnown: isKnown, at: now) {
-            service.answer(here: query, at: now)
-        } else if !round.isHandedOut {
-            service.answerIfHealthy(round.query, at: now)
+    private func answerHealthChecks(at now: Instant) {
+        guard let round = scheduler.queriesByKind[.localState] else { return }
+        let isKnown = handler.canAnswerHealthChecks(from: round.query, at: now)
+        if let query = scheduler.deliverResult(of: .localState, isKnown: isKnown, at: now) {
+            handler.answerHealthChecks(from: query, at: now)
+        } else if !round.hasDeliveredResult {
+            handler.answerIfHealthy(round.query, at: now)
         }
     }
 
     /// Sends the leader history to the watching clients when its query has finished, and starts a
     /// new query if the history is out of date.
     private func updateHistory(at now: Instant) {
-        if let query = scheduler.outcome(of: .history, at: now) {
+        if let query = scheduler.deliverResult(of: .history, at: now) {
             scheduler.end(.history)
             let timeline = client.configuration.timeline(of: query.targets)
-            service.watch.machines.addresses = query.targets.indices.map(client.address)
-            service.watch.rememberedEnd = timeline?.serviceEnd ?? timeline?.leaderlessSince
+            handler.headlineBuilder.machines.addresses = query.targets.indices.map(client.address)
+            handler.headlineBuilder.reportedOutageStart =
+                timeline?.serviceEnd ?? timeline?.leaderlessSince
             let clock = { WallClock.timestamp(of: $0, at: now) }
             if let changes = timeline?.json(of: client.configuration, at: now, clock: clock) {
                 let outages = JSONWriter.lines(timeline?.outages ?? []) { outage, json in
                     outage.write(to: &json, at: now, clock: clock)
                     json.write(Tone.bad.rawValue, "tone")
                 }
-                service.publish(
+                handler.publish(
                     history: changes, outages: outages, time: WallClock.millisecondsSince1970,
                     at: now)
             }
         }
-        guard isHistoryOld, !service.watchers.isEmpty, scheduler.rounds[.history] == nil else {
+        guard needsHistoryRefresh, !handler.watchers.isEmpty,
+            scheduler.queriesByKind[.history] == nil
+        else {
             return
         }
-        isHistoryOld = false
-        begin(.history, at: now)
+        needsHistoryRefresh = false
+        startQuery(.history, at: now)
     }
 
     /// Answers the requests for `/metrics`, and returns the merged metrics.
@@ -263,31 +270,33 @@ final class ClusterSite {
     /// The result is `nil` while the metrics, or the state from which the health verdict is
     /// computed, are still awaited.
     private func answerMetrics(at now: Instant) -> String? {
-        guard let round = scheduler.rounds[.metrics] else { return nil }
-        let view = lastView.flatMap { $0.at + scheduler.freshness >= round.began ? $0.view : nil }
+        guard let round = scheduler.queriesByKind[.metrics] else { return nil }
+        let view = lastView.flatMap {
+            $0.at + scheduler.maximumResultAge >= round.startedAt ? $0.view : nil
+        }
         guard view != nil || now >= round.deadline,
-            let targets = scheduler.outcome(of: .metrics, at: now)?.targets
+            let targets = scheduler.deliverResult(of: .metrics, at: now)?.targets
         else { return nil }
-        let text = client.configuration.exposition(
-            of: targets, at: Array(targets.indices), judging: view)
-        service.answer(metrics: targets.haveMetrics ? text : nil, at: now)
+        let text = client.configuration.metricsText(
+            of: targets, at: Array(targets.indices), fullView: view)
+        handler.answer(metrics: targets.containsCompleteMetrics ? text : nil, at: now)
         return text
     }
 
     /// Passes the result of the state query to the request handler and returns it, or returns `nil`
     /// if there is no result yet.
     private func answerState(at now: Instant) -> ClusterView? {
-        guard let round = scheduler.rounds[.state] else { return nil }
+        guard let round = scheduler.queriesByKind[.state] else { return nil }
         guard round.isRepeated else {
             var view = round.query.view(of: client.configuration, at: now)
             let isKnown =
                 view.isComplete && view.ids(unreachableBecause: .unsigned).isEmpty
                 && view.pathFindings.isEmpty
-            guard scheduler.outcome(of: .state, isKnown: isKnown, at: now) != nil else {
+            guard scheduler.deliverResult(of: .state, isKnown: isKnown, at: now) != nil else {
                 return nil
             }
-            view.markUnconfirmedPathsAsCut(of: round.query, since: round.began)
-            _ = service.answer(view: view, at: now)
+            view.markUnconfirmedPathsAsCut(of: round.query, since: round.startedAt)
+            _ = handler.answer(view: view, at: now)
             return view
         }
         let view = round.query.view(
@@ -295,7 +304,7 @@ final class ClusterSite {
         guard view.isComplete || now >= round.deadline else { return nil }
         scheduler.markDelivered(.state)
         let requestTime = round.query.targets.map { $0.replies.last?.requestTime }
-        if service.answer(view: view, asked: requestTime, at: now) { isHistoryOld = true }
+        if handler.answer(view: view, asked: requestTime, at: now) { needsHistoryRefresh = true }
         var query = round.query
         query.adjustPollingRate(isLeaderLost: view.agreement.agreedLeader == nil, at: now)
         scheduler.update(.state, query)

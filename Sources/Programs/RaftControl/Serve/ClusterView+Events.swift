@@ -10,7 +10,7 @@ internal import RaftWire
 extension ClusterConfiguration {
     /// A JSON object with the settings that the live page needs, under the same keys as in
     /// `cluster.json`.
-    var settings: String {
+    var settingsEventJSON: String {
         JSONWriter.line { json in
             json.write(cluster, "cluster")
             json.write(milliseconds: timing.heartbeatInterval, "heartbeatMilliseconds")
@@ -39,7 +39,7 @@ extension ClusterView {
 
     /// A JSON array with the milliseconds that remain on each peer's election timer, in the order
     /// of the cluster file.
-    var timers: String {
+    var timersEventJSON: String {
         let timers = peers.map { $0.report?.electionTimer.map { "\($0.milliseconds)" } ?? "null" }
         return "[\(timers.joined(separator: ","))]"
     }
@@ -59,7 +59,7 @@ extension ClusterView {
     }
 
     /// This view without the values that change with every new log entry.
-    var withoutLog: ClusterView {
+    var withoutLogProgress: ClusterView {
         changingReports {
             $0.commitIndex = .zero
             $0.lastLog = .zero

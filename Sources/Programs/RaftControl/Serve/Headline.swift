@@ -6,7 +6,7 @@ internal import Raft
 struct Headline: Equatable {
     /// A finding of the health verdict as the page shows it, with its cause and the operator's next
     /// step.
-    struct Remark: Equatable {
+    struct DisplayedFinding: Equatable {
         let cause: String
         let remedy: String
         let tone: Tone
@@ -15,7 +15,7 @@ struct Headline: Equatable {
     }
 
     /// A word or two on what one machine is doing for the service, such as "running" or "witness".
-    struct Place: Equatable {
+    struct MachineStatus: Equatable {
         let machine, text: String
         let tone: Tone
     }
@@ -34,9 +34,9 @@ struct Headline: Equatable {
     /// Short additional details, such as the address at which clients reach the service.
     var facts: [String] = []
 
-    var findings: [Remark] = []
+    var findings: [DisplayedFinding] = []
 
-    var places: [Place] = []
+    var machineStatuses: [MachineStatus] = []
 
     var advice: [String] { facts + findings.map(\.text) }
 
@@ -54,7 +54,7 @@ struct Headline: Equatable {
             json.write(finding.remedy, "remedy")
             json.write(finding.tone.rawValue, "tone")
         }
-        let statuses = JSONWriter.lines(places) { status, json in
+        let statuses = JSONWriter.lines(machineStatuses) { status, json in
             json.write(status.machine, "machine")
             json.write(status.text, "text")
             json.write(status.tone.rawValue, "tone")
@@ -68,7 +68,7 @@ struct Headline: Equatable {
     ///
     /// Such a small difference only reflects the delay of a peer's reply, and is not worth an
     /// update of the page.
-    func steady(after last: Headline?) -> Headline {
+    func ignoringJitter(from last: Headline?) -> Headline {
         guard let since, let before = last?.since, last?.text == text else { return self }
         var headline = self
         let difference = since < before ? before - since : since - before

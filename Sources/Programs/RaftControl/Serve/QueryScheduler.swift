@@ -10,7 +10,7 @@ struct QueryScheduler {
     /// What a query asks the peers for.
     enum Kind: Int, CaseIterable {
         /// The state of the peers on this machine, which answers `/leader` and `/health`.
-        case here
+        case localState
         /// The state of all peers.
         case state
         /// The Prometheus metrics of all peers.
@@ -20,9 +20,9 @@ struct QueryScheduler {
     }
 
     /// A query that is in progress, or that is kept so that its result can be reused.
-    struct Round {
+    struct ScheduledQuery {
         var query: PeerQuery
-        let began: Instant
+        let startedAt: Instant
 
         /// When to stop waiting for the peers that have not answered.
         let deadline: Instant
@@ -32,14 +32,14 @@ struct QueryScheduler {
         let isRepeated: Bool
 
         /// Whether the query has delivered a result at least once.
-        var isHandedOut = false
+        var hasDeliveredResult = false
     }
 
-    private(set) var rounds: [Kind: Round] = [:]
+    private(set) var queriesByKind: [Kind: ScheduledQuery] = [:]
 
     /// How long a result may be reused, which is also the minimum time between two queries of the
     /// same kind.
-    let freshness: Duration
+    let maximumResultAge: Duration
 
     /// How long a query waits for the peers to answer.
     let timeout: Duration
@@ -48,34 +48,35 @@ struct QueryScheduler {
     ///
     /// A query that does not repeat is over once it has delivered its result, even if some peers
     /// have not answered.
-    var kinds: [Kind] {
+    var activeKinds: [Kind] {
         Kind.allCases.filter { kind in
-            rounds[kind].map { !$0.isHandedOut || $0.isRepeated } ?? false
+            queriesByKind[kind].map { !$0.hasDeliveredResult || $0.isRepeated } ?? false
         }
     }
 
     /// Returns whether a new query of this kind has to be started, because none is in progress and
     /// no result is fresh enough.
     func isNeeded(_ kind: Kind, at now: Instant) -> Bool {
-        guard let round = rounds[kind] else { return true }
-        return !round.isRepeated && round.isHandedOut && now - round.began > freshness
+        guard let round = queriesByKind[kind] else { return true }
+        return !round.isRepeated && round.hasDeliveredResult
+            && now - round.startedAt > maximumResultAge
     }
 
     mutating func begin(
         _ kind: Kind, _ query: PeerQuery, isRepeated: Bool = false, at now: Instant
     ) {
-        rounds[kind] = Round(
-            query: query, began: now, deadline: now + timeout, isRepeated: isRepeated)
+        queriesByKind[kind] = ScheduledQuery(
+            query: query, startedAt: now, deadline: now + timeout, isRepeated: isRepeated)
     }
 
-    mutating func end(_ kind: Kind) { rounds[kind] = nil }
+    mutating func end(_ kind: Kind) { queriesByKind[kind] = nil }
 
     /// Prepares for a client that starts to watch the event stream, by discarding a one-time state
     /// query so that a repeating one replaces it.
     ///
     /// If a repeating query is already in progress, it serves the new client too.
     mutating func beginWatching() {
-        if rounds[.state]?.isRepeated != true { end(.state) }
+        if queriesByKind[.state]?.isRepeated != true { end(.state) }
     }
 
     /// Ends the repeating state query after the last client has stopped watching.
@@ -83,10 +84,12 @@ struct QueryScheduler {
     /// If the query has not delivered its first result yet, it continues, because other clients may
     /// be waiting for that result.
     mutating func endWatching() {
-        if let round = rounds[.state], round.isRepeated, round.isHandedOut { end(.state) }
+        if let round = queriesByKind[.state], round.isRepeated, round.hasDeliveredResult {
+            end(.state)
+        }
     }
 
-    mutating func update(_ kind: Kind, _ query: PeerQuery) { rounds[kind]?.query = query }
+    mutating func update(_ kind: Kind, _ query: PeerQuery) { queriesByKind[kind]?.query = query }
 
     /// Returns the query of the given kind if its result is ready, and marks that result as
     /// delivered.
@@ -95,24 +98,27 @@ struct QueryScheduler {
     /// out, or when the caller passes `isKnown` because the missing replies cannot matter. A result
     /// that was already delivered is returned again only while it is fresh. In all other cases the
     /// method returns `nil`.
-    mutating func outcome(of kind: Kind, isKnown: Bool = false, at now: Instant) -> PeerQuery? {
-        guard let round = rounds[kind] else { return nil }
+    mutating func deliverResult(of kind: Kind, isKnown: Bool = false, at now: Instant) -> PeerQuery?
+    {
+        guard let round = queriesByKind[kind] else { return nil }
         let isReady = isKnown || round.query.isFinished || now >= round.deadline
         guard isReady else { return nil }
-        let isStale = round.isHandedOut && !round.isRepeated && now - round.began > freshness
+        let isStale =
+            round.hasDeliveredResult && !round.isRepeated
+            && now - round.startedAt > maximumResultAge
         guard !isStale else { return nil }
-        rounds[kind]?.isHandedOut = true
+        queriesByKind[kind]?.hasDeliveredResult = true
         return round.query
     }
 
     /// Records that a repeating query has delivered its first result, after which its deadline no
     /// longer applies.
-    mutating func markDelivered(_ kind: Kind) { rounds[kind]?.isHandedOut = true }
+    mutating func markDelivered(_ kind: Kind) { queriesByKind[kind]?.hasDeliveredResult = true }
 
     /// The earliest deadline among the queries that have not delivered a result yet.
     ///
     /// It is `nil` if there are no such queries.
     var deadline: Instant? {
-        rounds.values.filter { !$0.isHandedOut }.map(\.deadline).min()
+        queriesByKind.values.filter { !$0.hasDeliveredResult }.map(\.deadline).min()
     }
 }

@@ -51,10 +51,10 @@ extension Command {
                 "raftctl serve --host raft.example.com",
             ])
     ) { context in
-        let client = try context.connect()
-        let hosts = try hosts(context, [client.configuration])
-        try findPeerHere(client, context)
-        let listener = try listener(context)
+        let client = try context.makeClient()
+        let hosts = try allowedHostNames(context, [client.configuration])
+        try findLocalPeer(client, context)
+        let listener = try openListener(context)
         let address = listener.localAddress
         var server = try WebServer(
             client, listener, hosts: hosts, timeout: context.timeout,
@@ -66,17 +66,19 @@ extension Command {
     /// to.
     ///
     /// The start page lists the remaining clusters as problems.
-    static func serveAll(_ services: Services, _ context: CommandContext) throws -> ExitStatus {
-        let hosts = try hosts(context, services.all.map(\.configuration))
+    static func serveAll(_ services: ClusterDirectory, _ context: CommandContext) throws
+        -> ExitStatus
+    {
+        let hosts = try allowedHostNames(context, services.clusters.map(\.configuration))
         var sites: [ClusterSite] = []
-        var served: [Services.Service] = []
+        var served: [ClusterDirectory.Entry] = []
         var problems: [String] = []
-        for service in services.all {
+        for service in services.clusters {
             var clusterContext = context
             clusterContext.configurationPath = service.path
             do {
-                let client = try clusterContext.connect()
-                try findPeerHere(client, clusterContext)
+                let client = try clusterContext.makeClient()
+                try findLocalPeer(client, clusterContext)
                 let site = ClusterSite(
                     client, named: service.name, hosts: hosts, timeout: clusterContext.timeout)
                 site.context = clusterContext
@@ -86,9 +88,9 @@ extension Command {
                 problems.append("\(service.name): \("\(error)".printable)")
             }
         }
-        _ = services.finish(reporting: problems)
+        _ = services.exitStatus(printingErrors: problems)
         guard !sites.isEmpty else { return .badConfiguration }
-        let listener = try listener(context)
+        let listener = try openListener(context)
         let address = listener.localAddress
         let page = StartPage(served, problems: services.problems + problems)
         var server = try WebServer(sites, startPage: page, listener, hosts: hosts)
@@ -97,8 +99,8 @@ extension Command {
 
     /// Tells the client which peer runs on this machine, either from `--here` or by searching for
     /// it.
-    private static func findPeerHere(_ client: ClusterClient, _ context: CommandContext) throws {
-        if let id = try context.id(.here, client) {
+    private static func findLocalPeer(_ client: ClusterClient, _ context: CommandContext) throws {
+        if let id = try context.peerID(from: .here, client) {
             client.designateLocalPeer(id)
         } else {
             try client.resolveNames(until: context.deadline)
@@ -126,13 +128,13 @@ extension Command {
     ///
     /// This is the socket that systemd has passed in, or else a new one that is bound to the first
     /// address of the host in `--listen`.
-    private static func listener(_ context: CommandContext) throws -> TCPListener {
+    private static func openListener(_ context: CommandContext) throws -> TCPListener {
         if let inherited = try TCPListener.inherited() { return inherited }
-        let address = try address(context)
+        let address = try listenAddress(context)
         return try TCPListener(boundTo: try resolve(host: address.host, port: address.port)[0])
     }
 
-    private static func address(_ context: CommandContext) throws(UsageError) -> PeerAddress {
+    private static func listenAddress(_ context: CommandContext) throws(UsageError) -> PeerAddress {
         let text = context.arguments.value(.listen) ?? "127.0.0.1:7080"
         do {
             return try PeerAddress(listeningOn: text)
@@ -146,18 +148,18 @@ extension Command {
     ///
     /// They are `localhost`, this machine's name, the hosts of the peers, and the names in `--host`
     /// and `--listen`.
-    private static func hosts(
+    private static func allowedHostNames(
         _ context: CommandContext, _ configurations: [ClusterConfiguration]
-    ) throws(UsageError) -> HostNames {
+    ) throws(UsageError) -> AllowedHostNames {
         let given = context.arguments.values(.host)
         for name in given where (try? PeerAddress(listeningOn: "\(name):0")) == nil {
             throw context.arguments.invalidValueError(
                 for: .host, expected: "one name without a port (give it once for each name)",
                 found: name)
         }
-        let listen = try address(context).host
+        let listen = try listenAddress(context).host
         let peers = configurations.flatMap(\.peers).map(\.address.host)
-        return HostNames(
+        return AllowedHostNames(
             given + peers + [listen, "localhost"] + [ThisProcess.hostName].compactMap(\.self))
     }
 

@@ -19,7 +19,7 @@ struct WebServer: ~Copyable {
     private let listener: TCPListener
     private var sockets: HTTPSockets
     private var server = HTTPServer()
-    private let hosts: HostNames
+    private let hosts: AllowedHostNames
     private let sites: [ClusterSite]
     /// The handler of the paths that cover all clusters.
     ///
@@ -29,7 +29,7 @@ struct WebServer: ~Copyable {
     /// Creates a server for a single cluster, which accepts the given host names and waits up to
     /// `timeout` for the peers.
     init(
-        _ client: ClusterClient, _ listener: consuming TCPListener, hosts: HostNames,
+        _ client: ClusterClient, _ listener: consuming TCPListener, hosts: AllowedHostNames,
         timeout: Duration, context: CommandContext? = nil
     ) throws(SystemError) {
         let site = ClusterSite(client, named: nil, hosts: hosts, timeout: timeout)
@@ -41,7 +41,7 @@ struct WebServer: ~Copyable {
     /// page.
     init(
         _ sites: [ClusterSite], startPage: StartPage?, _ listener: consuming TCPListener,
-        hosts: HostNames
+        hosts: AllowedHostNames
     ) throws(SystemError) {
         let sockets = try HTTPSockets(
             listener: listener.descriptor, readBytes: 4_096, acceptances: 64)
@@ -66,7 +66,7 @@ struct WebServer: ~Copyable {
                 try listener.accept()
             }
             let now = Instant.now
-            answer(at: now)
+            answerWaitingRequests(at: now)
             server.advance(to: now)
             let seen = Set(server.waitingNumbers)
             for number in server.numbers { try sockets.send(to: number, from: &server, at: now) }
@@ -82,9 +82,9 @@ struct WebServer: ~Copyable {
     /// If `waiting` is false, it only collects the replies that have already arrived.
     private mutating func queryPeers(waiting: Bool, wakingOn descriptor: CInt) throws(SystemError) {
         let now = Instant.now
-        let paths = commonRequests.map(\.request.path)
+        let paths = startPageRequests.map(\.request.path)
         for (index, site) in sites.enumerated() {
-            let others = startPage?.needs(of: index, for: paths) ?? []
+            let others = startPage?.neededQueries(forClusterAt: index, paths: paths) ?? []
             site.startQueries(for: &server, and: others, at: now)
         }
         let limits =
@@ -98,26 +98,26 @@ struct WebServer: ~Copyable {
         for site in others { try site.advance(until: now) }
     }
 
-    private mutating func answer(at now: Instant) {
+    private mutating func answerWaitingRequests(at now: Instant) {
         for (index, site) in sites.enumerated() {
             let results = site.answer(&server, at: now)
             startPage?.record(results, forClusterAt: index)
         }
-        for (number, request) in commonRequests {
+        for (number, request) in startPageRequests {
             guard let response = startPage?.response(for: request.path, at: now) else { continue }
             server.respond(response, to: number, at: now)
         }
-        let paths = commonRequests.map(\.request.path)
-        startPage?.forget(keepingFor: paths)
+        let paths = startPageRequests.map(\.request.path)
+        startPage?.discardResults(exceptFor: paths)
     }
 
     /// The waiting requests that belong to no single cluster, which the start page answers.
-    private var commonRequests: [(number: Int, request: Request)] {
+    private var startPageRequests: [(number: Int, request: Request)] {
         let hosts = hosts
         let sites = sites
         return server.waiting.filter { _, request in
-            hosts.contains(request.host)
-                && sites.allSatisfy { $0.service.ownPath(of: request) == nil }
+            hosts.allows(request.host)
+                && sites.allSatisfy { $0.handler.relativePath(of: request) == nil }
         }
     }
 }

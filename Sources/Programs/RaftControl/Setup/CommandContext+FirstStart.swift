@@ -9,13 +9,13 @@ internal import RaftWire
 
 /// Catches the signals that would terminate `raftctl init`, so that the command can undo its
 /// changes before it exits.
-final class Interruptions {
+final class InterruptionMonitor {
     private let signals: SignalPipe
 
     init() throws { signals = try SignalPipe([.interrupt, .terminate, .hangUp]) }
 
     /// Throws an error if SIGINT, SIGTERM or SIGHUP has arrived.
-    func expectNone() throws {
+    func throwIfInterrupted() throws {
         if signals.next() != nil { throw CommandError("init was interrupted") }
     }
 }
@@ -24,39 +24,42 @@ extension CommandContext {
     /// Waits until the service runs on this machine and has passed its health check, and throws an
     /// error if it fails or the time runs out.
     func awaitService(
-        _ service: Service, units: [UnitName], of id: NodeID, _ installation: Installation,
-        _ interruptions: Interruptions?
+        _ service: ServiceDefinition, units: [UnitName], of id: NodeID,
+        _ installation: Installation,
+        _ interruptions: InterruptionMonitor?
     ) throws {
         let options = service.options
         let startSeconds = WallClock.millisecondsSince1970 / 1_000
         let check = options.checkPlan
-        var context = waitingByDefault(
+        var context = withDefaultTimeout(
             .seconds(60) + check.grace + (check.interval + check.timeout) * check.failures
-        ).restarted
-        context.configurationPath = installation.paths.configuration
-        let client = try context.connect()
+        ).withFreshDeadline
+        context.configurationPath = installation.paths.clusterFile
+        let client = try context.makeClient()
         let goal = options.check == nil ? "start" : "start and pass its health check"
-        if !service.words.isEmpty { console.printNotice("waiting for the service to \(goal)") }
-        var start = FirstStart.pending
+        if !service.raftdArguments.isEmpty {
+            console.printNotice("waiting for the service to \(goal)")
+        }
+        var start = FirstStartStatus.pending
         var report: StateReport?
         while start == .pending, .now < context.deadline {
             Poll.sleep(for: .milliseconds(100))
             let view = try client.view(until: .now + .seconds(1)) { $0.report(of: id) != nil }
             report = view.report(of: id)
-            start = report.map(FirstStart.init) ?? .pending
-            try interruptions?.expectNone()
+            start = report.map(FirstStartStatus.init) ?? .pending
+            try interruptions?.throwIfInterrupted()
             // systemd has its own timeouts for stopping and starting a unit. While it has a job for
             // one of the units, the default timeout starts over.
             for unit in units where !arguments.has(.timeout) && context.elapsed > .seconds(10) {
                 if try systemctl("show", "--value", "--property=Job", "\(unit)") != "\n" {
-                    context = context.restarted
+                    context = context.withFreshDeadline
                 }
             }
         }
         if case .failed(let reason) = start {
             // Once the service has ended, the output of its health check is only in the journal.
             let log =
-                "journalctl --sync; journalctl -o cat -u \(installation.paths.unit) -S @\(startSeconds)"
+                "journalctl --sync; journalctl -o cat -u \(installation.paths.peerUnit) -S @\(startSeconds)"
             let line = try? shell("\(log) | tac | grep -om 1 'the check of .* in a row.*'")
             throw CommandError(line ?? "the service \(reason); see journalctl -e")
         }
@@ -67,8 +70,8 @@ extension CommandContext {
         let state = report?.command?.state
         let isRunning = state == .running || state == .failingCheck
         if isRunning,
-            let failure = try installation.failureOfCheck(
-                of: service, id: id, in: context.configuration(), report)
+            let failure = try installation.runHealthCheck(
+                of: service, id: id, in: context.loadConfiguration(), report)
         {
             throw CommandError("the health check \(failure)")
         }

@@ -10,13 +10,13 @@ internal import RaftWire
 struct InitRequest {
     let name: String
 
-    let service: Service
+    let service: ServiceDefinition
 
     /// The text of the cluster file that all machines will share.
     ///
     /// The peers are numbered from 1. The file sets `"bootstrap": false`, so that no peer can
     /// create a second cluster with it.
-    let configuration: String
+    let clusterFileText: String
     /// The parsed form of `clusterFileText`.
     let file: ClusterConfiguration
 
@@ -25,25 +25,26 @@ struct InitRequest {
 
     init(_ arguments: ParsedArguments) throws {
         name = try arguments.instanceName()
-        service = try Service([]).changed(by: arguments)
+        service = try ServiceDefinition([]).applying(arguments)
         let empty = """
             { "cluster": "\(name)", "keyFile": "\(name).key", "bootstrap": false }
             """
-        configuration = try Layout(empty).text(after: arguments) ?? empty
+        clusterFileText = try ClusterFileEditor(empty).text(applying: arguments) ?? empty
         file = try ClusterConfiguration(
-            json: Array(configuration.utf8), fileName: SetupPaths(name: name).configuration)
-        try expectSufficientTimeout(arguments)
+            json: Array(clusterFileText.utf8), fileName: SetupPaths(name: name).clusterFile)
+        try requireSufficientTimeout(arguments)
     }
 
     /// Rejects a `--timeout` that is so short that `init` would stop the running service and then
     /// certainly fail.
     ///
     /// The usual cause is `--timeout 120`, which means milliseconds, unlike `--grace 120`.
-    private func expectSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
+    private func requireSufficientTimeout(_ arguments: ParsedArguments) throws(UsageError) {
         let range = Duration.milliseconds(1)...Duration.seconds(86_400)
         guard let timeout = try arguments.duration(.timeout, in: range, unit: .milliseconds)
         else { return }
-        let runTime = service.words.isEmpty ? Duration.zero : FirstStart.probation
+        let runTime =
+            service.raftdArguments.isEmpty ? Duration.zero : FirstStartStatus.minimumRunTime
         let minimum = timing.electionTimeout.lowerBound + runTime
         guard timeout < minimum else { return }
         throw arguments.usageError(
@@ -65,7 +66,7 @@ struct InitRequest {
     /// machine.
     ///
     /// The result is `nil` if no other machine is preferred, so that the service stays on this one.
-    func move(from own: NodeID) -> String? {
+    func preferredMachineNotice(ownID own: NodeID) -> String? {
         file.peers.first { $0.priority > 1 && $0.id != own }.map {
             "The service moves to \($0.address.host) about 30 s after that machine has joined."
         }
@@ -97,7 +98,7 @@ struct InitRequest {
 
     /// A sentence that tells the operator how long a machine may freeze without the service
     /// restarting, and how long a failover takes after a power cut.
-    var timingInWords: String {
+    var timingSummary: String {
         let pause =
             timing.survivableOutage > .zero
             ? "The service survives a pause of \(timing.survivableOutage.inWords)"
@@ -109,7 +110,7 @@ struct InitRequest {
 
     /// Returns the shell commands that the operator runs after `init`, to invite the other machines
     /// and wait for the cluster.
-    func nextSteps(after own: NodeID) -> [String] {
+    func nextCommands(ownID own: NodeID) -> [String] {
         let others = machines.indices.filter { $0 != Int(own.number) - 1 }.map { machines[$0].host }
         return others.map { "raftctl invite \(name) | ssh \($0) raftctl join" }
             + ["raftctl --cluster \(name) wait --ready"]
@@ -117,7 +118,7 @@ struct InitRequest {
 }
 
 /// The progress of the service's first start, which `raftctl init` waits for.
-enum FirstStart: Equatable {
+enum FirstStartStatus: Equatable {
     case pending, done
     /// The start has failed, and the text completes a sentence that begins with "the service".
     case failed(String)
@@ -125,7 +126,7 @@ enum FirstStart: Equatable {
     /// How long the service must have been running for its start to count as successful.
     ///
     /// Without this minimum, a command that exits immediately could pass.
-    static let probation = Duration.milliseconds(500)
+    static let minimumRunTime = Duration.milliseconds(500)
 
     /// Derives the status from the report of this machine's peer.
     ///
@@ -146,7 +147,7 @@ enum FirstStart: Equatable {
         } else {
             let isActive =
                 command.state == .running && command.waiting == nil && !command.isUnchecked
-            self = isActive && command.since >= Self.probation ? .done : .pending
+            self = isActive && command.since >= Self.minimumRunTime ? .done : .pending
         }
     }
 }

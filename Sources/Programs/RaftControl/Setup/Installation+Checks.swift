@@ -9,23 +9,24 @@ internal import RaftResources
 extension Installation {
     /// Finds this machine's peer in the given cluster file, and verifies that the machine can run
     /// that peer and its service.
-    func check(_ files: SharedFiles) throws -> CheckedSetup {
-        let state = traces
+    func validate(_ files: SharedFiles) throws -> ValidatedSetup {
+        let state = installedState
         let file = try ClusterConfiguration(
-            json: files.configuration.systemBytes, fileName: paths.configuration)
+            json: files.configuration.systemBytes, fileName: paths.clusterFile)
         let id = try ownID(in: file, owner: state.owner)
         // A peer that the cluster file no longer lists may still be the leader, so it keeps its
         // recorded priority until it has left.
         let priority = file.peer(id)?.priority ?? state.record?[id]?.priority ?? 0
-        return try check(files, file, as: id, running: files.service.part(ofPriority: priority))
+        return try validate(
+            files, file, as: id, running: files.service.forPeer(withPriority: priority))
     }
 
     /// Verifies that this machine can run the peer `id` with the given files and service, and
     /// returns what has to be installed.
-    func check(
+    func validate(
         _ files: SharedFiles, _ configuration: ClusterConfiguration, as id: NodeID,
-        running service: Service
-    ) throws -> CheckedSetup {
+        running service: ServiceDefinition
+    ) throws -> ValidatedSetup {
         if let program = service.options.command.first, program.contains("/"), program.first != "/"
         {
             throw CommandError(
@@ -33,56 +34,63 @@ extension Installation {
                 status: .badConfiguration)
         }
         var files = files
-        files.service = files.service.withRealNames
-        let service = service.withRealNames
-        let line = try checkedStartLine()
-        let warnings = try preflight(files, service, with: line.program)
+        files.service = files.service.resolvingUnitAliases
+        let service = service.resolvingUnitAliases
+        let line = try validatedExecStartLine()
+        let warnings = try runPreflightCheck(files, service, with: line.program)
         var units = try service.options.units.map { try InstalledUnit($0).name }
         // A unit with the gates of two clusters could only run while the same machine leads both
         // clusters.
         for unit in units {
-            guard let other = owner(of: unit, besides: configuration.cluster) else { continue }
+            guard let other = clusterControlling(unit, otherThan: configuration.cluster) else {
+                continue
+            }
             throw CommandError("\(unit) belongs to the cluster \(other) already")
         }
         // A witness runs no service, but any of the service's units that are installed here get a
         // gate.
         if service != files.service {
             units = files.service.options.units.compactMap { try? InstalledUnit($0).name }
-                .filter { owner(of: $0, besides: configuration.cluster) == nil }
+                .filter { clusterControlling($0, otherThan: configuration.cluster) == nil }
         }
         let gates = try units.map {
-            CheckedSetup.Gate(
+            ValidatedSetup.Gate(
                 unit: $0, text: try GatedUnit($0, cluster: configuration.cluster).dropIn)
         }
-        return CheckedSetup(
+        return ValidatedSetup(
             files: files, configuration: configuration, id: id, service: service, gates: gates,
-            line: line, warnings: warnings)
+            execStart: line, warnings: warnings)
     }
 
     /// Returns the `ExecStart=` line of the peer's unit, after checking that `raftd` accepts its
     /// flags.
     ///
     /// Without this check, a misspelt service flag would be taken for a machine-specific flag.
-    func checkedStartLine() throws -> StartLine {
-        let line = try startLine()
-        let words = line.own.dropFirst().map { $0.text ?? $0.spelling }
-        let parsed = try SystemProgram(line.program, [Flag.version.name] + words)
+    func validatedExecStartLine() throws -> ExecStartLine {
+        let line = try execStartLine()
+        let words = line.machineArguments.dropFirst().map { $0.text ?? $0.spelling }
+        let parsed = try CompletedProcess(line.program, [Flag.version.name] + words)
         let stray = zip([""] + words, words).first {
             !$0.hasPrefix("-") && !$1.hasPrefix("-") && !$1.hasPrefix("$")
         }
-        let problem = parsed.hasSucceeded ? stray.map { "\($1) is no flag" } : parsed.summary
+        let problem =
+            parsed.hasSucceeded ? stray.map { "\($1) is no flag" } : parsed.singleLineOutput
         guard let problem else { return line }
         throw CommandError(
-            "ExecStart= of \(paths.unit): \(problem); correct that, and use raftctl update for changes",
+            "ExecStart= of \(paths.peerUnit): \(problem); correct that, and use raftctl update for changes",
             status: .badConfiguration)
     }
 
     /// Runs `raftd --check` on temporary copies of the new files, and returns its warnings or
     /// throws its errors.
-    private func preflight(_ files: SharedFiles, _ service: Service, with raftd: String) throws
+    private func runPreflightCheck(
+        _ files: SharedFiles, _ service: ServiceDefinition, with raftd: String
+    ) throws
         -> [String]
     {
-        let directory = isDryRun ? try shell("mktemp -d \(Self.drafts).XXXXXX") : Self.drafts
+        let directory =
+            isDryRun
+            ? try shell("mktemp -d \(Self.scratchDirectory).XXXXXX") : Self.scratchDirectory
         let file = "\(directory)/\(paths.name).json"
         let keys = "\(directory)/keys"
         defer {
@@ -90,20 +98,21 @@ extension Installation {
             if isDryRun { WholeFile.removeIfEmpty(directory) }
         }
         var arguments = ["--check", "--before-setup", "--json"]
-        arguments += ["--config", file, "--data-dir", paths.data]
+        arguments += ["--config", file, "--data-dir", paths.dataDirectory]
         try WholeFile.install(files.configuration.systemBytes, at: file, permissions: 0o600)
         if let text = files.keys {
             try WholeFile.install(text.systemBytes, at: keys, permissions: 0o600)
             arguments += ["--key-file", keys]
         }
-        let check = try SystemProgram(raftd, arguments + service.words)
+        let check = try CompletedProcess(raftd, arguments + service.raftdArguments)
         let report = check.output.split(separator: "\n")
             .compactMap { try? JSONParser.value(of: String($0).systemBytes) }.last
         func sentences(_ key: String) -> [String] {
-            (report?[key]?.texts ?? []).map { $0.replacing(text: file, with: paths.configuration) }
+            (report?[key]?.texts ?? []).map { $0.replacing(text: file, with: paths.clusterFile) }
         }
         guard check.hasSucceeded else {
-            let problems = sentences("problems").isEmpty ? [check.summary] : sentences("problems")
+            let problems =
+                sentences("problems").isEmpty ? [check.singleLineOutput] : sentences("problems")
             throw CommandError(
                 "this machine cannot run the peer: \(problems.joined(separator: "; "))",
                 status: .badConfiguration)
@@ -115,19 +124,19 @@ extension Installation {
     /// gate.
     ///
     /// The result is `nil` if there is no such cluster.
-    private func owner(of unit: UnitName, besides cluster: String) -> String? {
+    private func clusterControlling(_ unit: UnitName, otherThan cluster: String) -> String? {
         WholeFile.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
             .compactMap { try? ClusterConfiguration.load($0).cluster }
             .first { $0 != cluster && gatedUnits(of: $0).contains(unit) }
     }
 }
 
-extension CheckedSetup {
+extension ValidatedSetup {
     /// Throws an error if one of the service's systemd units is unsuitable for running under the
     /// leader's lease.
     ///
     /// The units in `old` are not checked, because the cluster already has them.
-    func expectSuitableUnits(besides old: [UnitName] = []) throws {
+    func requireSuitableUnits(except old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
             guard let reason = try InstalledUnit(unit).rules.reasonToRefuse(among: units) else {
                 continue

@@ -6,15 +6,15 @@ internal import RaftResources
 // These methods gather the facts that a plan is computed from. They do not change the machine.
 extension Installation {
     /// Reads the facts about this machine that are needed to plan the installation of `setup`.
-    func facts(for setup: CheckedSetup) throws -> MachineFacts {
+    func facts(for setup: ValidatedSetup) throws -> MachineFacts {
         var facts = try facts(cluster: setup.configuration.cluster, units: setup.units)
-        if let path = setup.configuration.keyFile { facts.files[path] = try file(at: path) }
+        if let path = setup.configuration.keyFile { facts.files[path] = try readFile(at: path) }
         facts.overridingDropIn = try overridingDropIn()
         for address in setup.service.options.addresses where address.isHere {
-            let shown = try SystemProgram("ip", ["-o", "address", "show", "to", address.host])
+            let shown = try CompletedProcess("ip", ["-o", "address", "show", "to", address.host])
             let words = shown.output.split(separator: " ").map(String.init)
             guard words.count > 3, words[2].hasPrefix("inet") else { continue }
-            facts.addresses.append(.init(withPrefix: words[3], interface: words[1]))
+            facts.addresses.append(.init(cidr: words[3], interface: words[1]))
         }
         return facts
     }
@@ -22,51 +22,55 @@ extension Installation {
     /// The paths of the data directory and its entries.
     ///
     /// The list is empty if the directory does not exist.
-    var dataPaths: [String] { [paths.data, "\(paths.data)/*"].flatMap(WholeFile.paths) }
+    var dataPaths: [String] {
+        [paths.dataDirectory, "\(paths.dataDirectory)/*"].flatMap(WholeFile.paths)
+    }
 
     /// Reads the facts about this machine for a cluster whose service consists of the given systemd
     /// units.
     ///
     /// If `units` is `nil`, they are the units that already have a gate of this cluster.
     func facts(cluster: String, units: [UnitName]? = nil) throws -> MachineFacts {
-        var facts = MachineFacts(traces: traces, cluster: cluster)
+        var facts = MachineFacts(installedState: installedState, cluster: cluster)
         facts.gatedUnits = gatedUnits(of: cluster)
         let units = units ?? facts.gatedUnits
         let allUnits = Array(Set(units + facts.gatedUnits))
-        for unit in allUnits { facts.unitFiles[unit] = try unitFile(of: unit) }
-        for unit in [paths.unit] + allUnits.map(\.description) {
-            facts.bootLinks[unit] = try bootLinks(of: unit)
+        for unit in allUnits { facts.unitFileKinds[unit] = try unitFileKind(of: unit) }
+        for peerUnit in [paths.peerUnit] + allUnits.map(\.description) {
+            facts.bootLinks[peerUnit] = try bootLinks(of: peerUnit)
         }
-        facts.runningUnits = try running(with: units.map(\.description))
-        if let process = try process() {
-            facts.peer = .init(service: Service(process), user: try property("User"))
+        facts.runningUnits = try runningUnitsAndDependents(of: units.map(\.description))
+        if let process = try peerProcessID() {
+            facts.peer = .init(service: ServiceDefinition(process), user: try unitProperty("User"))
         }
-        facts.invocation = try property("InvocationID")
+        facts.invocationID = try unitProperty("InvocationID")
         facts.configuredService = configuredService
         let ownFiles = [
-            paths.configuration, paths.note, paths.dropIn, paths.dropInUntilRestart,
+            paths.clusterFile, paths.note, paths.dropIn, paths.dropInUntilRestart,
             facts.startingConfigurationPath, facts.restartMarkPath,
         ]
         for path in ownFiles + allUnits.map(facts.gatePath) {
-            facts.files[path] = try file(at: path)
+            facts.files[path] = try readFile(at: path)
         }
         facts.dataPaths = dataPaths
-        facts.isKeyShared = WholeFile.paths(matching: "\(paths.configuration.directory)/*.json")
-            .filter { $0 != paths.configuration }
-            .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.newKey }
+        facts.isKeyShared = WholeFile.paths(matching: "\(paths.clusterFile.parentDirectory)/*.json")
+            .filter { $0 != paths.clusterFile }
+            .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.defaultKeyFile }
         return facts
     }
 
     /// The service that the peer's systemd unit would run if it were started now.
     ///
     /// It is `nil` if the unit's `ExecStart=` line cannot be read.
-    var configuredService: Service? { (try? Service(startLine()))?.withRealNames }
+    var configuredService: ServiceDefinition? {
+        (try? ServiceDefinition(execStartLine()))?.resolvingUnitAliases
+    }
 
     /// Reads the text, permissions and owner of a file.
     ///
     /// The result is `nil` if the file does not exist or cannot be read.
-    func file(at path: String) throws -> MachineFacts.File? {
-        guard let content = try? WholeFile.content(of: path, atMost: Invitation.greatestBytes)
+    func readFile(at path: String) throws -> MachineFacts.File? {
+        guard let content = try? WholeFile.content(of: path, atMost: Invitation.maximumSize)
         else { return nil }
         return MachineFacts.File(
             text: String(systemBytes: content.bytes), permissions: content.permissions,
@@ -74,14 +78,14 @@ extension Installation {
     }
 
     /// Finds out whether and how `systemctl` can enable and disable a unit.
-    private func unitFile(of unit: UnitName) throws -> MachineFacts.UnitFile {
-        if ["not-found", "masked"].contains(try property("LoadState", of: "\(unit)")) {
+    private func unitFileKind(of unit: UnitName) throws -> MachineFacts.UnitFileKind {
+        if ["not-found", "masked"].contains(try unitProperty("LoadState", of: "\(unit)")) {
             return .unavailable
         }
         // The unit of an init script is generated too, but systemctl can enable and disable the
         // script.
-        if try property("UnitFileState", of: "\(unit)") == "generated",
-            try !property("SourcePath", of: "\(unit)").directory.hasSuffix("/init.d")
+        if try unitProperty("UnitFileState", of: "\(unit)") == "generated",
+            try !unitProperty("SourcePath", of: "\(unit)").parentDirectory.hasSuffix("/init.d")
         {
             return .generated
         }
@@ -100,15 +104,16 @@ extension Installation {
             .flatMap { WholeFile.paths(matching: "/etc/systemd/system/*.\($0)") }
             .map { "\($0)/\(unit)" }.filter(WholeFile.exists)
             .map { path in
-                let target = try SystemProgram("readlink", [path])
+                let target = try CompletedProcess("readlink", [path])
                 return .init(
-                    path: path, target: target.hasSucceeded ? target.summary : "../\(unit)")
+                    path: path, target: target.hasSucceeded ? target.singleLineOutput : "../\(unit)"
+                )
             }
     }
 
     /// Returns the units that are running, out of the given units and all units that systemd would
     /// stop together with them.
-    private func running(with units: [String]) throws -> [String] {
+    private func runningUnitsAndDependents(of units: [String]) throws -> [String] {
         var all = units
         var index = 0
         while index < all.count {
@@ -119,7 +124,7 @@ extension Installation {
             index += 1
         }
         return try all.filter {
-            ["active", "activating", "reloading"].contains(try property("ActiveState", of: $0))
+            ["active", "activating", "reloading"].contains(try unitProperty("ActiveState", of: $0))
         }
     }
 
@@ -128,17 +133,19 @@ extension Installation {
     /// The result is `nil` if there is no such drop-in.
     private func overridingDropIn() throws -> String? {
         let ownFileName = paths.dropIn.split(separator: "/").last ?? ""
-        return try systemctl("cat", paths.unit).split(separator: "\n")
+        return try systemctl("cat", paths.peerUnit).split(separator: "\n")
             .filter { line in
                 let namesDropIn = line.hasPrefix("# /") && line.hasSuffix(".conf")
                 let fileName = line.split(separator: "/").last ?? ""
                 return namesDropIn && fileName > ownFileName
             }
-            .map { String($0.dropFirst(2)) }.last { (try? StartLine(unit: text(of: $0))) != nil }
+            .map { String($0.dropFirst(2)) }.last {
+                (try? ExecStartLine(unit: readText(of: $0))) != nil
+            }
     }
 }
 
-extension Service {
+extension ServiceDefinition {
     /// Reads the service from the command line of a running `raftd` process.
     ///
     /// Returns `nil` if the process has exited or its command line cannot be parsed.
@@ -147,8 +154,8 @@ extension Service {
             return nil
         }
         let words = bytes.split(separator: 0, omittingEmptySubsequences: false).dropLast()
-        let line = StartLine(arguments: words.map { String(systemBytes: $0) })
-        guard let service = try? line.map({ try Service($0) }) else { return nil }
-        self = service.withRealNames
+        let line = ExecStartLine(arguments: words.map { String(systemBytes: $0) })
+        guard let service = try? line.map({ try ServiceDefinition($0) }) else { return nil }
+        self = service.resolvingUnitAliases
     }
 }

@@ -13,19 +13,21 @@ extension Installation {
     /// installed.
     ///
     /// `report` is the state of this machine's peer, or `nil` if the peer has not answered.
-    func trial(of service: Service, _ report: StateReport?, _ arguments: ParsedArguments) throws
-        -> CheckTrial
+    func healthCheckTrial(
+        of service: ServiceDefinition, _ report: StateReport?, _ arguments: ParsedArguments
+    ) throws
+        -> HealthCheckTrial
     {
         let new = service.options
-        var trial = CheckTrial(service: new, isWaived: arguments.has(.untriedCheck))
+        var trial = HealthCheckTrial(service: new, isWaived: arguments.has(.untriedCheck))
         guard new.check != nil else { return trial }
-        let running = try process().flatMap(Service.init)?.options
+        let running = try peerProcessID().flatMap(ServiceDefinition.init)?.options
         trial.knownChecks = [configuredService?.options.check, running?.check].compactMap(\.self)
         trial.presentAddresses = (new.addresses + (running?.addresses ?? [])).filter(\.isHere)
             .map(\.host)
         if !new.units.isEmpty {
             trial.isServiceRunning = try new.units.allSatisfy {
-                ["active", "reloading"].contains(try property("ActiveState", of: "\($0)"))
+                ["active", "reloading"].contains(try unitProperty("ActiveState", of: "\($0)"))
             }
         } else if new.command.isEmpty, !new.addresses.isEmpty {
             trial.isServiceRunning = !trial.presentAddresses.isEmpty
@@ -38,7 +40,7 @@ extension Installation {
     /// Returns the process of this machine's peer if that peer runs the same program and systemd
     /// units as the given service, and `nil` otherwise.
     func peerProcess(running service: ServiceOptions) throws -> ProcessID? {
-        guard let process = try process(), let running = Service(process)?.options,
+        guard let process = try peerProcessID(), let running = ServiceDefinition(process)?.options,
             running.command.first == service.command.first, running.units == service.units
         else { return nil }
         return process
@@ -48,8 +50,9 @@ extension Installation {
     /// passes.
     ///
     /// The peer tolerates isolated failures, so the check gets up to three attempts.
-    func failureOfCheck(
-        of service: Service, id: NodeID, in file: ClusterConfiguration, _ report: StateReport?
+    func runHealthCheck(
+        of service: ServiceDefinition, id: NodeID, in file: ClusterConfiguration,
+        _ report: StateReport?
     ) throws -> String? {
         let options = service.options
         guard let check = options.check else { return nil }
@@ -67,14 +70,14 @@ extension Installation {
         // The peer's drop-in grants these capabilities if the service has floating addresses.
         let capabilities = options.addresses.isEmpty ? "" : ",+net_admin,+net_raw"
         let arguments = [
-            "-c", Self.trialScript, "sh", peer, paths.unit, limit, user, capabilities, "env",
+            "-c", Self.trialScript, "sh", peer, paths.peerUnit, limit, user, capabilities, "env",
         ]
         var failure: String?
         for _ in 0..<min(3, options.checkPlan.failures) {
             if failure != nil { Poll.sleep(for: .milliseconds(200)) }
-            let run = try SystemProgram("sh", arguments + variables + ["/bin/sh", "-c", check])
+            let run = try CompletedProcess("sh", arguments + variables + ["/bin/sh", "-c", check])
             if run.hasSucceeded { return nil }
-            failure = run.summary
+            failure = run.singleLineOutput
         }
         return failure
     }

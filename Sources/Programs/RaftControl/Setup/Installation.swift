@@ -30,7 +30,7 @@ final class Installation {
     ///
     /// Only root may enter it. The lock that keeps setup commands from running concurrently is
     /// taken on this directory.
-    static let drafts = "/run/raftctl"
+    static let scratchDirectory = "/run/raftctl"
 
     /// Whether the command runs with `--dry-run`, and so must leave nothing behind, not even
     /// `scratchDirectory`.
@@ -54,8 +54,10 @@ final class Installation {
         }
         paths = SetupPaths(name: name)
         self.isDryRun = isDryRun
-        if !isDryRun { try LocalFiles().makeDirectory(Self.drafts) }
-        lock = WholeFile.exists(Self.drafts) ? try LocalFiles().openDirectory(Self.drafts) : nil
+        if !isDryRun { try LocalFiles().makeDirectory(Self.scratchDirectory) }
+        lock =
+            WholeFile.exists(Self.scratchDirectory)
+            ? try LocalFiles().openDirectory(Self.scratchDirectory) : nil
         let deadline = Instant.now + .seconds(90)
         while try lock?.lock() == false {
             guard .now < deadline else {
@@ -69,41 +71,45 @@ final class Installation {
 
     /// The files and data of the cluster that currently exist on this machine, read from the disk
     /// on every access.
-    var traces: Traces {
-        let record = Storage.examineRecord(paths.data, in: LocalFiles())?.record
-        return Traces(
+    var installedState: InstalledState {
+        let record = Storage.examineRecord(paths.dataDirectory, in: LocalFiles())?.record
+        return InstalledState(
             paths: paths,
-            note: (try? WholeFile.read(paths.note, atMost: Invitation.greatestBytes))
+            note: (try? WholeFile.read(paths.note, atMost: Invitation.maximumSize))
                 .flatMap(SetupNote.init),
-            hasConfiguration: WholeFile.exists(paths.configuration),
-            hasNewKey: WholeFile.exists(paths.newKey), hasDropIn: WholeFile.exists(paths.dropIn),
-            owner: Storage.examineOwner(paths.data, in: LocalFiles())?.id,
+            hasConfiguration: WholeFile.exists(paths.clusterFile),
+            hasDefaultKeyFile: WholeFile.exists(paths.defaultKeyFile),
+            hasDropIn: WholeFile.exists(paths.dropIn),
+            owner: Storage.examineOwner(paths.dataDirectory, in: LocalFiles())?.id,
             record: record.flatMap(MembershipRecord.init))
     }
 
-    func text(of path: String) throws -> String {
-        String(systemBytes: try WholeFile.read(path, atMost: Invitation.greatestBytes))
+    func readText(of path: String) throws -> String {
+        String(systemBytes: try WholeFile.read(path, atMost: Invitation.maximumSize))
     }
 
     /// Reads the effective `ExecStart=` line of the peer's systemd unit, with all drop-ins applied.
-    func startLine() throws -> StartLine {
-        let unit = try SystemProgram("systemctl", ["cat", paths.unit])
-        guard unit.hasSucceeded, let line = StartLine(unit: unit.output) else {
+    func execStartLine() throws -> ExecStartLine {
+        let peerUnit = try CompletedProcess("systemctl", ["cat", paths.peerUnit])
+        guard peerUnit.hasSucceeded, let line = ExecStartLine(unit: peerUnit.output) else {
             throw CommandError(
-                "\(paths.unit) is missing, or does not start raftd; install the package, and see "
-                    + "systemctl cat \(paths.unit)", status: .badConfiguration)
+                "\(paths.peerUnit) is missing, or does not start raftd; install the package, and see "
+                    + "systemctl cat \(paths.peerUnit)", status: .badConfiguration)
         }
         return line
     }
 
     /// Returns the id of the peer's main process, or `nil` if the peer is not running.
-    func process() throws -> ProcessID? { CInt(try property("MainPID")).flatMap(ProcessID.init) }
+    func peerProcessID() throws -> ProcessID? {
+        CInt(try unitProperty("MainPID")).flatMap(ProcessID.init)
+    }
 
     /// Returns a property of a systemd unit, as `systemctl show` reports it.
     ///
-    /// If `unit` is `nil`, the property is read from the peer's unit.
-    func property(_ name: String, of unit: String? = nil) throws -> String {
-        let shown = try systemctl("show", "--value", "--property=\(name)", "--", unit ?? paths.unit)
+    /// If `peerUnit` is `nil`, the property is read from the peer's unit.
+    func unitProperty(_ name: String, of peerUnit: String? = nil) throws -> String {
+        let shown = try systemctl(
+            "show", "--value", "--property=\(name)", "--", peerUnit ?? paths.peerUnit)
         return String(shown.split(separator: "\n").last ?? "")
     }
 
@@ -148,14 +154,14 @@ final class Installation {
     func write(
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
     ) throws {
-        try WholeFile.makeReadableDirectory(path.directory)
+        try WholeFile.makeReadableDirectory(path.parentDirectory)
         try WholeFile.install(text.systemBytes, at: path, permissions: permissions, group: group)
     }
 }
 
 extension String {
     /// The parent directory of this absolute path.
-    var directory: String {
+    var parentDirectory: String {
         "/" + split(separator: "/").dropLast().joined(separator: "/")
     }
 }

@@ -15,7 +15,7 @@ struct SharedFiles: Equatable {
     /// It is `nil` if the cluster uses no keys.
     var keys: String?
 
-    var service: Service
+    var service: ServiceDefinition
 
     /// A SHA-256 digest of the files and the service, by which `invite` notices that they have
     /// changed.
@@ -25,12 +25,14 @@ struct SharedFiles: Equatable {
     /// for a shell.
     ///
     /// Each element is a machine, a flag with its value, or the service's command.
-    var phrases: [String] { Layout(configuration).phrases + service.phrases }
+    var shellArguments: [String] {
+        ClusterFileEditor(configuration).shellArguments + service.shellArguments
+    }
 
     /// Describes the settings that were removed or added since `old`, with one line per setting.
     func differences(from old: SharedFiles) -> [String] {
-        let oldSettings = old.phrases + Layout(old.configuration).otherSettings
-        let newSettings = phrases + Layout(configuration).otherSettings
+        let oldSettings = old.shellArguments + ClusterFileEditor(old.configuration).otherSettings
+        let newSettings = shellArguments + ClusterFileEditor(configuration).otherSettings
         return oldSettings.filter { !newSettings.contains($0) }.map { "Removed: \($0)" }
             + newSettings.filter { !oldSettings.contains($0) }.map { "Added: \($0)" }
             + (keys == old.keys ? [] : ["Replaced: the key file"])
@@ -39,7 +41,7 @@ struct SharedFiles: Equatable {
     fileprivate func write(to json: inout JSONWriter) {
         json.write(configuration, "file")
         json.write(keys, "keys")
-        json.write(texts: service.words, "arguments")
+        json.write(texts: service.raftdArguments, "arguments")
     }
 }
 
@@ -55,15 +57,15 @@ struct Invitation: Equatable {
     /// undo it. Suppose that peer 1 changes the files and invites peer 2 at 10:00, while peer 3 is
     /// down with files from 9:00. An invitation that peer 3 prints at 11:00 was issued later, but
     /// its files are older, so peer 2 rejects it.
-    struct Age: Comparable {
+    struct Version: Comparable {
         /// When `invite` first saw these files on any machine, in milliseconds since 1970.
-        var changed: UInt64 = 0
+        var changedAt: UInt64 = 0
 
         /// When `invite` printed the invitation, in milliseconds since 1970.
-        var issued: UInt64 = 0
+        var issuedAt: UInt64 = 0
 
-        static func < (one: Age, other: Age) -> Bool {
-            (one.changed, one.issued) < (other.changed, other.issued)
+        static func < (one: Version, other: Version) -> Bool {
+            (one.changedAt, one.issuedAt) < (other.changedAt, other.issuedAt)
         }
     }
 
@@ -78,13 +80,13 @@ struct Invitation: Equatable {
     /// The list is empty if the inviting machine knows no cluster id.
     var clusterIDs: [UInt64]
 
-    var age: Age
+    var version: Version
 
     /// The maximum size of an invitation in bytes.
     ///
     /// It leaves room for the largest cluster file with every byte escaped, and for the longest
     /// command.
-    static let greatestBytes = 1 << 24
+    static let maximumSize = 1 << 24
 
     private static let format: UInt64 = 1
 
@@ -105,8 +107,8 @@ struct Invitation: Equatable {
         json.write(name, "name")
         files.write(to: &json)
         json.write(clusterIDs, "histories")
-        json.write(age.changed, "changed")
-        json.write(age.issued, "issued")
+        json.write(version.changedAt, "changed")
+        json.write(version.issuedAt, "issued")
     }
 }
 
@@ -118,16 +120,17 @@ extension Invitation {
         let remedy = "pipe the output of raftctl invite NAME into raftctl join"
         guard !bytes.isEmpty else { throw CommandError("the input is empty; \(remedy)") }
         let damaged = CommandError("the input is no invitation, or is cut or altered; \(remedy)")
-        guard let json = Self.object(in: bytes.inUTF8), let format = json["invitation"]?.number
+        guard let json = Self.extractObject(from: bytes.convertedToUTF8),
+            let format = json["invitation"]?.number
         else { throw damaged }
         guard format == Self.format else {
             throw CommandError("the invitation is from a later version; upgrade this machine")
         }
         guard let name = json["name"]?.text, name.isInstanceName, let file = json["file"]?.text,
             let words = json["arguments"]?.texts, let histories = json["histories"]?.numbers,
-            let changed = json["changed"]?.time, let issued = json["issued"]?.time
+            let changed = json["changed"]?.timestamp, let issued = json["issued"]?.timestamp
         else { throw damaged }
-        guard let service = try? Service(words) else {
+        guard let service = try? ServiceDefinition(words) else {
             throw CommandError(
                 "the invitation has flags that this version rejects; it is altered, or this machine "
                     + "needs an upgrade")
@@ -135,7 +138,7 @@ extension Invitation {
         self.init(
             name: name,
             files: SharedFiles(configuration: file, keys: json["keys"]?.text, service: service),
-            clusterIDs: histories, version: Age(changed: changed, issued: issued))
+            clusterIDs: histories, version: Version(changedAt: changed, issuedAt: issued))
         guard json["sha256"]?.text == checksum else { throw damaged }
     }
 
@@ -144,7 +147,7 @@ extension Invitation {
     ///
     /// If the JSON was reformatted, the other lines must not contain braces. The result is `nil` if
     /// no valid object is found.
-    private static func object(in text: [UInt8]) -> JSONValue? {
+    private static func extractObject(from text: [UInt8]) -> JSONValue? {
         let open = UInt8(ascii: "{")
         let close = UInt8(ascii: "}")
         // Every JSON value and every escape takes memory to parse, so reject input that has far
@@ -164,7 +167,7 @@ extension Invitation {
 
 extension [UInt8] {
     /// These bytes as UTF-8, converted from UTF-16 if a Windows tool has saved the text that way.
-    fileprivate var inUTF8: [UInt8] {
+    fileprivate var convertedToUTF8: [UInt8] {
         guard let zero = prefix(4).firstIndex(of: 0) else { return self }
         let units = (0..<count / 2).map {
             UInt16(self[2 * $0 + zero % 2]) << 8 | UInt16(self[2 * $0 + 1 - zero % 2])
@@ -198,5 +201,5 @@ extension JSONValue {
     /// This value as a timestamp in milliseconds.
     ///
     /// It is `nil` unless the value is a number below 2^62, so that adding to it cannot overflow.
-    var time: UInt64? { number.flatMap { $0 < 1 << 62 ? $0 : nil } }
+    var timestamp: UInt64? { number.flatMap { $0 < 1 << 62 ? $0 : nil } }
 }

@@ -13,7 +13,7 @@ struct JoinProgress {
     let cluster: String
 
     /// The id of this machine's peer.
-    let own: NodeID
+    let ownID: NodeID
     let members: MembersStatus
 
     /// How long `join` keeps polling while some machines do not have the new cluster file yet.
@@ -26,16 +26,16 @@ struct JoinProgress {
     /// file.
     var linesAboutMembers: [String] {
         let lines = blockers.map { reason in
-            reason.hasSuffix(MembersStatus.gettingTheLog)
-                ? "The cluster is getting ready: \(reason)." : Self.stuck(reason)
+            reason.hasSuffix(MembersStatus.catchingUpSuffix)
+                ? "The cluster is getting ready: \(reason)." : Self.blockedMessage(reason)
         }
-        return lines + invitations
+        return lines + invitationReminder
     }
 
     /// The reasons why the membership change is waiting, apart from machines that have not been
     /// invited yet.
     private var blockers: [String] {
-        let uninvited = members.uninvited(besides: own)
+        let uninvited = members.uninvitedPeers(excluding: ownID)
         return members.reasons(ignoring: uninvited.new + uninvited.outdated)
     }
 
@@ -43,19 +43,19 @@ struct JoinProgress {
     /// health verdict.
     ///
     /// The result is empty if the cluster is ready.
-    func lines(about verdict: Verdict) -> [String] {
+    func linesAboutReadiness(_ verdict: Verdict) -> [String] {
         var lines: [String] = []
         var isSettling = false
-        let outdated = members.uninvited(besides: own).outdated
+        let outdated = members.uninvitedPeers(excluding: ownID).outdated
         for finding in verdict.rolloutBlockers {
             if finding.code == .awaitsReload, finding.peers.allSatisfy(outdated.contains) {
-                lines += invitations
+                lines += invitationReminder
             } else if finding.code == .otherTiming {
                 lines.append("Still to do: \(verdict.sentence(for: finding).cause).")
-            } else if finding.endsByItself(in: verdict.view) {
+            } else if finding.isTransient(in: verdict.view) {
                 isSettling = true
             } else {
-                lines.append(Self.stuck(verdict.text(of: finding)))
+                lines.append(Self.blockedMessage(verdict.text(of: finding)))
             }
         }
         guard lines.isEmpty, isSettling else { return lines }
@@ -64,12 +64,14 @@ struct JoinProgress {
         ]
     }
 
-    private static func stuck(_ reason: String) -> String { "The cluster waits: \(reason)." }
+    private static func blockedMessage(_ reason: String) -> String {
+        "The cluster waits: \(reason)."
+    }
 
     /// A line that names the machines that still need an invitation and the command for the next
     /// one, or no line if there are none.
-    private var invitations: [String] {
-        let uninvited = members.uninvited(besides: own)
+    private var invitationReminder: [String] {
+        let uninvited = members.uninvitedPeers(excluding: ownID)
         let ids = (uninvited.new + uninvited.outdated).sorted()
         guard let next = ids.first else { return [] }
         let host =
@@ -84,7 +86,7 @@ struct JoinProgress {
 extension Finding {
     /// Returns whether this finding is normal just after a machine has joined, and will go away
     /// without the operator.
-    fileprivate func endsByItself(in view: ClusterView) -> Bool {
+    fileprivate func isTransient(in view: ClusterView) -> Bool {
         switch code {
         case .membersChanging, .unchecked, .pathsUntried, .catchingUp, .noVote, .leaderWarming,
             .standbysWarming, .stateMachineWarming:

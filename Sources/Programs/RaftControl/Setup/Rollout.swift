@@ -22,7 +22,7 @@ internal import RaftWire
 /// change.
 struct Rollout {
     let name: String
-    let own: NodeID
+    let ownID: NodeID
 
     /// The state of the cluster before the change.
     let view: ClusterView
@@ -30,62 +30,68 @@ struct Rollout {
     let file: ClusterConfiguration
 
     /// The peers that need a restart for a reason other than a change of the timing.
-    var outdated: [NodeID] = []
+    var peersNeedingRestart: [NodeID] = []
 
     /// Whether `update` was run with `--untried-check`, which every `join` then needs too.
     var isCheckWaived = false
 
     private var raftctl: String { "raftctl --cluster \(name)" }
-    private var join: String { isCheckWaived ? "raftctl join --untried-check" : "raftctl join" }
-    private var listed: [NodeID] { file.peers.map(\.id) }
-    private var running: [NodeID] { view.reports.map(\.id) }
+    private var joinCommand: String {
+        isCheckWaived ? "raftctl join --untried-check" : "raftctl join"
+    }
+    private var listedPeers: [NodeID] { file.peers.map(\.id) }
+    private var answeringPeers: [NodeID] { view.reports.map(\.id) }
 
     /// The members that `raftctl recover` has to declare gone, because they neither answer nor
     /// appear in the new cluster file.
     ///
     /// The list is empty if a majority of the members answers, or if this machine's peer does not
     /// answer.
-    var lost: [NodeID] {
-        guard view.members.count(where: running.contains) < view.quorum, running.contains(own)
+    var lostMembers: [NodeID] {
+        guard view.members.count(where: answeringPeers.contains) < view.quorum,
+            answeringPeers.contains(ownID)
         else { return [] }
-        return view.members.filter { !(listed + running).contains($0) }
+        return view.members.filter { !(listedPeers + answeringPeers).contains($0) }
     }
 
     /// The hosts of the other members that stay in the cluster but do not answer.
     ///
     /// The cluster cannot become ready without these members, so the commands then wait only for a
     /// leader.
-    var silent: [String] {
-        view.members.filter { $0 != own && listed.contains($0) && !running.contains($0) }.map(host)
+    var silentHosts: [String] {
+        view.members.filter {
+            $0 != ownID && listedPeers.contains($0) && !answeringPeers.contains($0)
+        }.map(quotedHost)
     }
 
-    private var wait: String { "\(raftctl) wait\(silent.isEmpty ? " --ready" : "")" }
+    private var waitCommand: String { "\(raftctl) wait\(silentHosts.isEmpty ? " --ready" : "")" }
 
     /// The shell commands for the operator, in the order in which they must be run.
     var commands: [String] {
-        let leaving = running.filter { !listed.contains($0) }
-        let others = (listed + leaving).filter { $0 != own }
+        let leaving = answeringPeers.filter { !listedPeers.contains($0) }
+        let others = (listedPeers + leaving).filter { $0 != ownID }
         // Only the leader can try a new health check. It goes first, so that it can reject a bad
         // check before the other machines install it.
         let invitations = (others.filter(isLeader) + others.filter { !isLeader($0) })
-            .map { "raftctl invite \(name) | \(on($0, join))" }
-        let lostHosts = lost.map(host).joined(separator: ",")
-        let subcommand = lost.isEmpty ? "members --wait" : "recover --gone \(lostHosts)"
-        let members = Set(listed) == Set(view.members) ? [] : ["\(raftctl) \(subcommand)"]
-        let staying = running.filter(listed.contains)
+            .map { "raftctl invite \(name) | \(commandLine(on: $0, running: joinCommand))" }
+        let lostHosts = lostMembers.map(quotedHost).joined(separator: ",")
+        let subcommand = lostMembers.isEmpty ? "members --wait" : "recover --gone \(lostHosts)"
+        let members = Set(listedPeers) == Set(view.members) ? [] : ["\(raftctl) \(subcommand)"]
+        let staying = answeringPeers.filter(listedPeers.contains)
         let steps =
-            if !running.contains(where: hasOldTiming) {
-                members + rollingRestarts(staying.filter(outdated.contains))
-            } else if listed.allSatisfy(view.members.contains) {
-                members + restartsForTiming(staying, of: listed.count)
+            if !answeringPeers.contains(where: hasOldTiming) {
+                members + rollingRestarts(staying.filter(peersNeedingRestart.contains))
+            } else if listedPeers.allSatisfy(view.members.contains) {
+                members + restartsForNewTiming(staying, of: listedPeers.count)
             } else {
                 // A new peer starts with the new timing, so it can only join after the restarts.
-                restartsForTiming(running.filter(view.members.contains), of: view.members.count)
+                restartsForNewTiming(
+                    answeringPeers.filter(view.members.contains), of: view.members.count)
                     + members
             }
-        let endsWithWait = steps.last?.hasSuffix(wait) == true
-        return invitations + steps + (endsWithWait ? [] : [wait])
-            + leaving.map { on($0, "raftctl leave \(name)") }
+        let endsWithWait = steps.last?.hasSuffix(waitCommand) == true
+        return invitations + steps + (endsWithWait ? [] : [waitCommand])
+            + leaving.map { commandLine(on: $0, running: "raftctl leave \(name)") }
     }
 
     private func hasOldTiming(_ id: NodeID) -> Bool {
@@ -94,11 +100,17 @@ struct Rollout {
 
     /// Returns the commands that restart the given peers one at a time, with the leader last.
     private func rollingRestarts(_ ids: [NodeID]) -> [String] {
-        let followers = ids.filter { !isLeader($0) }.map { "\(restart($0)) && \(wait)" }
+        let followers = ids.filter { !isLeader($0) }.map {
+            "\(restartCommand(for: $0)) && \(waitCommand)"
+        }
         guard let leader = ids.first(where: isLeader) else { return followers }
         let successors = temporarySuccessors(of: leader)
-        guard !successors.isEmpty else { return followers + ["\(restart(leader)) && \(wait)"] }
-        return followers + draining(successors, during: ["\(restart(leader)) && \(raftctl) wait"])
+        guard !successors.isEmpty else {
+            return followers + ["\(restartCommand(for: leader)) && \(waitCommand)"]
+        }
+        return followers
+            + commandsDraining(
+                successors, during: ["\(restartCommand(for: leader)) && \(raftctl) wait"])
     }
 
     /// Returns the peers that could take over while a preferred leader restarts, only to hand
@@ -111,7 +123,7 @@ struct Rollout {
             return []
         }
         let successors = file.peers.filter {
-            $0.id != leader && running.contains($0.id) && mayLead($0.id)
+            $0.id != leader && answeringPeers.contains($0.id) && mayLead($0.id)
         }
         return successors.allSatisfy { $0.priority < priority } ? successors.map(\.id) : []
     }
@@ -126,9 +138,9 @@ struct Rollout {
 
     /// Surrounds `commands` with the commands that drain and undrain the given peers, so that those
     /// peers do not lead in between.
-    private func draining(_ ids: [NodeID], during commands: [String]) -> [String] {
-        ids.map { "\(raftctl) drain \(host($0))" } + commands
-            + ids.map { "\(raftctl) undrain \(host($0))" }
+    private func commandsDraining(_ ids: [NodeID], during commands: [String]) -> [String] {
+        ids.map { "\(raftctl) drain \(quotedHost($0))" } + commands
+            + ids.map { "\(raftctl) undrain \(quotedHost($0))" }
     }
 
     /// Returns the commands that restart the given peers after a change of the timing, in a cluster
@@ -143,29 +155,31 @@ struct Rollout {
     /// majority with peers 2 and 3, so the service stops only for that restart. Peers 4 and 5
     /// follow. If peer 1 came last, as in an ordinary rolling restart, it would unexpectedly lose
     /// its majority as soon as peer 4 restarts.
-    private func restartsForTiming(_ ids: [NodeID], of count: Int) -> [String] {
+    private func restartsForNewTiming(_ ids: [NodeID], of count: Int) -> [String] {
         let eligible = ids.filter(mayLead)
         let leader = eligible.first(where: isLeader) ?? eligible.first
-        let drained = eligible.filter { $0 != leader && listed.contains($0) }
-        let due = ids.filter { hasOldTiming($0) || outdated.contains($0) }
-        var restarts = due.filter { $0 != leader }.map(restart)
+        let drained = eligible.filter { $0 != leader && listedPeers.contains($0) }
+        let due = ids.filter { hasOldTiming($0) || peersNeedingRestart.contains($0) }
+        var restarts = due.filter { $0 != leader }.map(restartCommand)
         if let leader, due.contains(leader) {
             let upToDateCount = ids.count - due.count
             let position = min(restarts.count, max(0, count / 2 - upToDateCount))
-            restarts.insert("\(restart(leader)) && \(raftctl) wait", at: position)
+            restarts.insert("\(restartCommand(for: leader)) && \(raftctl) wait", at: position)
         }
-        return draining(drained, during: restarts)
+        return commandsDraining(drained, during: restarts)
     }
 
-    private func restart(_ id: NodeID) -> String { on(id, "systemctl restart raftd@\(name)") }
+    private func restartCommand(for id: NodeID) -> String {
+        commandLine(on: id, running: "systemctl restart raftd@\(name)")
+    }
 
     /// Returns a shell command that runs `command` on a peer's machine, using `ssh` unless that is
     /// this machine.
-    private func on(_ id: NodeID, _ command: String) -> String {
-        id == own ? command : "ssh \(host(id)) \(command)"
+    private func commandLine(on id: NodeID, running command: String) -> String {
+        id == ownID ? command : "ssh \(quotedHost(id)) \(command)"
     }
 
-    private func host(_ id: NodeID) -> String {
+    private func quotedHost(_ id: NodeID) -> String {
         (file.peer(id)?.address ?? view.address(of: id))?.host.shellQuoted ?? "\(id)"
     }
 }

@@ -21,7 +21,7 @@ struct SetupExecutor {
     /// Detects the signals that interrupt `init`, which then undoes its changes.
     ///
     /// It is `nil` for the other commands.
-    var interruptions: Interruptions?
+    var interruptionMonitor: InterruptionMonitor?
     /// The peer's UDP port, which `init` occupies until just before the peer starts.
     ///
     /// It is `nil` for the other commands.
@@ -53,7 +53,9 @@ struct SetupExecutor {
             } catch {
                 // If one of the service's units cannot be restored, the cluster's files must still
                 // be removed, so that error is reported at the end.
-                guard step.bringsBackPlainService else { throw try self.undo(undo, after: error) }
+                guard step.restoresStandaloneService else {
+                    throw try self.performUndo(undo, after: error)
+                }
                 failedStart = failedStart ?? error
             }
         }
@@ -62,7 +64,7 @@ struct SetupExecutor {
 
     /// Undoes a plan after a step has failed with `error`, and returns the error to report to the
     /// operator.
-    private func undo(_ undo: SetupPlan.Undo, after error: any Error) throws -> any Error {
+    private func performUndo(_ undo: SetupPlan.Undo, after error: any Error) throws -> any Error {
         switch undo {
         case .nothing:
             return error
@@ -77,7 +79,7 @@ struct SetupExecutor {
             }
             return error
         case .undoInit(let kept):
-            guard installation.traces.hasUnfinishedInit else { return error }
+            guard installation.installedState.hasUnfinishedInit else { return error }
             console.printNotice("\(error)")
             console.printNotice("undoing init, which waits for the service")
             let facts = try installation.facts(cluster: paths.name)
@@ -95,28 +97,29 @@ struct SetupExecutor {
         case .restore(let path, let file): try restore(file, at: path)
         case .removeDropIn(let path):
             try WholeFile.remove(path)
-            WholeFile.removeIfEmpty(path.directory)
+            WholeFile.removeIfEmpty(path.parentDirectory)
         case .writeNote(let note): try installation.write(note)
         case .writeNoteIfPossible(let note): try? installation.write(note)
         case .finishInit(let service):
             try installation.write(
-                SetupNote(clusterIDs: installation.traces.clusterIDs, service: service))
-        case .enablePeer: try systemctl("enable", "--no-reload", paths.unit)
+                SetupNote(
+                    clusterIDs: installation.installedState.clusterIDs, serviceArguments: service))
+        case .enablePeer: try systemctl("enable", "--no-reload", paths.peerUnit)
         case .disablePeer:
-            try systemctl("disable", "--now", paths.unit)
-            _ = try? systemctl("reset-failed", paths.unit)
-        case .stopPeer: try systemctl("stop", paths.unit)
+            try systemctl("disable", "--now", paths.peerUnit)
+            _ = try? systemctl("reset-failed", paths.peerUnit)
+        case .stopPeer: try systemctl("stop", paths.peerUnit)
         case .restartPeer: try restartPeer()
         // A failure is harmless. If the peer has just exited, systemd restarts it with the new
         // files.
-        case .reloadPeer: _ = try? installation.process()?.send(.hangUp)
+        case .reloadPeer: _ = try? installation.peerProcessID()?.send(.hangUp)
         case .reloadSystemd: try systemctl("daemon-reload")
         case .stop(let unit): try systemctl("stop", unit)
         case .start(let unit): try runUndoCommand(SetupPlan.startCommand(for: unit))
         case .enable(let unit): try systemctl("enable", unit)
         case .disable(let unit): try systemctl("disable", unit)
         case .link(let path): _ = try? systemctl("link", path)
-        case .awaitStop(let units):
+        case .announceStop(let units):
             console.printNotice("waiting for \(units.listed(with: "and")) to stop")
         case .runUndoCommand(let command): try runUndoCommand(command)
         case .bootstrap(let configuration, let id, let raftd):
@@ -128,10 +131,12 @@ struct SetupExecutor {
             }
         case .releasePort:
             reservation?.release()
-            try interruptions?.expectNone()
+            try interruptionMonitor?.throwIfInterrupted()
         case .awaitService(let service, let units, let id):
-            try context.awaitService(service, units: units, of: id, installation, interruptions)
-        case .confirmUndoIsAllowed: try context.expectUndoable(installation.traces, view)
+            try context.awaitService(
+                service, units: units, of: id, installation, interruptionMonitor)
+        case .confirmUndoIsAllowed:
+            try context.checkUndoIsAllowed(installation.installedState, view)
         case .commit: break
         case .announce(let sentence): console.printNotice(sentence)
         case .refuse(let reason): throw CommandError(reason)
@@ -143,21 +148,24 @@ struct SetupExecutor {
     /// An unchanged file is left alone, because it may be the very file that the failed step could
     /// not write.
     private func restore(_ file: MachineFacts.File?, at path: String) throws {
-        guard try installation.file(at: path) != file else { return }
+        guard try installation.readFile(at: path) != file else { return }
         guard let file else { return try WholeFile.remove(path) }
         try installation.write(file.text, to: path, permissions: file.permissions)
         try shell("chown \(file.owner) \(path.shellQuoted)")
     }
 
     private func runUndoCommand(_ command: String) throws {
-        let run = try SystemProgram("sh", ["-c", command])
-        guard run.hasSucceeded else { throw CommandError(run.summary) }
+        let run = try CompletedProcess("sh", ["-c", command])
+        guard run.hasSucceeded else { throw CommandError(run.singleLineOutput) }
     }
 
     private func restartPeer() throws {
-        guard try !SystemProgram("systemctl", ["restart", paths.unit]).hasSucceeded else { return }
+        guard try !CompletedProcess("systemctl", ["restart", paths.peerUnit]).hasSucceeded else {
+            return
+        }
         throw CommandError(
-            "the peer does not start; see journalctl -u \(paths.unit), and then type this again")
+            "the peer does not start; see journalctl -u \(paths.peerUnit), and then type this again"
+        )
     }
 
     /// Creates a cluster of one in the data directory, by briefly running a peer that has no
@@ -166,18 +174,18 @@ struct SetupExecutor {
     /// That peer gets a temporary cluster file. As a result, no file in `/etc/raft` ever allows a
     /// bootstrap, no matter where `init` is interrupted.
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
-        let file = "\(Installation.drafts)/founder"
+        let file = "\(Installation.scratchDirectory)/founder"
         defer { try? WholeFile.remove(file) }
         try installation.write(configuration, to: file)
-        try WholeFile.makeReadableDirectory(paths.data.directory)
+        try WholeFile.makeReadableDirectory(paths.dataDirectory.parentDirectory)
         let arguments =
-            ["--config", file, "--data-dir", paths.data, "--id", "\(id)"]
+            ["--config", file, "--data-dir", paths.dataDirectory, "--id", "\(id)"]
             + ["--listen", "127.0.0.1:0", "--log-level", "error"]
-        var peer = try ChildProcess(SystemProgram.launch(raftd, arguments))
+        var peer = try ChildProcess(CompletedProcess.launchSettings(raftd, arguments))
         let deadline = Instant.now + .seconds(60)
-        while installation.traces.record == nil {
+        while installation.installedState.record == nil {
             guard try peer.reap() == nil, .now < deadline else {
-                throw CommandError("raftd has founded no cluster in \(paths.data)")
+                throw CommandError("raftd has founded no cluster in \(paths.dataDirectory)")
             }
             Poll.sleep(for: .milliseconds(10))
         }
@@ -189,12 +197,12 @@ struct SetupExecutor {
     ///
     /// The directory itself is not moved, because it can be a mount point.
     private func setDataAside() throws {
-        guard WholeFile.exists(paths.data) else { return }
-        let target = "\(paths.data).undone/\(WallClock.millisecondsSince1970)"
+        guard WholeFile.exists(paths.dataDirectory) else { return }
+        let target = "\(paths.dataDirectory).undone/\(WallClock.millisecondsSince1970)"
         try shell(
-            "mkdir -p -m 700 \(target) && find \(paths.data)/ -mindepth 1 -maxdepth 1 -exec mv -t \(target) {} +"
+            "mkdir -p -m 700 \(target) && find \(paths.dataDirectory)/ -mindepth 1 -maxdepth 1 -exec mv -t \(target) {} +"
         )
-        WholeFile.removeIfEmpty(paths.data)
+        WholeFile.removeIfEmpty(paths.dataDirectory)
         try console.write(lines: ["The former data of \(paths.name) is in \(target)."])
     }
 }
@@ -204,7 +212,7 @@ extension SetupStep {
     /// cluster.
     ///
     /// The executor continues with the plan if such a step fails.
-    fileprivate var bringsBackPlainService: Bool {
+    fileprivate var restoresStandaloneService: Bool {
         switch self {
         case .start, .enable, .runUndoCommand: true
         default: false

@@ -7,7 +7,7 @@ internal import RaftJSON
 /// and because a replaced disk would lose it.
 struct SetupNote: Equatable {
     /// A setup command that has started to change this machine but has not finished.
-    enum Unfinished: String {
+    enum UnfinishedCommand: String {
         /// The unfinished command is `raftctl init`.
         case founding = "init"
         /// The unfinished command is `raftctl join`.
@@ -16,7 +16,7 @@ struct SetupNote: Equatable {
 
     /// The command that is in progress or was interrupted, which is `nil` if the last command
     /// finished.
-    var unfinished: Unfinished?
+    var unfinishedCommand: UnfinishedCommand?
 
     /// The cluster ids from the last invitation.
     ///
@@ -28,7 +28,7 @@ struct SetupNote: Equatable {
     /// accepted was issued.
     ///
     /// `join` rejects an invitation with an older version.
-    var age = Invitation.Age()
+    var version = Invitation.Version()
 
     /// The digest of the `SharedFiles` that `version` refers to.
     var digest = ""
@@ -36,22 +36,22 @@ struct SetupNote: Equatable {
     /// The `raftd` arguments that define the service.
     ///
     /// A witness needs them to issue invitations, because its own systemd unit does not have them.
-    var service: [String] = []
+    var serviceArguments: [String] = []
 
     /// The shell commands that restore this machine to its state before an unfinished `init`.
     ///
     /// The value is `nil` if no `init` is unfinished, or if version 0.3.0 wrote the note.
-    var undo: [String]?
+    var undoCommands: [String]?
 
     var text: String {
         JSONWriter.line { json in
-            json.write(unfinished?.rawValue, "unfinished")
+            json.write(unfinishedCommand?.rawValue, "unfinished")
             json.write(clusterIDs, "histories")
-            json.write(age.changed, "changed")
-            json.write(age.issued, "issued")
+            json.write(version.changedAt, "changed")
+            json.write(version.issuedAt, "issued")
             json.write(digest, "sha256")
-            json.write(texts: service, "arguments")
-            if let undo { json.write(texts: undo, "undo") }
+            json.write(texts: serviceArguments, "arguments")
+            if let undoCommands { json.write(texts: undoCommands, "undo") }
         }
     }
 
@@ -60,34 +60,39 @@ struct SetupNote: Equatable {
     ///
     /// The version is never older than that of an invitation that this machine has accepted, even
     /// if its clock is behind.
-    mutating func issue(_ files: SharedFiles, at now: UInt64) -> Invitation.Age {
+    mutating func issueVersion(for files: SharedFiles, at now: UInt64) -> Invitation.Version {
         if files.digest != digest {
-            age.changed = max(now, age.changed + 1)
+            version.changedAt = max(now, version.changedAt + 1)
             digest = files.digest
-            service = files.service.words
+            serviceArguments = files.service.raftdArguments
         }
-        return Invitation.Age(changed: age.changed, issued: max(now, age.issued + 1))
+        return Invitation.Version(
+            changedAt: version.changedAt, issuedAt: max(now, version.issuedAt + 1))
     }
 }
 
 extension SetupNote {
     /// Creates the note that marks the start of a `join` with the given invitation.
-    init(taking invitation: Invitation) {
+    init(accepting invitation: Invitation) {
         self.init(
-            unfinished: .joining, histories: invitation.clusterIDs, age: invitation.age,
-            digest: invitation.files.digest, service: invitation.files.service.words)
+            unfinishedCommand: .joining, clusterIDs: invitation.clusterIDs,
+            version: invitation.version,
+            digest: invitation.files.digest,
+            serviceArguments: invitation.files.service.raftdArguments)
     }
 
     /// Parses the content of a note file, and returns `nil` if it is not a valid note.
     init?(_ bytes: [UInt8]) {
         guard let json = try? JSONParser.value(of: bytes),
             let histories = json["histories"]?.numbers, let digest = json["sha256"]?.text,
-            let changed = json["changed"]?.time, let issued = json["issued"]?.time,
+            let changed = json["changed"]?.timestamp, let issued = json["issued"]?.timestamp,
             let service = json["arguments"]?.texts
         else { return nil }
         self.init(
-            unfinished: json["unfinished"]?.text.flatMap(Unfinished.init), histories: histories,
-            age: .init(changed: changed, issued: issued), digest: digest, service: service,
-            undo: json["undo"]?.texts)
+            unfinishedCommand: json["unfinished"]?.text.flatMap(UnfinishedCommand.init),
+            clusterIDs: histories,
+            version: .init(changedAt: changed, issuedAt: issued), digest: digest,
+            serviceArguments: service,
+            undoCommands: json["undo"]?.texts)
     }
 }

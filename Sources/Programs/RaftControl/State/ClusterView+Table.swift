@@ -12,14 +12,15 @@ extension ClusterView {
     /// To fit into 80 columns if possible, the table omits empty columns, and an election cause
     /// that all peers share appears only once, below the table. If `width` is given, no line is
     /// wider than that.
-    func table(_ paint: Paint, width: Int? = nil) -> [String] {
+    func tableLines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         // The last column shows the election causes, and is only needed if they differ between
         // peers.
         let verdict = verdict
-        let columns = StateColumn.all(verdict).dropLast(causes.count > 1 ? 0 : 1).filter {
-            column in
-            column.hasValue.map { reports.contains(where: $0) } ?? true
-        }
+        let columns = StateColumn.allColumns(verdict).dropLast(electionCauses.count > 1 ? 0 : 1)
+            .filter {
+                column in
+                column.hasValue.map { reports.contains(where: $0) } ?? true
+            }
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false)] + columns.map { ($0.title, $0.isNumber) },
             rows: peers.map { $0.row(columns, verdict) })
@@ -27,27 +28,29 @@ extension ClusterView {
         // hand-over.
         let hint =
             verdict.first(of: [.failedBefore]) == nil ? "" : "; raftctl history has the failures"
-        let reason = sharedCause.map { [$0 + hint] } ?? []
+        let reason = sharedCauseDescription.map { [$0 + hint] } ?? []
         return table.lines(paint, width: width) + [""]
             + (reason + verdict.lines(paint)).wrapped(to: width)
     }
 
-    private var causes: Set<String> { Set(reports.compactMap(\.cause)) }
+    private var electionCauses: Set<String> { Set(reports.compactMap(\.cause)) }
 
     /// A phrase that explains the last change of leader.
     ///
     /// It is `nil` unless all peers that report a cause agree on it, and that cause explains the
     /// current situation.
-    private var sharedCause: String? {
-        guard causes.count == 1, let cause = causes.first else { return nil }
-        guard agreement.agreedLeader == nil else { return "elected because \(cause.causeInWords)" }
+    private var sharedCauseDescription: String? {
+        guard electionCauses.count == 1, let cause = electionCauses.first else { return nil }
+        guard agreement.agreedLeader == nil else {
+            return "elected because \(cause.leaderChangeCauseDescription)"
+        }
         // Peers that still name a lost leader report the cause of that leader's election, which is
         // outdated.
         guard reports.allSatisfy({ $0.leader == nil }), cause != ElectionCause.firstStart.rawValue
         else {
             return nil
         }
-        return "without a leader because \(cause.causeInWords)"
+        return "without a leader because \(cause.leaderChangeCauseDescription)"
     }
 }
 
@@ -62,7 +65,7 @@ private struct StateColumn: Sendable {
     var hasValue: (@Sendable (StateReport) -> Bool)?
     let cell: @Sendable (StateReport) -> Table.Cell
 
-    static func all(_ verdict: Verdict) -> [Self] {
+    static func allColumns(_ verdict: Verdict) -> [Self] {
         [
             Self(title: "ROLE") { peer in
                 verdict.condition(of: peer.id).map {
@@ -94,7 +97,7 @@ private struct StateColumn: Sendable {
             Self(title: "COMMAND", hasValue: { $0.command != nil }) {
                 .init(verdict.commandText(of: $0), verdict.activity(of: $0).colour)
             },
-            Self(title: "WHY") { "\($0.cause?.causeInWords ?? "")" },
+            Self(title: "WHY") { "\($0.cause?.leaderChangeCauseDescription ?? "")" },
         ]
     }
 }
@@ -146,10 +149,10 @@ extension CommandReport {
     /// attempt and a failed cleanup.
     fileprivate var text: String {
         let next = nextTry.map { ", next try in \($0.inWords)" } ?? ""
-        return textOfRun + next + (cleanup.map { "; the clean-up \($0.printable)" } ?? "")
+        return stateDescription + next + (cleanup.map { "; the clean-up \($0.printable)" } ?? "")
     }
 
-    private var textOfRun: String {
+    private var stateDescription: String {
         let standby = state == .idle ? waiting : nil
         let word = standby?.rawValue ?? state.rawValue
         if let problemDescription {

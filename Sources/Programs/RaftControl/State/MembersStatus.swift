@@ -45,24 +45,24 @@ struct MembersStatus {
     private func name(_ id: NodeID) -> String { machines.names([id]) }
 
     /// The ids of the peers in the cluster file, which are to become the members.
-    private var wanted: [NodeID] { file.listedPeers.map(\.id).sorted() }
+    private var desiredMembers: [NodeID] { file.listedPeers.map(\.id).sorted() }
 
     /// The ids of the current members.
     ///
     /// If the peers answer but have no membership record, the cluster file defines the members.
-    private var members: [NodeID] { record?.ids ?? (reports.isEmpty ? [] : wanted) }
+    private var members: [NodeID] { record?.ids ?? (reports.isEmpty ? [] : desiredMembers) }
 
     /// Whether peers answer but none has a membership record, so that the cluster file alone
     /// defines the members.
     private var isFixed: Bool { record == nil && !reports.isEmpty }
 
-    var answering: [NodeID] { reports.map(\.id) }
+    var answeringPeers: [NodeID] { reports.map(\.id) }
 
-    var hasSilentPeer: Bool { wanted.contains { report(of: $0) == nil } }
+    var hasSilentPeer: Bool { desiredMembers.contains { report(of: $0) == nil } }
 
     /// Whether every peer in the cluster file answers and all peers list the same ids, so that a
     /// membership change can finish without the operator.
-    var isUnanimous: Bool { !hasSilentPeer && reports.allSatisfy(hasSameIDs) }
+    var allPeersAgreeOnIDs: Bool { !hasSilentPeer && reports.allSatisfy(hasSameIDs) }
 
     private func report(of id: NodeID) -> MembersReport? { reports.first { $0.id == id } }
 
@@ -85,9 +85,9 @@ struct MembersStatus {
     ///
     /// These are the new peers that do not answer, and the outdated peers whose cluster file lists
     /// different ids.
-    func uninvited(besides own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
+    func uninvitedPeers(excluding own: NodeID) -> (new: [NodeID], outdated: [NodeID]) {
         guard let record, report(of: own).map(hasSameIDs) == true else { return ([], []) }
-        let new = wanted.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
+        let new = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
         return (new, reports.filter { !hasSameIDs($0) }.map(\.id))
     }
 
@@ -100,22 +100,23 @@ struct MembersStatus {
             let hearsOldDisk = report.foreignPeer?.kind == .member && hasNewDisk(report)
             return !(hearsOldDisk && isLeaderHeard)
         }
-        let misplaced = moved.filter { wanted.contains($0.id) }.map {
+        let misplaced = moved.filter { desiredMembers.contains($0.id) }.map {
             "\(name($0.id)) answers only at \($0.address); restart it with \(fileName), or start its new machine"
         }
         let foreignPeers = ForeignPeer.findings(relevantReports.map { ($0.id, $0.foreignPeer) })
         let view = ClusterView(of: states, in: file)
-        return foreignPeers.map(view.verdict.text) + unfinished(ignoring: uninvited) + misplaced
+        return foreignPeers.map(view.verdict.text) + reasonsChangeIsIncomplete(ignoring: uninvited)
+            + misplaced
     }
 
     /// Returns the reasons why the membership change itself is incomplete, or an empty list if it
     /// is complete.
-    private func unfinished(ignoring uninvited: [NodeID]) -> [String] {
+    private func reasonsChangeIsIncomplete(ignoring uninvited: [NodeID]) -> [String] {
         guard !reports.isEmpty else { return ["no peer answers, or all run an earlier version"] }
         guard let record else {
-            let silent = wanted.filter { report(of: $0) == nil }
+            let silent = desiredMembers.filter { report(of: $0) == nil }
             return silent.isEmpty
-                ? otherFiles(ignoring: []) + [
+                ? fileMismatchMessages(ignoring: []) + [
                     "the cluster is fixed until it has a leader that hears all peers"
                 ]
                 : silent.map {
@@ -129,19 +130,20 @@ struct MembersStatus {
                 && header.version?.number == record.version.number
         }
         let isComplete =
-            record.ids == wanted && record.phase == .settled && newDisks.isEmpty && isCommitted
+            record.ids == desiredMembers && record.phase == .settled && newDisks.isEmpty
+            && isCommitted
         guard !isComplete else { return [] }
-        let absent = wanted.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
+        let absent = desiredMembers.filter { record[$0]?.isVoting != true && report(of: $0) == nil }
         var reasons = absent.filter { !uninvited.contains($0) }.map {
             "\(name($0)) does not answer"
         }
-        if record.ids != wanted { reasons += otherFiles(ignoring: uninvited) }
+        if record.ids != desiredMembers { reasons += fileMismatchMessages(ignoring: uninvited) }
         reasons += reports.compactMap(\.waitingFor)
             .filter { !isRoutine($0, whileAwaiting: uninvited) }
             .map(machines.replacingIDs).filter { !reasons.contains($0) }
         // The operator is asked to stop only one old disk at a time, because the old disks may be
         // the majority.
-        reasons += newDisks.compactMap { oldDisk(of: $0.id) }.prefix(1)
+        reasons += newDisks.compactMap { oldDiskMessage(for: $0.id) }.prefix(1)
         if !hasMajority, !isLeaderHeard {
             reasons.append(
                 "a majority of the members does not answer; start them, or see raftctl recover")
@@ -155,12 +157,12 @@ struct MembersStatus {
 
     /// The words that end the leader's message about a new peer that is still catching up with the
     /// log.
-    static let gettingTheLog = "is getting the log"
+    static let catchingUpSuffix = "is getting the log"
 
     /// Returns whether the leader's reason for waiting is a normal step of every membership change.
-    private static func isProgress(_ reason: String) -> Bool {
+    private static func isNormalStep(_ reason: String) -> Bool {
         let steps = [
-            gettingTheLog, "has not answered for 2 s yet",
+            catchingUpSuffix, "has not answered for 2 s yet",
             "a majority has not saved the members and the log yet",
         ]
         return steps.contains(where: reason.hasSuffix)
@@ -173,7 +175,7 @@ struct MembersStatus {
     /// real problem.
     private func isRoutine(_ reason: String, whileAwaiting uninvited: [NodeID]) -> Bool {
         guard !uninvited.isEmpty else { return false }
-        return Self.isProgress(reason)
+        return Self.isNormalStep(reason)
             || uninvited.contains {
                 reason == "peer \($0) does not answer"
                     || reason.hasPrefix("peer \($0) has other ids")
@@ -208,11 +210,11 @@ struct MembersStatus {
     /// A reason for waiting normally comes only from a leader. However, any peer reports one if it
     /// has refused to reload its cluster file, so such reports do not count.
     private var isLeaderHeard: Bool {
-        reports.contains { $0.waitingFor != nil && !hasRefused($0) }
+        reports.contains { $0.waitingFor != nil && !hasRefusedReload($0) }
             || states.contains { $0.leader.map($0.unheard.contains) == false }
     }
 
-    private func hasRefused(_ report: MembersReport) -> Bool {
+    private func hasRefusedReload(_ report: MembersReport) -> Bool {
         states.contains { $0.id == report.id && $0.refusal != nil }
     }
 
@@ -220,7 +222,7 @@ struct MembersStatus {
     /// although a new disk answers under the same id.
     ///
     /// The result is `nil` if no peer hears the old disk.
-    private func oldDisk(of id: NodeID) -> String? {
+    private func oldDiskMessage(for id: NodeID) -> String? {
         states.flatMap(\.moved).first { $0.id == id }.map {
             "the old disk of \(name(id)) still runs at \($0.address); stop it, and the new one gets "
                 + "its vote"
@@ -228,7 +230,7 @@ struct MembersStatus {
     }
 
     /// Returns messages about the peers whose cluster file lists different ids than this machine's.
-    private func otherFiles(ignoring uninvited: [NodeID]) -> [String] {
+    private func fileMismatchMessages(ignoring uninvited: [NodeID]) -> [String] {
         guard reports.contains(where: hasSameIDs) else {
             return [
                 "no peer has the ids of this machine's \(fileName); invite from the machine with the right file, or copy it and reload"
@@ -240,7 +242,7 @@ struct MembersStatus {
     }
 
     /// Returns a peer's membership status for the `PART` column, such as "member" or "new disk".
-    private func part(of id: NodeID) -> String {
+    private func membershipLabel(of id: NodeID) -> String {
         guard let record else { return isFixed ? "member" : "-" }
         guard let member = record[id], member.isVoting else { return "no member" }
         if let disk = report(of: id)?.digest.membershipHeader?.disk, disk != member.disk {
@@ -251,7 +253,7 @@ struct MembersStatus {
 
     /// Returns the lines that `raftctl members` prints: a table of the peers, followed by the
     /// members and what a change is waiting for.
-    func lines(_ paint: Paint, width: Int? = nil) -> [String] {
+    func lines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         let rows = file.peers.map { peer -> [Table.Cell] in
             let kind: Table.Cell =
                 switch report(of: peer.id) {
@@ -263,7 +265,7 @@ struct MembersStatus {
                     .init("same ids", .doubtful)
                 case _?: "same"
                 }
-            return ["\(peer.id)", "\(peer.address)", "\(part(of: peer.id))", kind]
+            return ["\(peer.id)", "\(peer.address)", "\(membershipLabel(of: peer.id))", kind]
         }
         let table = Table(
             columns: [("ID", true), ("ADDRESS", false), ("PART", false), ("FILE", false)],
@@ -273,7 +275,7 @@ struct MembersStatus {
         let present = record == nil ? [] : ["the members are \(names)"]
         let done = paint("the members are \(names), as in \(fileName)", .good)
         // The leader may still report a step of the change that has just been completed.
-        let remarks = reports.compactMap(\.waitingFor).filter { !Self.isProgress($0) }.map {
+        let remarks = reports.compactMap(\.waitingFor).filter { !Self.isNormalStep($0) }.map {
             paint(machines.replacingIDs(in: $0).printable, .doubtful)
         }
         return table.lines(paint, width: width) + [""]
@@ -284,13 +286,13 @@ struct MembersStatus {
     var json: String {
         JSONWriter.line { json in
             json.write(members.map(\.number), "members")
-            json.write(wanted.map(\.number), "wanted")
+            json.write(desiredMembers.map(\.number), "wanted")
             json.write(texts: waitingFor, "waitingFor")
             json.write(isFixed, "fixed")
             json.writeList(of: file.peers, "peers") { peer, json in
                 json.write(peer.id.number, "id")
                 json.write("\(peer.address)", "address")
-                json.write(part(of: peer.id), "part")
+                json.write(membershipLabel(of: peer.id), "part")
                 json.write(report(of: peer.id) != nil, "reachable")
                 guard let report = report(of: peer.id) else { return }
                 json.write(hasSameIDs(report), "sameIds")

@@ -48,7 +48,7 @@ extension Verdict {
     var problems: [Finding] { findings.filter { $0.severity > .advice } }
 
     /// Returns one coloured line for each problem, followed by a line with the summary.
-    func lines(_ paint: Paint, prefix: String = "") -> [String] {
+    func lines(_ paint: TextPainter, prefix: String = "") -> [String] {
         problems.map {
             paint("\($0.severity.mark.rawValue) \(prefix)\(text(of: $0))", $0.severity.colour)
         }
@@ -69,7 +69,7 @@ extension Verdict {
     /// An explanation of why the store cannot commit any entry, if disk problems are the cause.
     ///
     /// It is `nil` if the store is not stalled, or is stalled for another reason.
-    var stalledStore: String? {
+    var storeStallExplanation: String? {
         guard let stall = first(of: [.storeStalled]), let disk = first(of: Finding.Code.ofDisk)
         else { return nil }
         return "\(sentence(for: stall).cause), and \(text(of: disk))"
@@ -79,7 +79,7 @@ extension Verdict {
 // These methods turn the findings about one peer into cells for its row in a table.
 extension Verdict {
     /// The short labels of the findings about a peer itself, such as a full disk.
-    private static let conditions: [Finding.Code: String] = [
+    private static let conditionLabels: [Finding.Code: String] = [
         .unreachable: "unreachable", .logDamaged: "log damaged", .diskReadOnly: "disk read-only",
         .diskUnwritable: "cannot write", .diskHung: "disk hung", .diskFull: "disk full",
         .filesRewritten: "files rewritten", .tooFar: "too far", .noVote: "no vote yet",
@@ -88,7 +88,7 @@ extension Verdict {
     ]
 
     /// The short labels of the findings about a service that fails on a peer.
-    private static let failures: [Finding.Code: String] = [
+    private static let failureLabels: [Finding.Code: String] = [
         .serviceFails: "failing", .cleanupFailed: "clean-up failed", .failedBefore: "failed",
         .checkFails: "failing", .stillStopping: "stopping",
         .cannotStart: "cannot start", .networkUnfit: "cannot start",
@@ -108,13 +108,13 @@ extension Verdict {
     /// The result is `nil` if nothing does.
     func condition(of id: NodeID) -> Table.Cell? {
         let isNonMember = view.report(of: id) != nil && !view.members.contains(id)
-        return isNonMember ? .init("no member", .doubtful) : cell(Self.conditions, about: id)
+        return isNonMember ? .init("no member", .doubtful) : cell(Self.conditionLabels, about: id)
     }
 
     /// Returns a table cell that says in a word or two what a peer is doing for the service, such
     /// as "running" or "witness".
     func activity(of peer: StateReport) -> Table.Cell {
-        if let failure = cell(Self.failures, about: peer.id) { return failure }
+        if let failure = cell(Self.failureLabels, about: peer.id) { return failure }
         if peer.priority == 0 { return .init("witness", .faint) }
         let absence = first(
             of: [.leaderLacksCommand, .leaderWarming, .serviceNotRunning], about: peer.id)

@@ -28,7 +28,7 @@ final class DatagramStore: StoreAccess {
     }
 
     func read(_ request: StoreRequest) throws -> StoreResponse {
-        try reach(.read(request), changing: nil)
+        try perform(.read(request), changing: nil)
     }
 
     func change(if conditions: [StoreCondition], _ changes: [StoreChange]) throws -> LogIndex {
@@ -40,7 +40,7 @@ final class DatagramStore: StoreAccess {
         }
         let request = StoreTransaction(term: term, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
-        let answer = try reach(
+        let answer = try perform(
             .change(in: term, if: conditions, changes), changing: changes.first?.key)
         guard case .outcome(let outcome) = answer else { throw StoreProblem.notUnderstood }
         if case .done(let revision) = outcome { return revision }
@@ -51,7 +51,7 @@ final class DatagramStore: StoreAccess {
     /// do.
     ///
     /// For a change, `key` is the first key that it affects. For a read, it is `nil`.
-    private func reach(_ operation: StoreExchange.Goal, changing key: StoreKey?) throws
+    private func perform(_ operation: StoreExchange.Goal, changing key: StoreKey?) throws
         -> StoreResponse
     {
         do {
@@ -68,14 +68,14 @@ final class DatagramStore: StoreAccess {
                     + "why it cannot read its store")
         } catch StoreExchange.Failure.noAnswer(let isUndecided) {
             guard isUndecided else {
-                throw try silence(key == nil ? "no answer" : "nothing was changed")
+                throw try diagnoseTimeout(key == nil ? "no answer" : "nothing was changed")
             }
             let name = key.map { " \("\($0)".shellQuoted)" } ?? ""
             throw StoreProblem(
                 .unknown,
                 "the outcome is unknown: no peer confirmed the change within \(store.timeout.inWords), and it "
                     + "may still take effect; raftctl get\(name) shows whether it has", key: key
-            ).adding(store.client.stalledStore())
+            ).appendingCause(store.client.diagnoseStalledStore())
         }
     }
 
@@ -83,7 +83,7 @@ final class DatagramStore: StoreAccess {
     /// that explains it.
     ///
     /// The error's message begins with `prefix`.
-    private func silence(_ prefix: String) throws -> StoreProblem {
+    private func diagnoseTimeout(_ prefix: String) throws -> StoreProblem {
         var view = try store.client.view(until: .now + .milliseconds(500)) { $0.isComplete }
         view.replyTimeout = store.timeout
         guard let agreedLeader = view.agreement.agreedLeader else {
@@ -94,7 +94,7 @@ final class DatagramStore: StoreAccess {
             return StoreProblem(
                 .forbidden, "\(prefix): the cluster has keys; name the key file with --key-file")
         }
-        if let cause = view.verdict.stalledStore {
+        if let cause = view.verdict.storeStallExplanation {
             return StoreProblem(.busy, "\(prefix) within \(store.timeout.inWords): \(cause)")
         }
         // Releases of `raftd` that have no store do not report their version either.
@@ -113,7 +113,8 @@ extension ClusterClient {
     /// responding.
     ///
     /// Returns `nil` if no such problem is known.
-    func stalledStore() -> String? {
-        (try? view(until: .now + .milliseconds(500)) { $0.isComplete })?.verdict.stalledStore
+    func diagnoseStalledStore() -> String? {
+        (try? view(until: .now + .milliseconds(500)) { $0.isComplete })?.verdict
+            .storeStallExplanation
     }
 }

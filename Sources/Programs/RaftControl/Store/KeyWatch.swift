@@ -16,7 +16,7 @@ struct KeyWatch {
         /// value.
         case notice(String)
         /// The store has not responded for too long, so the last value may be out of date.
-        case blind(StoreProblem)
+        case storeUnresponsive(StoreProblem)
     }
 
     let key: StoreKey
@@ -27,11 +27,11 @@ struct KeyWatch {
     /// The last known revision of the key, which is zero if the key does not exist.
     ///
     /// It is `nil` until the first response arrives.
-    private(set) var known: LogIndex?
+    private(set) var knownRevision: LogIndex?
 
     private var lastResponseTime = Instant.zero
     /// Whether the user has been warned that the store is not responding.
-    private var isBlind = false
+    private var hasReportedSilence = false
 
     init(_ key: StoreKey, silenceTimeout: Duration) {
         self.key = key
@@ -40,25 +40,25 @@ struct KeyWatch {
 
     /// Records a response from the store, and returns the events to print.
     mutating func handleResponse(_ response: StoreResponse, at now: Instant) -> [Event] {
-        var events: [Event] = isBlind ? [.notice("the store answers again")] : []
+        var events: [Event] = hasReportedSilence ? [.notice("the store answers again")] : []
         lastResponseTime = now
-        isBlind = false
+        hasReportedSilence = false
         guard case .value(let entry) = response else { return events }
-        if entry == nil, known != nil {
+        if entry == nil, knownRevision != nil {
             events.append(.notice("the key \("\(key)".quoted) was deleted"))
         }
-        known = entry?.revision ?? .zero
+        knownRevision = entry?.revision ?? .zero
         return events + [.value(entry)]
     }
 
     /// Records that a read got no response, and returns a single warning once the silence has
     /// lasted for `silenceTimeout`.
-    mutating func miss(at now: Instant) -> [Event] {
-        guard !isBlind, now - lastResponseTime >= silenceTimeout else { return [] }
-        isBlind = true
+    mutating func handleTimeout(at now: Instant) -> [Event] {
+        guard !hasReportedSilence, now - lastResponseTime >= silenceTimeout else { return [] }
+        hasReportedSilence = true
         let message =
             "no answer for \((now - lastResponseTime).inWords), so the last value may be old; still "
             + "asking; see raftctl check"
-        return [.blind(StoreProblem(.busy, message, key: key))]
+        return [.storeUnresponsive(StoreProblem(.busy, message, key: key))]
     }
 }

@@ -22,7 +22,7 @@ struct SocketStore: StoreAccess {
     /// A closure that finds out why `raftd` is not responding, for the error message.
     ///
     /// It returns `nil` if the cause is not known.
-    var causeOfSilence: () -> String? = { nil }
+    var diagnoseSilence: () -> String? = { nil }
 
     func read(_ request: StoreRequest) throws -> StoreResponse {
         switch request {
@@ -59,9 +59,9 @@ struct SocketStore: StoreAccess {
 
     /// Tells `raftd` that the service is ready to lead, waits without a time limit until this peer
     /// holds the lease, and returns the term.
-    func lead() throws -> Term {
+    func waitForLease() throws -> Term {
         let closed = StoreProblem(.fenced, "raftd has closed its socket, so this run cannot lead")
-        guard let response = try? exchange(.post, "/lead", [], until: nil) else { throw closed }
+        guard let response = try? sendOnce(.post, "/lead", [], until: nil) else { throw closed }
         guard response.status == 200, let object = try? JSONParser.value(of: response.body),
             let term = object["term"]?.number
         else { throw StoreProblem(.fenced, response.problem.message) }
@@ -77,7 +77,7 @@ struct SocketStore: StoreAccess {
     ) throws -> ReceivedResponse {
         let deadline = Instant.now + timeout
         while true {
-            let response = try exchange(method, target, body, until: deadline)
+            let response = try sendOnce(method, target, body, until: deadline)
             guard response.status == 503, .now + retryDelay * 2 < deadline else { return response }
             Poll.sleep(for: retryDelay)
         }
@@ -86,7 +86,7 @@ struct SocketStore: StoreAccess {
     /// Sends one HTTP request on a new connection, and waits for the response.
     ///
     /// If `deadline` is `nil`, the wait has no time limit.
-    private func exchange(
+    private func sendOnce(
         _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant?
     ) throws -> ReceivedResponse {
         let connection = try connect()
@@ -102,7 +102,10 @@ struct SocketStore: StoreAccess {
             let isBeforeDeadline = deadline.map { .now < $0 } ?? true
             guard !readiness.isEmpty, isBeforeDeadline,
                 case .bytes(let bytes) = try connection.read(maximumBytes: 1 << 16)
-            else { throw (method == .get ? Self.silent : Self.undecided).adding(causeOfSilence()) }
+            else {
+                throw (method == .get ? Self.readTimedOut : Self.outcomeUnknown).appendingCause(
+                    diagnoseSilence())
+            }
             received += bytes
         }
     }
@@ -143,10 +146,10 @@ struct SocketStore: StoreAccess {
     }
 
     /// The error for a read that `raftd` has not answered in time.
-    private static let silent = StoreProblem(.busy, "raftd did not answer in time; try again")
+    private static let readTimedOut = StoreProblem(.busy, "raftd did not answer in time; try again")
 
     /// The error for a change that `raftd` has not confirmed, and that may still take effect.
-    private static let undecided = StoreProblem(
+    private static let outcomeUnknown = StoreProblem(
         .unknown,
         "the outcome is unknown: raftd did not confirm the change, and it may still take effect; raftctl "
             + "get shows whether it has")

@@ -40,7 +40,7 @@ extension CommandContext {
     /// Inside the service, requests go to the socket in `RAFT_SOCKET`, unless the user has named a
     /// cluster or chosen the fencing with `--term` or `--unfenced`. Otherwise they go to the peers
     /// as datagrams. `longest` caps the timeout of each request.
-    func store(
+    func openStore(
         in environment: Environment = .inherited, waitingAtMost longest: Duration? = nil
     ) throws -> any StoreAccess {
         let requestTimeout = min(storeTimeout, longest ?? storeTimeout)
@@ -52,13 +52,14 @@ extension CommandContext {
             || environment.namesOtherConfiguration
         if let path = environment["RAFT_SOCKET"], !path.isEmpty, !bypassesSocket {
             var store = SocketStore(path: path, timeout: requestTimeout)
-            store.causeOfSilence = { (try? connect())?.stalledStore() }
+            store.diagnoseSilence = { (try? makeClient())?.diagnoseStalledStore() }
             return store
         }
-        let configuration = try configuration()
+        let configuration = try loadConfiguration()
         try checkKeyFile(of: configuration)
         let store = DatagramStore(
-            try connect(), in: try term(of: configuration, environment), timeout: requestTimeout)
+            try makeClient(), in: try fencingTerm(for: configuration, environment),
+            timeout: requestTimeout)
         store.isReadOnly =
             environment["RAFT_STANDBY"]?.isEmpty == false
             && environment["RAFT_CLUSTER"] == configuration.cluster
@@ -70,8 +71,8 @@ extension CommandContext {
     /// any term.
     ///
     /// The term comes from `--term`, or from `RAFT_TERM` if the caller was started by this cluster.
-    private func term(
-        of configuration: ClusterConfiguration, _ environment: Environment
+    private func fencingTerm(
+        for configuration: ClusterConfiguration, _ environment: Environment
     ) throws -> Term? {
         if arguments.has(.unfenced) { return nil }
         if let given = try arguments.number(.term, in: 0...Term.last.number) { return Term(given) }
@@ -104,10 +105,10 @@ extension CommandContext {
     /// Reads standard input to its end, but stops once more than `limit` bytes have arrived.
     ///
     /// The result is then longer than `limit`, so the caller can tell that the input is too long.
-    func standardInput(atMost limit: Int) throws -> [UInt8] {
+    func readStandardInput(atMost limit: Int) throws -> [UInt8] {
         let input = FileDescriptor(owning: 0)
         var bytes: [UInt8] = []
-        while bytes.count <= limit, let more = try input.nextBytes() { bytes += more }
+        while bytes.count <= limit, let more = try input.readNextChunk() { bytes += more }
         return bytes
     }
 
@@ -131,7 +132,7 @@ extension Environment {
 extension FileDescriptor {
     /// Blocks until more bytes can be read and returns them, or returns `nil` at the end of the
     /// stream.
-    borrowing func nextBytes() throws -> [UInt8]? {
+    borrowing func readNextChunk() throws -> [UInt8]? {
         while true {
             switch try read(maximumBytes: 1 << 16) {
             case .bytes(let bytes): return bytes
@@ -167,7 +168,7 @@ extension StoreProblem: CustomStringConvertible {
 
     /// Returns this error with the cause appended to its message, or unchanged if the cause is
     /// `nil`.
-    func adding(_ cause: String?) -> StoreProblem {
+    func appendingCause(_ cause: String?) -> StoreProblem {
         var problem = self
         problem.message += cause.map { "; \($0)" } ?? ""
         return problem

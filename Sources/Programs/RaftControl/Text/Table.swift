@@ -30,15 +30,15 @@ struct Table {
     /// If the table is wider than `width`, the cells of the column that crosses the edge are
     /// wrapped. Columns that still do not fit continue in a second table below, which repeats the
     /// first column.
-    func lines(_ paint: Paint, width: Int? = nil) -> [String] {
+    func lines(_ paint: TextPainter, width: Int? = nil) -> [String] {
         let all = [columns.map { Cell($0.title, .faint) }] + rows
         var widths = columns.indices.map { column in
-            all.compactMap { $0.width(ofCell: column, of: columns.count) }.max() ?? 0
+            all.compactMap { $0.width(ofCell: column, columnCount: columns.count) }.max() ?? 0
         }
         func end(of column: Int) -> Int { widths[...column].reduce(0, +) + 2 * column }
         guard let width,
             let edge = columns.indices.dropFirst().first(where: { end(of: $0) > width })
-        else { return all.map { line($0, widths, paint) } }
+        else { return all.map { renderRow($0, widths, paint) } }
         let room = width - end(of: edge - 1) - 2
         let wrapsEdge = edge == 1 || room >= Self.narrowestWrappedColumn
         let count = wrapsEdge ? edge + 1 : edge
@@ -48,7 +48,7 @@ struct Table {
             return row.prefix(count).wrappingLastCell(to: room)
         }
         let top = Table(columns: Array(columns.prefix(count)), rows: [])
-        let lines = upper.map { top.line($0, widths, paint) }
+        let lines = upper.map { top.renderRow($0, widths, paint) }
         guard count < columns.count else { return lines }
         let rest = Table(
             columns: [columns[0]] + columns.dropFirst(count),
@@ -62,7 +62,7 @@ struct Table {
     private static let narrowestWrappedColumn = 20
 
     /// Renders one row, padding each cell to the width of its column.
-    private func line(_ row: [Cell], _ widths: [Int], _ paint: Paint) -> String {
+    private func renderRow(_ row: [Cell], _ widths: [Int], _ paint: TextPainter) -> String {
         let lastFilled = row.lastIndex { !$0.text.isEmpty } ?? 0
         return row[...lastFilled].indices.map { column in
             let text = row[column].text
@@ -95,7 +95,7 @@ extension [Table.Cell] {
     ///
     /// It is `nil` if the row has no such cell, or if the cell is a note that may run across
     /// several columns.
-    fileprivate func width(ofCell column: Int, of columnCount: Int) -> Int? {
+    fileprivate func width(ofCell column: Int, columnCount: Int) -> Int? {
         let cells = count < columnCount ? count - 1 : count
         return column < cells ? self[column].text.count : nil
     }
@@ -111,7 +111,7 @@ enum Colour: String {
 }
 
 /// Wraps text in ANSI colour codes, or leaves it unchanged if colours are turned off.
-struct Paint {
+struct TextPainter {
     let isOn: Bool
 
     func callAsFunction(_ text: String, _ colour: Colour) -> String {
@@ -122,7 +122,7 @@ struct Paint {
 
 /// An area at the bottom of a terminal that is redrawn in place, while other lines scroll past
 /// above it.
-struct Screen {
+struct TerminalStatusArea {
     /// The lines that the area currently shows.
     private var shown: [String] = []
 

@@ -9,7 +9,7 @@ extension Console {
     ///
     /// A pipe gets the exact bytes. On a terminal, invisible characters are escaped, except for
     /// those in `kept`.
-    func shown(_ value: [UInt8], keeping kept: String) -> [UInt8] {
+    func displayBytes(for value: [UInt8], keeping kept: String) -> [UInt8] {
         guard isTerminal else { return value }
         return String(systemBytes: value).unicodeScalars.flatMap { scalar in
             (kept.unicodeScalars.contains(scalar) ? String(scalar) : String(scalar).withEscapes)
@@ -21,7 +21,7 @@ extension Console {
     ///
     /// A pipe gets the exact key. On a terminal, invisible characters, backslashes and a trailing
     /// space are escaped.
-    func shown(_ key: StoreKey) -> String {
+    func displayText(for key: StoreKey) -> String {
         guard isTerminal else { return "\(key)" }
         let scalars = Array("\(key)".unicodeScalars)
         return scalars.indices.map { index in

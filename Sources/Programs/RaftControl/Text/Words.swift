@@ -12,7 +12,7 @@ extension LeaderTimeline {
     /// There is a row for each leader's tenure and for each restart of the service, and a final row
     /// if there is no leader now. `clock` formats an instant as a timestamp.
     func lines(
-        _ paint: Paint, _ machines: MachineNames, at now: Instant, width: Int? = nil,
+        _ paint: TextPainter, _ machines: MachineNames, at now: Instant, width: Int? = nil,
         clock: (Instant) -> String
     ) -> [String] {
         guard !tenures.isEmpty else { return ["the peers remember no leader"] }
@@ -28,7 +28,7 @@ extension LeaderTimeline {
             ])
         }
         let gaps = tenures.map { $0.serviceGap(at: now) } + [serviceGap(at: now)]
-        if gaps.allSatisfy({ $0 == nil }), tenures.allSatisfy(\.restarts.isEmpty) {
+        if gaps.allSatisfy({ $0 == nil }), tenures.allSatisfy(\.outagesWithinTenure.isEmpty) {
             table.removeColumn(at: numbers.count)
         }
         return table.lines(paint, width: width)
@@ -57,12 +57,14 @@ extension LeaderTimeline {
                 }
             }
             json.write(tenure.cause, "cause")
-            json.write(tenure.witnesses.map(\.number), "rememberedBy")
-            if let failure = tenure.failure(MachineNames(configuration)) {
+            json.write(tenure.reportingPeers.map(\.number), "rememberedBy")
+            if let failure = tenure.previousFailureMessage(MachineNames(configuration)) {
                 json.write(failure, "why")
             }
-            guard !tenure.restarts.isEmpty else { return }
-            json.writeList(of: tenure.restarts, "gaps") { $0.write(to: &$1, at: now, clock: clock) }
+            guard !tenure.outagesWithinTenure.isEmpty else { return }
+            json.writeList(of: tenure.outagesWithinTenure, "gaps") {
+                $0.write(to: &$1, at: now, clock: clock)
+            }
         }
     }
 }
@@ -73,7 +75,7 @@ extension LeaderTimeline.Tenure {
 
     /// Returns a message that the service failed on the previous leader, or `nil` if that was not
     /// the reason for the hand-over.
-    fileprivate func failure(_ machines: MachineNames) -> String? {
+    fileprivate func previousFailureMessage(_ machines: MachineNames) -> String? {
         failedLeader.map { "the service failed on \(machines.name(of: $0))" }
     }
 
@@ -89,9 +91,9 @@ extension LeaderTimeline.Tenure {
             "\(clock(since))", "\(term)", .init(name, until == nil ? .good : .plain),
             .init(length(at: now), beganEarlier ? .atLeast : nil), .init(gap, gapBound),
             .init(serviceGap(at: now), serviceBound),
-            .init(failure(machines) ?? cause?.causeInWords ?? ""),
+            .init(previousFailureMessage(machines) ?? cause?.leaderChangeCauseDescription ?? ""),
         ]
-        return restarts.reduce(into: [first]) { rows, gap in
+        return outagesWithinTenure.reduce(into: [first]) { rows, gap in
             let why = "\(gap.cause?.inWords ?? "")\(gap.until == nil ? "; it is still down" : "")"
             let length = Table.Cell(gap.length(at: now).inWords)
             rows.append(["\(clock(gap.since))", "\(term)", "\(name)", "", "", length, "\(why)"])
@@ -126,7 +128,7 @@ extension String {
     /// or a step-down happened.
     ///
     /// An unknown code is returned unchanged.
-    var causeInWords: String {
+    var leaderChangeCauseDescription: String {
         ElectionCause(rawValue: self)?.description ?? StepDownReason.Kind(rawValue: self)?
             .description ?? printable
     }

@@ -23,17 +23,17 @@ struct MachineFacts {
     }
 
     /// The `raftd` process that is running for this cluster on this machine.
-    struct Peer {
+    struct RunningPeer {
         /// The service that the process was started with.
         ///
         /// It is `nil` if the command line of the process could not be read.
-        var service: Service?
+        var service: ServiceDefinition?
         var user = "raft"
     }
 
     /// How a systemd unit is installed, which determines what `systemctl enable` and `disable` do
     /// with it.
-    enum UnitFile: Equatable {
+    enum UnitFileKind: Equatable {
         case ordinary
 
         /// The unit file is a symbolic link to the given path.
@@ -52,11 +52,11 @@ struct MachineFacts {
     /// An IP address that is assigned to an interface of this machine, in the form that `ip
     /// address` accepts.
     struct Address {
-        let withPrefix: String
+        let cidr: String
         let interface: String
     }
 
-    var traces: Traces
+    var installedState: InstalledState
 
     /// The cluster's name inside the cluster file, after which the gates are named.
     ///
@@ -73,7 +73,7 @@ struct MachineFacts {
     /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the
     /// lease.
     var gatedUnits: [UnitName] = []
-    var unitFiles: [UnitName: UnitFile] = [:]
+    var unitFileKinds: [UnitName: UnitFileKind] = [:]
 
     /// The boot links of the peer's unit and of the service's units, keyed by unit name.
     var bootLinks: [String: [BootLink]] = [:]
@@ -86,16 +86,16 @@ struct MachineFacts {
     var addresses: [Address] = []
 
     /// The peer's process, which is `nil` if the peer is not running.
-    var peer: Peer?
+    var peer: RunningPeer?
 
     /// The `InvocationID` that systemd has given to the current run of the peer's unit.
-    var invocation = ""
+    var invocationID = ""
 
     /// The service that the peer's unit would run if it were started now, with all drop-ins
     /// applied.
     ///
     /// It is `nil` if the unit's `ExecStart=` line cannot be read.
-    var configuredService: Service?
+    var configuredService: ServiceDefinition?
 
     /// The path of a drop-in whose `ExecStart=` overrides the one that `raftctl` writes.
     ///
@@ -111,24 +111,24 @@ struct MachineFacts {
     /// removed.
     var isKeyShared = false
 
-    var paths: SetupPaths { traces.paths }
+    var paths: SetupPaths { installedState.paths }
 
     /// The path of a copy of the cluster file that the running peer was started with.
     ///
     /// The copy is made when the cluster file is first replaced. Later commands compare with it to
     /// find the changes that need a restart.
-    var startingConfigurationPath: String { "\(Installation.drafts)/\(invocation)" }
+    var startingConfigurationPath: String { "\(Installation.scratchDirectory)/\(invocationID)" }
 
     /// The path of the marker file that tells the running peer that its service has changed and
     /// needs a restart.
-    var restartMarkPath: String { ServiceOptions.restartMark(of: invocation) }
+    var restartMarkPath: String { ServiceOptions.restartMark(of: invocationID) }
 
     func gatePath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
 
-    func links(of units: [String]) -> [BootLink] { units.flatMap { bootLinks[$0] ?? [] } }
+    func allBootLinks(of units: [String]) -> [BootLink] { units.flatMap { bootLinks[$0] ?? [] } }
 
     /// Returns the paths of the existing gates whose units are not part of the service in `setup`.
-    func formerGates(after setup: CheckedSetup) -> [String] {
+    func formerGates(after setup: ValidatedSetup) -> [String] {
         gatedUnits.filter { !setup.units.contains($0) }.map(gatePath)
     }
 }

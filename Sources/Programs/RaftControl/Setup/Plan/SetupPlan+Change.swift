@@ -5,42 +5,46 @@ internal import RaftResources
 extension SetupPlan {
     /// Returns the plan of `raftctl join`, which installs an invitation and then reloads the peer,
     /// or starts it if it is not running.
-    static func joining(_ invitation: Invitation, _ setup: CheckedSetup, on facts: MachineFacts)
+    static func joining(_ invitation: Invitation, _ setup: ValidatedSetup, on facts: MachineFacts)
         -> SetupPlan
     {
-        var note = SetupNote(taking: invitation)
+        var note = SetupNote(accepting: invitation)
         note.digest = setup.files.digest
-        note.service = setup.files.service.words
-        var steps = changing(to: setup, note, on: facts)
-        if facts.peer == nil { steps += startingPeer(on: facts) }
-        note.unfinished = nil
-        return restoringFiles(after: steps + [.commit, .writeNote(note)], setup.units, on: facts)
+        note.serviceArguments = setup.files.service.raftdArguments
+        var steps = installationSteps(for: setup, note, on: facts)
+        if facts.peer == nil { steps += startPeerSteps(on: facts) }
+        note.unfinishedCommand = nil
+        return planWithFileRollback(
+            steps: steps + [.commit, .writeNote(note)], setup.units, on: facts)
     }
 
     /// Returns the plan of `raftctl update`, which installs the changed files and reloads the peer
     /// if it is running.
-    static func updating(to setup: CheckedSetup, on facts: MachineFacts) -> SetupPlan {
-        var note = facts.traces.note ?? SetupNote()
-        note.service = setup.files.service.words
-        return restoringFiles(after: changing(to: setup, note, on: facts), setup.units, on: facts)
+    static func updating(to setup: ValidatedSetup, on facts: MachineFacts) -> SetupPlan {
+        var note = facts.installedState.note ?? SetupNote()
+        note.serviceArguments = setup.files.service.raftdArguments
+        return planWithFileRollback(
+            steps: installationSteps(for: setup, note, on: facts), setup.units, on: facts)
     }
 
     /// Returns the plan of `raftctl update` without options, which only rewrites the given outdated
     /// gates.
-    static func renewing(_ gates: [CheckedSetup.Gate], on facts: MachineFacts) -> SetupPlan {
+    static func renewingGates(_ gates: [ValidatedSetup.Gate], on facts: MachineFacts) -> SetupPlan {
         guard !gates.isEmpty else { return SetupPlan(steps: []) }
         let writes = gates.map { SetupStep.write(facts.gatePath(of: $0.unit), text: $0.text) }
-        return restoringFiles(after: writes + [.reloadSystemd], gates.map(\.unit), on: facts)
+        return planWithFileRollback(steps: writes + [.reloadSystemd], gates.map(\.unit), on: facts)
     }
 
     /// Returns the steps that `join` and `update` share, which write the files, enable the peer's
     /// unit and reload a running peer.
-    private static func changing(to setup: CheckedSetup, _ note: SetupNote, on facts: MachineFacts)
+    private static func installationSteps(
+        for setup: ValidatedSetup, _ note: SetupNote, on facts: MachineFacts
+    )
         -> [SetupStep]
     {
         var steps: [SetupStep] = []
         if facts.peer != nil, facts.files[facts.startingConfigurationPath] == nil,
-            let old = facts.files[facts.paths.configuration], old.text != setup.files.configuration
+            let old = facts.files[facts.paths.clusterFile], old.text != setup.files.configuration
         {
             steps.append(.write(facts.startingConfigurationPath, text: old.text))
         }
@@ -48,18 +52,19 @@ extension SetupPlan {
         if let keys = setup.files.keys, let path = setup.configuration.keyFile {
             let isPeerRoot = facts.peer == nil || facts.peer?.service?.needsRoot == true
             steps.append(
-                writing(keys: keys, to: path, isForRoot: setup.service.needsRoot && isPeerRoot))
+                keyFileStep(
+                    keys: keys, path: path, isForRoot: setup.service.needsRoot && isPeerRoot))
         }
         if let peer = facts.peer, let running = peer.service,
             running.needsRoot != setup.service.needsRoot
         {
-            steps.append(keepingUser(peer.user, facts.paths))
+            steps.append(keepUserUntilRestart(peer.user, facts.paths))
         }
-        steps += writingFiles(of: setup, on: facts)
+        steps += writeFileSteps(for: setup, on: facts)
         // A new peer has no earlier files to go back to. Once its unit is enabled it can start, and
         // if an undo then removed its drop-in, it would lead without running the service.
-        if facts.peer == nil, !facts.traces.hasDropIn { steps.append(.commit) }
-        steps += enablingPeer(of: setup, on: facts)
+        if facts.peer == nil, !facts.installedState.hasDropIn { steps.append(.commit) }
+        steps += enablePeerSteps(for: setup, on: facts)
         steps += facts.unitsToBlock(for: setup).map(SetupStep.stop)
         guard facts.peer != nil else { return steps }
         let mark = facts.restartMarkPath
@@ -78,7 +83,7 @@ extension SetupPlan {
     /// `ExecStop=`, and the peer could no longer shut a gate or save a vote. The drop-in removes
     /// itself after the stop, and makes any start fail until then, so the new service never starts
     /// as the old user.
-    private static func keepingUser(_ user: String, _ paths: SetupPaths) -> SetupStep {
+    private static func keepUserUntilRestart(_ user: String, _ paths: SetupPaths) -> SetupStep {
         let text = """
             [Service]
             User=\(user)
@@ -94,8 +99,8 @@ extension SetupPlan {
     ///
     /// The undo leaves the new gates of `units` in place and does not restore boot links, because
     /// the service may be running on another machine. See `SetupPlan.Undo` for an example.
-    private static func restoringFiles(
-        after steps: [SetupStep], _ units: [UnitName], on facts: MachineFacts
+    private static func planWithFileRollback(
+        steps: [SetupStep], _ units: [UnitName], on facts: MachineFacts
     )
         -> SetupPlan
     {
@@ -121,14 +126,14 @@ extension MachineFacts {
     ///
     /// If another drop-in overrides `ExecStart=`, the service stays as it is. The result is `nil`
     /// if that service cannot be read.
-    func service(after setup: CheckedSetup) -> Service? {
+    func service(after setup: ValidatedSetup) -> ServiceDefinition? {
         overridingDropIn == nil ? setup.service : configuredService
     }
 
     /// Returns the service's systemd units that must be stopped because this machine is a witness.
     ///
     /// A witness's peer manages no units, so it would leave a copy of the service running.
-    func unitsToBlock(for setup: CheckedSetup) -> [String] {
+    func unitsToBlock(for setup: ValidatedSetup) -> [String] {
         guard !setup.service.needsRoot, peer?.service?.needsRoot != true else { return [] }
         return setup.units.map(\.description)
     }

@@ -19,27 +19,30 @@ extension SetupPlan {
     ///
     /// The first step saves the undo commands in the `SetupNote`, so that `init` can be undone even
     /// after a power cut.
-    static func initializing(_ request: InitRequest, _ setup: CheckedSetup, on facts: MachineFacts)
+    static func initializing(
+        _ request: InitRequest, _ setup: ValidatedSetup, on facts: MachineFacts
+    )
         -> SetupPlan
     {
         let service = setup.service
         let note = SetupNote(
-            unfinished: .founding, service: service.words,
-            undo: undoCommands(before: setup, on: facts))
+            unfinishedCommand: .founding, serviceArguments: service.raftdArguments,
+            undoCommands: undoCommands(before: setup, on: facts))
         var steps: [SetupStep] = [
             .writeNote(note),
-            writing(
-                keys: setup.files.keys ?? "", to: facts.paths.newKey, isForRoot: service.needsRoot),
+            keyFileStep(
+                keys: setup.files.keys ?? "", path: facts.paths.defaultKeyFile,
+                isForRoot: service.needsRoot),
             .bootstrap(
                 configuration: request.bootstrapFileText(for: setup.id), id: setup.id,
-                raftd: setup.line.program),
+                raftd: setup.execStart.program),
         ]
-        steps += writingFiles(of: setup, on: facts)
-        steps += enablingPeer(of: setup, on: facts)
+        steps += writeFileSteps(for: setup, on: facts)
+        steps += enablePeerSteps(for: setup, on: facts)
         steps.append(.releasePort)
-        steps += startingPeer(on: facts)
+        steps += startPeerSteps(on: facts)
         steps.append(.awaitService(service, units: setup.units, id: setup.id))
-        steps.append(.finishInit(service: service.words))
+        steps.append(.finishInit(service: service.raftdArguments))
         return SetupPlan(steps: steps, undo: .undoInit(keepingData: facts.dataPaths))
     }
 
@@ -48,27 +51,27 @@ extension SetupPlan {
     /// If other machines have already joined the cluster, the plan keeps the cluster and fails with
     /// an error instead.
     static func undoingInit(on facts: MachineFacts, data: DataDisposal) -> SetupPlan {
-        guard var note = facts.traces.note, note.unfinished == .founding else {
+        guard var note = facts.installedState.note, note.unfinishedCommand == .founding else {
             return SetupPlan(steps: [])
         }
         let paths = facts.paths
-        guard facts.traces.voters.count <= 1 else {
-            note.unfinished = nil
-            note.undo = nil
+        guard facts.installedState.voters.count <= 1 else {
+            note.unfinishedCommand = nil
+            note.undoCommands = nil
             let reason = "other machines have joined \(paths.name), so it stays; see raftctl update"
             return SetupPlan(steps: [.writeNote(note), .refuse(reason)])
         }
-        var steps = uninstalling(on: facts, keeping: facts.gatedUnits)
-        if let commands = note.undo {
+        var steps = uninstallSteps(on: facts, keeping: facts.gatedUnits)
+        if let commands = note.undoCommands {
             steps += commands.map(SetupStep.runUndoCommand)
         } else {
             // Version 0.3.0 saved no undo commands, but it left the units enabled.
             let enabled = facts.gatedUnits.map(\.description).filter {
-                !facts.links(of: [$0]).isEmpty
+                !facts.allBootLinks(of: [$0]).isEmpty
             }
             steps += (enabled + facts.runningUnits).map(SetupStep.start)
         }
-        steps += [.remove(paths.configuration), .remove(paths.newKey)]
+        steps += [.remove(paths.clusterFile), .remove(paths.defaultKeyFile)]
         switch data {
         case .setAside: steps.append(.setDataAside)
         case .delete(let kept): steps.append(.deleteData(keeping: kept))
@@ -84,13 +87,14 @@ extension SetupPlan {
 
     /// Returns the shell commands that restore the drop-ins, boot links, addresses and running
     /// units that `init` is about to replace, remove or stop.
-    private static func undoCommands(before setup: CheckedSetup, on facts: MachineFacts) -> [String]
+    private static func undoCommands(before setup: ValidatedSetup, on facts: MachineFacts)
+        -> [String]
     {
         let gates = (setup.units + facts.gatedUnits).map(facts.gatePath)
         let files = ([facts.paths.dropIn] + gates).filter { facts.files[$0] != nil }
-        let links = facts.links(of: [facts.paths.unit] + setup.units.map(\.description))
+        let links = facts.allBootLinks(of: [facts.paths.peerUnit] + setup.units.map(\.description))
         var commands = (files + links.map(\.path)).map {
-            "mkdir -p -m 755 \($0.directory.shellQuoted)"
+            "mkdir -p -m 755 \($0.parentDirectory.shellQuoted)"
         }
         for path in files {
             let text = facts.files[path]?.text ?? ""
@@ -98,7 +102,7 @@ extension SetupPlan {
         }
         commands += links.map { "ln -sfn \($0.target.shellQuoted) \($0.path.shellQuoted)" }
         commands += facts.addresses.map {
-            "ip address replace \($0.withPrefix.shellQuoted) dev \($0.interface.shellQuoted)"
+            "ip address replace \($0.cidr.shellQuoted) dev \($0.interface.shellQuoted)"
         }
         return commands + ["systemctl daemon-reload"] + facts.runningUnits.map(startCommand)
     }

@@ -5,9 +5,9 @@ extension SetupPlan {
     /// Returns the plan of `raftctl leave`, which stops and disables the peer and the service but
     /// keeps the cluster file, the key and the data.
     static func leaving(on facts: MachineFacts) -> SetupPlan {
-        var steps = savingService(on: facts)
+        var steps = saveServiceSteps(on: facts)
         if !facts.gatedUnits.isEmpty { steps.append(.announce("waiting for the service to stop")) }
-        return SetupPlan(steps: steps + uninstalling(on: facts, keeping: []))
+        return SetupPlan(steps: steps + uninstallSteps(on: facts, keeping: []))
     }
 
     /// Returns the plan of `raftctl leave --undo`, which removes the cluster from this machine and
@@ -15,20 +15,20 @@ extension SetupPlan {
     ///
     /// `units` must be empty unless this peer is the last member, or the service would run on two
     /// machines.
-    static func leavingForPlainService(_ units: [UnitName], on facts: MachineFacts) -> SetupPlan {
-        var steps = savingService(on: facts)
+    static func leavingAndRestoringUnits(_ units: [UnitName], on facts: MachineFacts) -> SetupPlan {
+        var steps = saveServiceSteps(on: facts)
         if !units.isEmpty {
             steps.append(.announce("waiting for the service to stop and to start"))
         }
         steps += [.stopPeer, .confirmUndoIsAllowed]
-        steps += uninstalling(on: facts, keeping: units)
+        steps += uninstallSteps(on: facts, keeping: units)
         if !units.isEmpty {
             let names = units.map(\.description)
-            steps += units.filter { facts.unitFiles[$0] != .generated }.map { .enable("\($0)") }
+            steps += units.filter { facts.unitFileKinds[$0] != .generated }.map { .enable("\($0)") }
             steps += (names + facts.runningUnits.filter { !names.contains($0) }).map { .start($0) }
         }
-        steps.append(.remove(facts.paths.configuration))
-        if !facts.isKeyShared { steps.append(.remove(facts.paths.newKey)) }
+        steps.append(.remove(facts.paths.clusterFile))
+        if !facts.isKeyShared { steps.append(.remove(facts.paths.defaultKeyFile)) }
         return SetupPlan(steps: steps + [.setDataAside, .remove(facts.paths.note)])
     }
 
@@ -36,10 +36,10 @@ extension SetupPlan {
     /// drop-ins.
     ///
     /// The units in `kept` lose their gates too, but are neither stopped nor disabled.
-    static func uninstalling(on facts: MachineFacts, keeping kept: [UnitName]) -> [SetupStep] {
+    static func uninstallSteps(on facts: MachineFacts, keeping kept: [UnitName]) -> [SetupStep] {
         var steps: [SetupStep] = [.disablePeer]
         for unit in facts.gatedUnits {
-            if !kept.contains(unit) { steps += disabling(unit, on: facts) }
+            if !kept.contains(unit) { steps += disableSteps(for: unit, on: facts) }
             steps.append(.removeDropIn(facts.gatePath(of: unit)))
         }
         return steps + [.removeDropIn(facts.paths.dropIn), .reloadSystemd]
@@ -47,9 +47,9 @@ extension SetupPlan {
 
     /// Returns the steps that stop a unit and disable it if possible, without losing the link to a
     /// linked unit file.
-    private static func disabling(_ unit: UnitName, on facts: MachineFacts) -> [SetupStep] {
+    private static func disableSteps(for unit: UnitName, on facts: MachineFacts) -> [SetupStep] {
         let name = unit.description
-        return switch facts.unitFiles[unit] ?? .ordinary {
+        return switch facts.unitFileKinds[unit] ?? .ordinary {
         case .ordinary: [.stop(name), .disable(name)]
         case .linked(let path): [.stop(name), .disable(name), .link(path)]
         case .generated: [.stop(name)]
@@ -62,10 +62,12 @@ extension SetupPlan {
     ///
     /// Once the drop-ins are gone, a later `leave --undo` can only learn from the note what the
     /// service was.
-    private static func savingService(on facts: MachineFacts) -> [SetupStep] {
-        guard let service = facts.configuredService, !service.words.isEmpty else { return [] }
-        var note = facts.traces.note ?? SetupNote()
-        note.service = service.words
+    private static func saveServiceSteps(on facts: MachineFacts) -> [SetupStep] {
+        guard let service = facts.configuredService, !service.raftdArguments.isEmpty else {
+            return []
+        }
+        var note = facts.installedState.note ?? SetupNote()
+        note.serviceArguments = service.raftdArguments
         return [.writeNoteIfPossible(note)]
     }
 }

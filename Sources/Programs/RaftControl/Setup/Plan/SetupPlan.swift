@@ -71,7 +71,7 @@ extension SetupPlan {
     /// Returns the step that writes the key file.
     ///
     /// The user `raft` may read the file only if the peer runs as that user rather than as root.
-    static func writing(keys: String, to path: String, isForRoot: Bool) -> SetupStep {
+    static func keyFileStep(keys: String, path: String, isForRoot: Bool) -> SetupStep {
         .write(
             path, text: keys, permissions: isForRoot ? 0o600 : 0o640,
             group: isForRoot ? nil : "raft")
@@ -79,9 +79,9 @@ extension SetupPlan {
 
     /// Returns the steps that write the cluster file, the gates of the service's units, and the
     /// drop-in of the peer's unit.
-    static func writingFiles(of setup: CheckedSetup, on facts: MachineFacts) -> [SetupStep] {
+    static func writeFileSteps(for setup: ValidatedSetup, on facts: MachineFacts) -> [SetupStep] {
         var steps: [SetupStep] = [
-            .write(facts.paths.configuration, text: setup.files.configuration)
+            .write(facts.paths.clusterFile, text: setup.files.configuration)
         ]
         for gate in setup.gates {
             steps.append(.write(facts.gatePath(of: gate.unit), text: gate.text))
@@ -90,20 +90,20 @@ extension SetupPlan {
         // service, so the drop-in covers the old gates too.
         let gates = Set(facts.gatedUnits + setup.units).map { UnitGate($0, cluster: facts.cluster) }
             .sorted { $0.dropInPath < $1.dropInPath }
-        let dropIn = setup.service.dropIn(startedLike: setup.line, gates: gates)
+        let dropIn = setup.service.dropInText(basedOn: setup.execStart, gates: gates)
         return steps + [.write(facts.paths.dropIn, text: dropIn)]
     }
 
     /// Returns the steps that make systemd start the peer at boot, instead of the service's units.
-    static func enablingPeer(of setup: CheckedSetup, on facts: MachineFacts) -> [SetupStep] {
-        let links = facts.links(of: setup.units.map(\.description))
+    static func enablePeerSteps(for setup: ValidatedSetup, on facts: MachineFacts) -> [SetupStep] {
+        let links = facts.allBootLinks(of: setup.units.map(\.description))
         return [.enablePeer] + links.map { .remove($0.path) } + [.reloadSystemd]
     }
 
     /// Returns the steps that start the peer, after telling the operator which running units it
     /// will stop first.
-    static func startingPeer(on facts: MachineFacts) -> [SetupStep] {
+    static func startPeerSteps(on facts: MachineFacts) -> [SetupStep] {
         facts.runningUnits.isEmpty
-            ? [.restartPeer] : [.awaitStop(of: facts.runningUnits), .restartPeer]
+            ? [.restartPeer] : [.announceStop(of: facts.runningUnits), .restartPeer]
     }
 }

@@ -33,7 +33,7 @@ enum SetupStep: Equatable {
     case stop(String), start(String), enable(String), disable(String), link(String)
 
     /// Tells the operator that the peer will first stop these running units when it starts.
-    case awaitStop(of: [String])
+    case announceStop(of: [String])
 
     /// Runs one of the shell commands that `init` has saved in the setup note in order to undo its
     /// changes.
@@ -57,7 +57,7 @@ enum SetupStep: Equatable {
     /// interrupted.
     case releasePort
     /// Waits until the service runs on this machine and has passed its health check.
-    case awaitService(Service, units: [UnitName], id: NodeID)
+    case awaitService(ServiceDefinition, units: [UnitName], id: NodeID)
 
     /// Fails if another machine has joined the cluster since `leave --undo` was planned.
     case confirmUndoIsAllowed
@@ -80,11 +80,11 @@ enum SetupStep: Equatable {
             case .remove(let path), .removeDropIn(let path): "remove \(path)"
             case .restore(let path, _): "restore \(path)"
             case .writeNote, .writeNoteIfPossible, .finishInit: "write \(paths.note)"
-            case .enablePeer: "enable \(paths.unit)"
-            case .disablePeer: "stop and disable \(paths.unit)"
-            case .stopPeer: "stop \(paths.unit)"
-            case .restartPeer: "start \(paths.unit)"
-            case .reloadPeer: "reload \(paths.unit)"
+            case .enablePeer: "enable \(paths.peerUnit)"
+            case .disablePeer: "stop and disable \(paths.peerUnit)"
+            case .stopPeer: "stop \(paths.peerUnit)"
+            case .restartPeer: "start \(paths.peerUnit)"
+            case .reloadPeer: "reload \(paths.peerUnit)"
             case .reloadSystemd: "reload systemd"
             case .stop(let unit): "stop \(unit)"
             case .start(let unit): "start \(unit)"
@@ -92,13 +92,14 @@ enum SetupStep: Equatable {
             case .disable(let unit): "disable \(unit)"
             case .link(let path): "link \(path) again"
             case .runUndoCommand: "restore what init has replaced, disabled or stopped"
-            case .bootstrap: "create the cluster in \(paths.data)"
-            case .setDataAside: "move the data in \(paths.data) to \(paths.data).undone"
-            case .deleteData: "delete the new data in \(paths.data)"
+            case .bootstrap: "create the cluster in \(paths.dataDirectory)"
+            case .setDataAside:
+                "move the data in \(paths.dataDirectory) to \(paths.dataDirectory).undone"
+            case .deleteData: "delete the new data in \(paths.dataDirectory)"
             case .awaitService(let service, _, _):
-                service.words.isEmpty
-                    ? nil : "start the service: \(service.phrases.joined(separator: " "))"
-            case .awaitStop(let units): "stop \(units.listed(with: "and")) as the peer starts"
+                service.raftdArguments.isEmpty
+                    ? nil : "start the service: \(service.shellArguments.joined(separator: " "))"
+            case .announceStop(let units): "stop \(units.listed(with: "and")) as the peer starts"
             case .releasePort, .confirmUndoIsAllowed, .commit, .announce, .refuse: nil
             }
         return action.map { "Would \($0)".printable }

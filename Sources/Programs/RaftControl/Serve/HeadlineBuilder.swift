@@ -9,7 +9,7 @@ internal import RaftWire
 ///
 /// It remembers when it last saw the service, so that it can date an outage. The colour comes from
 /// the cluster's health verdict, except that a normal failover is not shown as an alarm.
-struct ServiceWatch {
+struct HeadlineBuilder {
     /// How long the service may take to move to another machine before the page shows an alarm.
     private static let failoverGracePeriod = Duration.seconds(5)
 
@@ -19,7 +19,7 @@ struct ServiceWatch {
     /// history.
     ///
     /// It is `nil` if the history shows neither, or has not been queried yet.
-    var rememberedEnd: Instant?
+    var reportedOutageStart: Instant?
 
     /// The name of the service, which is remembered while no peer answers.
     ///
@@ -29,25 +29,25 @@ struct ServiceWatch {
     /// service.
     private var lastSeen: Instant?
     /// When the first headline was built, which dates an outage if nothing better is known.
-    private var firstLook: Instant?
+    private var firstObservationTime: Instant?
 
     init(_ machines: MachineNames) { self.machines = machines }
 
     mutating func headline(for view: ClusterView, at now: Instant) -> Headline {
-        firstLook = firstLook ?? now
+        firstObservationTime = firstObservationTime ?? now
         serviceName = view.serviceName ?? serviceName
         let verdict = view.verdict
         var headline =
-            view.leaderReport.map { withLeader($0, verdict, at: now) }
-            ?? withoutLeader(verdict, at: now)
-        if isMoving(verdict, at: now) { headline.tone = .unknown }
+            view.leaderReport.map { headlineWithLeader($0, verdict, at: now) }
+            ?? headlineWithoutLeader(verdict, at: now)
+        if isInNormalFailover(verdict, at: now) { headline.tone = .unknown }
         // A normal failover is not an alarm, so nothing below the headline is red either.
         func tone(_ colour: Colour) -> Tone { colour == .bad ? headline.tone : colour.tone }
         headline.findings = verdict.findings.map { finding in
             let (cause, remedy) = verdict.sentence(for: finding)
             return .init(cause: cause, remedy: remedy, tone: tone(finding.severity.colour))
         }
-        headline.places = view.peers.map { peer in
+        headline.machineStatuses = view.peers.map { peer in
             let cell = verdict.cell(of: peer)
             let address = peer.report?.command?.heldAddresses.map { " at \($0)" } ?? ""
             return .init(
@@ -59,16 +59,18 @@ struct ServiceWatch {
 
     /// Returns whether the service is down only because of a failover that is still within
     /// `failoverGracePeriod`.
-    private func isMoving(_ verdict: Verdict, at now: Instant) -> Bool {
+    private func isInNormalFailover(_ verdict: Verdict, at now: Instant) -> Bool {
         let outages = Set(verdict.detected.filter { $0.severity == .outage }.map(\.code))
         guard !outages.isEmpty, verdict.first(of: [.paused]) == nil,
             outages.isSubset(of: [.noLeader, .serviceNotRunning, .leaderWarming])
         else { return false }
-        let outageStart = lastSeen ?? rememberedEnd ?? firstLook ?? now
+        let outageStart = lastSeen ?? reportedOutageStart ?? firstObservationTime ?? now
         return now - outageStart <= Self.failoverGracePeriod
     }
 
-    private mutating func withLeader(_ leader: StateReport, _ verdict: Verdict, at now: Instant)
+    private mutating func headlineWithLeader(
+        _ leader: StateReport, _ verdict: Verdict, at now: Instant
+    )
         -> Headline
     {
         let service = serviceName ?? verdict.view.cluster
@@ -81,10 +83,10 @@ struct ServiceWatch {
         } else if verdict.leaderService == .warming {
             headline.text = "\(service) has been warming up on \(machine) for {for}"
             headline.since = since
-        } else if isMoving(verdict, at: now) {
+        } else if isInNormalFailover(verdict, at: now) {
             headline.text = "\(service) moves to \(machine)"
         } else if verdict.leaderService == .stopped {
-            headline = down(
+            headline = outageHeadline(
                 verdict,
                 "\(machine) \(leader.isPaused ? "is paused" : "leads, and does not run it")")
         } else {
@@ -101,22 +103,22 @@ struct ServiceWatch {
         return headline
     }
 
-    private func withoutLeader(_ verdict: Verdict, at now: Instant) -> Headline {
+    private func headlineWithoutLeader(_ verdict: Verdict, at now: Instant) -> Headline {
         let view = verdict.view
         let tone = verdict.colour.tone
         if verdict.first(of: [.twoLeaders]) != nil {
             return Headline(text: "Two leaders at once", tone: tone)
         }
         guard let absent = verdict.first(of: [.noMajority])?.peers else {
-            return isMoving(verdict, at: now)
+            return isInNormalFailover(verdict, at: now)
                 ? Headline(text: "The peers of \(view.cluster) elect a leader", tone: tone)
-                : down(verdict, "no peer wins an election")
+                : outageHeadline(verdict, "no peer wins an election")
         }
         // A silent peer may only be unreachable from here. The outage is certain only if the peers
         // that refuse datagrams leave too few for a majority.
         let refusing = view.ids(unreachableBecause: .refused).filter(absent.contains)
         guard view.members.count - refusing.count >= view.quorum else {
-            return down(verdict, "start raftd on \(view.enough(of: absent))")
+            return outageHeadline(verdict, "start raftd on \(view.enough(of: absent))")
         }
         return Headline(
             text: view.reports.isEmpty
@@ -128,8 +130,8 @@ struct ServiceWatch {
 
     /// Returns a headline that says that the service is down or the cluster has no leader, and for
     /// how long if that is known.
-    private func down(_ verdict: Verdict, _ remedy: String) -> Headline {
-        let since = lastSeen ?? rememberedEnd
+    private func outageHeadline(_ verdict: Verdict, _ remedy: String) -> Headline {
+        let since = lastSeen ?? reportedOutageStart
         let what =
             switch (serviceName != nil, since != nil) {
             case (true, true): "has been down for {for}"

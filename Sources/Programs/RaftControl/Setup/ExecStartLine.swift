@@ -7,7 +7,7 @@ internal import RaftResources
 ///
 /// The split lets `raftctl` replace the service while it keeps flags such as `--data-dir`. The
 /// syntax is described in systemd.syntax(7), and under "Command lines" in systemd.service(5).
-struct StartLine: Equatable {
+struct ExecStartLine: Equatable {
     /// One argument of an `ExecStart=` line.
     struct Word: Equatable {
         /// The argument as it is written in the unit file, including quotes and escapes.
@@ -21,23 +21,25 @@ struct StartLine: Equatable {
 
     /// The program and its machine-specific flags, which are all those that are not about the
     /// service, such as `--data-dir`.
-    private(set) var own: [Word] = []
+    private(set) var machineArguments: [Word] = []
 
     /// The flags that define the service, followed by the service's command.
-    private(set) var service: [Word] = []
+    private(set) var serviceArguments: [Word] = []
 
     /// Parses the last `ExecStart=` line in the text of a unit and its drop-ins.
     ///
     /// Returns `nil` unless that line starts `raftd`.
     init?(unit: String) {
-        let lines = unit.settings.filter { $0.key == "ExecStart" }
-        self.init(Self.words(in: lines.last?.value ?? []))
+        let lines = unit.unitSettings.filter { $0.key == "ExecStart" }
+        self.init(Self.splitIntoWords(lines.last?.value ?? []))
     }
 
     /// Splits the command line of a running process.
     ///
     /// Returns `nil` unless the program is `raftd`.
-    init?(arguments: [String]) { self.init(arguments.map { Word(spelling: $0.inUnit, text: $0) }) }
+    init?(arguments: [String]) {
+        self.init(arguments.map { Word(spelling: $0.escapedForSystemd, text: $0) })
+    }
 
     private init?(_ all: [Word]) {
         var words = all[...]
@@ -46,38 +48,39 @@ struct StartLine: Equatable {
         }
         while let word = words.popFirst() {
             guard word.text != "--" else {
-                service += [word] + words
+                serviceArguments += [word] + words
                 break
             }
             let name = (word.text ?? word.spelling).prefix { $0 != "=" }
             guard let flag = ServiceOptions.flags.first(where: { $0.name == name }) else {
-                own.append(word)
+                machineArguments.append(word)
                 continue
             }
-            service.append(word)
+            serviceArguments.append(word)
             if flag.takesValue, word.text == flag.name, let value = words.popFirst() {
-                service.append(value)
+                serviceArguments.append(value)
             }
         }
     }
 
     /// The path or name by which the line starts `raftd`.
-    var program: String { own.first?.text ?? "raftd" }
+    var program: String { machineArguments.first?.text ?? "raftd" }
 
     /// Returns a value for `ExecStart=` that keeps the machine-specific arguments, and replaces the
     /// service with `arguments`.
     ///
     /// The new arguments are escaped, so that systemd passes them on unchanged.
-    func value(with arguments: [String]) -> String {
-        (own.map(\.spelling) + arguments.map(\.inUnit)).joined(separator: " ")
+    func value(replacingServiceWith arguments: [String]) -> String {
+        (machineArguments.map(\.spelling) + arguments.map(\.escapedForSystemd)).joined(
+            separator: " ")
     }
 
-    private static func words(in line: [UInt8]) -> [Word] {
+    private static func splitIntoWords(_ line: [UInt8]) -> [Word] {
         var words: [Word] = []
         var rest = line.drop(while: \.isBlank)
         while !rest.isEmpty {
             let start = rest.startIndex
-            let text = rest.consumeWord().withoutDoubled("%")?.withoutDoubled("$")
+            let text = rest.consumeWord().unescapingDoubled("%")?.unescapingDoubled("$")
             words.append(
                 Word(
                     spelling: String(systemBytes: line[start..<rest.startIndex]),
@@ -91,7 +94,7 @@ struct StartLine: Equatable {
 extension String {
     /// This string, quoted and escaped as one argument in a systemd unit file, so that systemd
     /// expands nothing in it.
-    var inUnit: String {
+    var escapedForSystemd: String {
         let bytes = systemBytes
         let text = bytes.map { byte in
             let character = Character(Unicode.Scalar(byte))
@@ -107,7 +110,7 @@ extension String {
 
     /// The `Key=value` settings in this text of a systemd unit, with comments removed and
     /// continuation lines joined.
-    fileprivate var settings: [(key: String, value: [UInt8])] {
+    fileprivate var unitSettings: [(key: String, value: [UInt8])] {
         var settings: [(key: String, value: [UInt8])] = []
         var logicalLine: [UInt8] = []
         for line in systemBytes.split(separator: 0x0a, omittingEmptySubsequences: false) {
@@ -192,7 +195,7 @@ extension [UInt8] {
     /// character.
     ///
     /// The result is `nil` if the argument has a single `%` or `$` that systemd would expand.
-    fileprivate func withoutDoubled(_ scalar: Unicode.Scalar) -> [UInt8]? {
+    fileprivate func unescapingDoubled(_ scalar: Unicode.Scalar) -> [UInt8]? {
         let sign = UInt8(ascii: scalar)
         var word: [UInt8] = []
         var rest = self[...]

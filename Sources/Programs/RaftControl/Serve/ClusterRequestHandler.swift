@@ -13,25 +13,25 @@ internal import RaftVerdict
 /// A client that requests `/events`, as the live page does, becomes a *watcher* and receives
 /// server-sent events: `settings` once, `headline`, `verdict`, `state` and `history` when they
 /// change, and `timers` and `answers` about once per heartbeat interval.
-struct WebService {
+struct ClusterRequestHandler {
     /// The HTTP connections, which `ClusterSite` swaps in for the duration of each call because all
     /// clusters share them.
     var server = HTTPServer()
 
     /// The indices in `configuration.peers` of the peers that run on this machine.
-    var peersHere: [Int] = []
+    var localPeerIndices: [Int] = []
 
     var configuration: ClusterConfiguration {
         didSet {
-            watch.machines = MachineNames(configuration)
-            confirmed = []
+            headlineBuilder.machines = MachineNames(configuration)
+            confirmationTimes = []
         }
     }
     /// The name that identifies the cluster in URL paths.
     ///
     /// It is `nil` if the server has only this cluster.
     private let name: String?
-    private let hosts: HostNames
+    private let hosts: AllowedHostNames
     /// The numbers of the connections that have requested this cluster's event stream, including
     /// some that may have closed since.
     private var streams: [Int] = []
@@ -42,19 +42,20 @@ struct WebService {
     /// For each peer, the send time of the latest request whose reply matched `lastView`.
     ///
     /// The peer was certainly still in the displayed state at that time.
-    private var confirmed: [Instant?] = []
+    private var confirmationTimes: [Instant?] = []
     /// Builds the page's headline, which says where the service runs or how long it has been down.
-    var watch: ServiceWatch
+    var headlineBuilder: HeadlineBuilder
     private var lastHeadline: Headline?
     /// The connections that have opened the event stream but have not received the cluster's state
     /// yet.
-    private var newcomers: [Int] = []
+    private var newWatchers: [Int] = []
 
-    init(_ configuration: ClusterConfiguration, named name: String? = nil, hosts: HostNames) {
+    init(_ configuration: ClusterConfiguration, named name: String? = nil, hosts: AllowedHostNames)
+    {
         self.name = name
         self.configuration = configuration
         self.hosts = hosts
-        watch = ServiceWatch(MachineNames(configuration))
+        headlineBuilder = HeadlineBuilder(MachineNames(configuration))
         page = Response(
             .ok, .html, Page.live.html, policy: Page.live.policy + "; frame-ancestors 'none'")
     }
@@ -67,7 +68,7 @@ struct WebService {
     ///
     /// For example, if the server has several clusters, both `/cluster/web/health` and
     /// `/health/web` become `/health` for the cluster `web`.
-    func ownPath(of request: Request) -> String? {
+    func relativePath(of request: Request) -> String? {
         guard let name else { return request.path }
         let home = "/cluster/\(name)"
         if request.path.hasPrefix("\(home)/") { return String(request.path.dropFirst(home.count)) }
@@ -76,26 +77,28 @@ struct WebService {
 
     /// The requests about this cluster that have not been answered yet, each with its connection
     /// number and relative path.
-    var waiting: [(number: Int, path: String)] {
+    var waitingRequests: [(number: Int, path: String)] {
         server.waiting.compactMap { number, request in
-            guard hosts.contains(request.host), let path = ownPath(of: request) else { return nil }
+            guard hosts.allows(request.host), let path = relativePath(of: request) else {
+                return nil
+            }
             return (number, path)
         }
     }
 
     /// The kinds of queries that are needed to answer the waiting requests and to feed the event
     /// streams.
-    var needs: [QueryScheduler.Kind] {
-        var needs = waiting.compactMap { need(for: $0.path) }
+    var neededQueries: [QueryScheduler.Kind] {
+        var needs = waitingRequests.compactMap { queryKind(for: $0.path) }
         if !watchers.isEmpty { needs.append(.state) }
         return QueryScheduler.Kind.allCases.filter(needs.contains)
     }
 
     /// Returns the kind of query that a request for this path has to wait for, or `nil` if it can
     /// be answered immediately.
-    private func need(for path: String) -> QueryScheduler.Kind? {
+    private func queryKind(for path: String) -> QueryScheduler.Kind? {
         switch path {
-        case "/leader", "/health": .here
+        case "/leader", "/health": .localState
         case "/state", "/ready": .state
         case "/metrics": .metrics
         default: nil
@@ -106,13 +109,13 @@ struct WebService {
     /// name.
     ///
     /// - Returns: Whether a client has started to watch the event stream.
-    mutating func answerAtOnce(at now: Instant) -> Bool {
+    mutating func answerImmediateRequests(at now: Instant) -> Bool {
         for (number, request) in server.waiting {
-            guard let host = request.host, !hosts.contains(host) else { continue }
+            guard let host = request.host, !hosts.allows(host) else { continue }
             server.respond(.misdirected(host), to: number, at: now)
         }
         var hasNewWatcher = false
-        for (number, path) in waiting where need(for: path) == nil {
+        for (number, path) in waitingRequests where queryKind(for: path) == nil {
             switch path {
             case "/": server.respond(page, to: number, at: now)
             case "*": server.respond(Response(.ok), to: number, at: now)
@@ -135,15 +138,15 @@ struct WebService {
         streams = watchers + [number]
         // The peers were not polled while nobody was watching, so the earlier observations are
         // discarded.
-        if watchers.count == 1 { watch = ServiceWatch(watch.machines) }
-        newcomers.append(number)
-        publish("settings", configuration.settings, to: [number], at: now)
+        if watchers.count == 1 { headlineBuilder = HeadlineBuilder(headlineBuilder.machines) }
+        newWatchers.append(number)
+        publish("settings", configuration.settingsEventJSON, to: [number], at: now)
         return true
     }
 
     /// Sends the same response to all waiting requests for a path.
     mutating func respond(_ response: Response, to path: String, at now: Instant) {
-        for request in waiting where request.path == path {
+        for request in waitingRequests where request.path == path {
             server.respond(response, to: request.number, at: now)
         }
     }
@@ -151,7 +154,7 @@ struct WebService {
 
 // MARK: The cluster
 
-extension WebService {
+extension ClusterRequestHandler {
     /// Answers the requests for `/state` and `/ready`, and sends any changes to the clients that
     /// watch the event stream.
     ///
@@ -164,18 +167,19 @@ extension WebService {
         respond(Response(.ok, .json, view.json), to: "/state", at: now)
         answerReady(view, at: now)
         defer {
-            newcomers = []
-            confirmed = asked
+            newWatchers = []
+            confirmationTimes = asked
         }
         guard !watchers.isEmpty else { return false }
         publishHeadline(of: view, at: now)
         guard view.withoutTimers != lastView else {
-            publish(view, to: newcomers, at: now)
+            publish(view, to: newWatchers, at: now)
             publishTimers(of: view, asked, at: now)
             return false
         }
-        let mayHaveNewHistory = view.withoutTimers.withoutLog != lastView?.withoutLog
-        publishReplyAges(confirmed, at: now)
+        let mayHaveNewHistory =
+            view.withoutTimers.withoutLogProgress != lastView?.withoutLogProgress
+        publishReplyAges(confirmationTimes, at: now)
         lastView = view.withoutTimers
         lastVerdict = view.verdictEventJSON
         timersSentAt = now
@@ -186,8 +190,9 @@ extension WebService {
     /// Sends the headline to all watching clients if it has changed, and otherwise only to the new
     /// ones.
     private mutating func publishHeadline(of view: ClusterView, at now: Instant) {
-        let headline = watch.headline(for: view, at: now).steady(after: lastHeadline)
-        let receivers = headline == lastHeadline ? newcomers : watchers
+        let headline = headlineBuilder.headline(for: view, at: now).ignoringJitter(
+            from: lastHeadline)
+        let receivers = headline == lastHeadline ? newWatchers : watchers
         publish("headline", headline.json(at: now), to: receivers, at: now)
         lastHeadline = headline
     }
@@ -214,10 +219,10 @@ extension WebService {
     /// are sent only after a change.
     private mutating func publishTimers(of view: ClusterView, _ asked: [Instant?], at now: Instant)
     {
-        if let lastSent = timersSentAt, now - lastSent < freshness { return }
+        if let lastSent = timersSentAt, now - lastSent < maximumResultAge { return }
         timersSentAt = now
         publishReplyAges(asked, at: now)
-        publish("timers", view.timers, at: now)
+        publish("timers", view.timersEventJSON, at: now)
         let verdict = view.verdictEventJSON
         guard verdict != lastVerdict else { return }
         lastVerdict = verdict

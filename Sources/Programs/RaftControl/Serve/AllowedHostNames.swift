@@ -8,7 +8,7 @@ internal import RaftConfiguration
 /// then read everything that is served there. The server therefore answers only to names that are
 /// known to be its own. It always answers to IP addresses, because a page from another machine
 /// cannot have this machine's address as its origin.
-struct HostNames {
+struct AllowedHostNames {
     private let names: Set<String>
 
     init(_ names: [String]) { self.names = Set(names.map(Self.normalized)) }
@@ -16,7 +16,7 @@ struct HostNames {
     /// Returns whether the server may answer a request with the given `Host` header.
     ///
     /// A request without the header is allowed, because every browser sends it.
-    func contains(_ host: String?) -> Bool {
+    func allows(_ host: String?) -> Bool {
         guard let host, !host.isEmpty else { return true }
         return Self.isAddress(host) || names.contains(Self.normalized(host))
     }

@@ -15,9 +15,9 @@ extension Flag {
 /// those files, and `runConcurrently(_:_:)` runs a command for all clusters at once. A broken file
 /// or a failing cluster does not keep the command from handling the other clusters, but it does
 /// make the exit status 1.
-struct Services {
+struct ClusterDirectory {
     /// One cluster in the directory, with the path and the contents of its cluster file.
-    struct Service: Sendable {
+    struct Entry: Sendable {
         /// The name under which the cluster appears in the output.
         ///
         /// This is the cluster's name, or its file name if an earlier file uses the same cluster
@@ -28,7 +28,7 @@ struct Services {
     }
 
     /// The clusters that were loaded, sorted by file name.
-    private(set) var all: [Service] = []
+    private(set) var clusters: [Entry] = []
 
     /// An error message for each file that could not be loaded.
     private(set) var problems: [String] = []
@@ -44,9 +44,9 @@ struct Services {
         var seen: Set<String> = []
         for name in try Self.fileNames(in: directory) {
             let path = directory + (directory.hasSuffix("/") ? "" : "/") + name
-            if seen.insert(WholeFile.resolved(path)).inserted { add(name, at: path) }
+            if seen.insert(WholeFile.resolved(path)).inserted { loadFile(named: name, at: path) }
         }
-        guard all.isEmpty else { return }
+        guard clusters.isEmpty else { return }
         let reason = problems.isEmpty ? "it has no *.json" : problems.joined(separator: "; ")
         throw CommandError(
             "there is no cluster in \(directory.printable): \(reason)", status: .badConfiguration)
@@ -63,24 +63,24 @@ struct Services {
     }
 
     /// Loads one cluster file, and adds either the cluster or the reason why the file is unusable.
-    private mutating func add(_ fileName: String, at path: String) {
+    private mutating func loadFile(named fileName: String, at path: String) {
         do throws(ConfigurationError) {
             let configuration = try ClusterConfiguration.load(path)
-            let isTaken = all.contains { $0.name == configuration.cluster }
+            let isTaken = clusters.contains { $0.name == configuration.cluster }
             let name = isTaken ? fileName.printable : configuration.cluster
-            all.append(Service(name: name, path: path, configuration: configuration))
+            clusters.append(Entry(name: name, path: path, configuration: configuration))
         } catch {
             problems.append("\(error)")
         }
     }
 }
 
-extension Services {
+extension ClusterDirectory {
     /// The result of running a command for one cluster, together with its captured output.
     struct Outcome<Value: Sendable>: Sendable {
-        let service: Service
+        let cluster: Entry
         /// The text that the command has written to standard output.
-        let text: String
+        let output: String
         let result: Result<Value, any Error>
 
         /// The command's result, or `nil` if it has failed.
@@ -91,7 +91,7 @@ extension Services {
         /// It is `nil` if the command has succeeded.
         var problem: String? {
             guard case .failure(let error) = result else { return nil }
-            return "\(service.name): \("\(error)".printable)"
+            return "\(cluster.name): \("\(error)".printable)"
         }
     }
 
@@ -99,11 +99,11 @@ extension Services {
     /// order of the clusters.
     ///
     /// The whole run takes only as long as the slowest cluster.
-    func each<Value: Sendable>(
+    func runConcurrently<Value: Sendable>(
         _ context: CommandContext, _ action: @escaping @Sendable (CommandContext) throws -> Value
     ) throws -> [Outcome<Value>] {
-        let workers = try all.map { service in
-            let worker = try Worker<Service, Outcome<Value>> { context.run(action, for: $0) }
+        let workers = try clusters.map { service in
+            let worker = try Worker<Entry, Outcome<Value>> { context.run(action, for: $0) }
             try worker.give(service)
             return worker
         }
@@ -119,7 +119,8 @@ extension Services {
     /// returns the exit status.
     ///
     /// The status is 0 only if there are no errors and `isGood` is true.
-    func finish(isGood: Bool = true, reporting commandErrors: [String] = []) -> ExitStatus {
+    func exitStatus(isGood: Bool = true, printingErrors commandErrors: [String] = []) -> ExitStatus
+    {
         for problem in problems + commandErrors {
             StandardStream.error.write("raftctl: \(problem)\n")
         }
@@ -131,16 +132,16 @@ extension CommandContext {
     /// Runs an action with a copy of this context that points at one cluster, and captures its
     /// standard output.
     fileprivate func run<Value: Sendable>(
-        _ action: (CommandContext) throws -> Value, for service: Services.Service
-    ) -> Services.Outcome<Value> {
+        _ action: (CommandContext) throws -> Value, for cluster: ClusterDirectory.Entry
+    ) -> ClusterDirectory.Outcome<Value> {
         let printed = Locked<[UInt8]>([])
         var clusterContext = self
-        clusterContext.configurationPath = service.path
+        clusterContext.configurationPath = cluster.path
         clusterContext.console = Console(isTerminal: false, environment: Environment()) { bytes in
             printed.withLock { $0 += bytes }
         }
         let result = Result { try action(clusterContext) }
         let text = printed.withLock { String(decoding: $0, as: UTF8.self) }
-        return Services.Outcome(service: service, text: text, result: result)
+        return ClusterDirectory.Outcome(cluster: cluster, output: text, result: result)
     }
 }

@@ -8,36 +8,36 @@ internal import RaftWire
 struct SetupPaths {
     let name: String
 
-    var configuration: String { "\(ClusterConfiguration.systemDirectory)/\(name).json" }
+    var clusterFile: String { "\(ClusterConfiguration.systemDirectory)/\(name).json" }
     /// The key file that `init` creates.
     ///
     /// A cluster file that was written by hand may name a different key file.
-    var newKey: String { "\(ClusterConfiguration.systemDirectory)/\(name).key" }
+    var defaultKeyFile: String { "\(ClusterConfiguration.systemDirectory)/\(name).key" }
     /// The file that holds the `SetupNote`.
     var note: String { "\(ClusterConfiguration.systemDirectory)/\(name).setup" }
-    var data: String { "/var/lib/raft/\(name)" }
-    var unit: String { "raftd@\(name).service" }
+    var dataDirectory: String { "/var/lib/raft/\(name)" }
+    var peerUnit: String { "raftd@\(name).service" }
 
     /// The drop-in in which `raftctl` sets the service for the peer's unit.
     ///
     /// Its name sorts before `override.conf`, so that changes made with `systemctl edit` take
     /// precedence.
-    var dropIn: String { "/etc/systemd/system/\(unit).d/50-raftctl.conf" }
+    var dropIn: String { "/etc/systemd/system/\(peerUnit).d/50-raftctl.conf" }
 
     /// The temporary drop-in that keeps the running peer's unit under its current user until it is
     /// restarted.
-    var dropInUntilRestart: String { "/run/systemd/system/\(unit).d/60-until-restart.conf" }
+    var dropInUntilRestart: String { "/run/systemd/system/\(peerUnit).d/60-until-restart.conf" }
 }
 
 /// The files and data of a cluster that exist on this machine.
 ///
 /// From this state, `raftctl init`, `invite`, `join` and `leave` decide whether they may run, and
 /// what advice to print.
-struct Traces {
+struct InstalledState {
     let paths: SetupPaths
     var note: SetupNote?
     var hasConfiguration = false
-    var hasNewKey = false
+    var hasDefaultKeyFile = false
     var hasDropIn = false
 
     /// The id of the peer that the data directory belongs to.
@@ -52,7 +52,7 @@ struct Traces {
 
     private var name: String { paths.name }
 
-    var hasUnfinishedInit: Bool { note?.unfinished == .founding }
+    var hasUnfinishedInit: Bool { note?.unfinishedCommand == .founding }
 
     /// The ids of the earlier clusters that this machine's cluster continues, followed by its
     /// current cluster id.
@@ -69,18 +69,20 @@ struct Traces {
     var reasonToRefuseInit: String? {
         guard !hasConfiguration, owner == nil else {
             return "this machine has the cluster \(name) already, in "
-                + "\(hasConfiguration ? paths.configuration : paths.data); init runs once, and the "
+                + "\(hasConfiguration ? paths.clusterFile : paths.dataDirectory); init runs once, and the "
                 + "other machines use raftctl join. See raftctl update, and raftctl leave --undo"
         }
-        return hasNewKey ? "\(paths.newKey) exists already; move it away, or use raftctl join" : nil
+        return hasDefaultKeyFile
+            ? "\(paths.defaultKeyFile) exists already; move it away, or use raftctl join" : nil
     }
 
     /// The reason why this machine cannot issue invitations, or `nil` if it can.
     var reasonToRefuseInvite: String? {
-        if let unfinished = note?.unfinished {
-            return "raftctl \(unfinished.rawValue) has not finished on this machine; type it again"
+        if let unfinishedCommand = note?.unfinishedCommand {
+            return
+                "raftctl \(unfinishedCommand.rawValue) has not finished on this machine; type it again"
         }
-        return hasConfiguration ? nil : "there is no \(paths.configuration) on this machine"
+        return hasConfiguration ? nil : "there is no \(paths.clusterFile) on this machine"
     }
 
     /// Returns the reason why this machine must reject an invitation, or `nil` if it may accept it.
@@ -91,9 +93,9 @@ struct Traces {
         if let own = clusterIDs.last, !invitation.clusterIDs.contains(own) {
             return
                 "the invitation is from another history of \(name) than this machine; to give up "
-                + "this machine's data, type raftctl leave \(name), remove \(paths.data), and join again"
+                + "this machine's data, type raftctl leave \(name), remove \(paths.dataDirectory), and join again"
         }
-        guard let note, invitation.age < note.age else { return nil }
+        guard let note, invitation.version < note.version else { return nil }
         let isSameCluster =
             !clusterIDs.isEmpty || note.clusterIDs.contains(where: invitation.clusterIDs.contains)
         guard isSameCluster else { return nil }
@@ -111,7 +113,7 @@ struct Traces {
     ///
     /// A peer that has missed its own removal still finds itself in its saved record, so the other
     /// peers may know better.
-    func members(_ view: ClusterView?) -> [NodeID] {
+    func currentMembers(consulting view: ClusterView?) -> [NodeID] {
         if let report = view?.newestMembershipReport,
             let version = report.configuration?.membershipHeader?.version
         {
@@ -125,13 +127,13 @@ struct Traces {
     /// Returns the reason why `raftctl leave --undo` must not run on this machine, or `nil` if it
     /// may run.
     func reasonToRefuseUndo(_ view: ClusterView?, isForced: Bool) -> String? {
-        guard let owner, members(view).contains(owner) else { return nil }
-        guard members(view) == [owner] else {
+        guard let owner, currentMembers(consulting: view).contains(owner) else { return nil }
+        guard currentMembers(consulting: view) == [owner] else {
             return
                 "this machine is one of several members of \(name). On one that stays, type raftctl "
                 + "update \(name) with the machines that stay, and the commands that it prints. Then type "
                 + "raftctl leave \(name) --undo on each removed machine, and last on the only member. "
-                + "If the others have left already, type raftctl leave \(name), move \(paths.data) "
+                + "If the others have left already, type raftctl leave \(name), move \(paths.dataDirectory) "
                 + "away, type this again, and enable the unit on one machine"
         }
         guard !isForced, let lost = record?.members.filter({ $0.status == .lost }), !lost.isEmpty
@@ -148,7 +150,7 @@ struct Traces {
     /// Returns the advice that `raftctl leave` prints about what to do on the other machines, now
     /// that this peer has stopped for good.
     func adviceAfterLeaving(_ view: ClusterView?) -> String {
-        let members = members(view)
+        let members = currentMembers(consulting: view)
         guard let owner, members.contains(owner) else {
             let others = "If the file of the other machines lists this one, remove it there."
             return record == nil ? others : "It was no member, so the other machines need nothing."

@@ -10,10 +10,10 @@ internal import RaftResources
 /// and the command after `--`. The service is not part of the cluster file. It is stored in the
 /// `ExecStart=` line of a drop-in for the peer's unit, and reaches the other machines in
 /// invitations.
-struct Service: Equatable {
+struct ServiceDefinition: Equatable {
     /// The arguments for `raftd`, in a canonical spelling and order so that two services can be
     /// compared.
-    let words: [String]
+    let raftdArguments: [String]
 
     let options: ServiceOptions
     private let arguments: ParsedArguments
@@ -27,8 +27,8 @@ struct Service: Equatable {
     ///
     /// A flag that is given replaces its old value, and the other flags are kept. A command
     /// replaces `--unit`, and vice versa.
-    func changed(by given: ParsedArguments) throws(UsageError) -> Service {
-        let isCommandGone = given.has(.unit) || given.removals.contains("command")
+    func applying(_ given: ParsedArguments) throws(UsageError) -> ServiceDefinition {
+        let isCommandGone = given.has(.unit) || given.removedSettingNames.contains("command")
         let command =
             (given.trailingArguments ?? (isCommandGone ? nil : arguments.trailingArguments)).map {
                 ["--"] + $0
@@ -40,7 +40,8 @@ struct Service: Equatable {
         // A flag that has the default value of `init` is not kept, so that it gets the default for
         // the new service.
         let kept = unmentioned.filter { flag in
-            let hasDefaultValue = arguments.commandLine(for: [flag]) == options.choice(of: flag)
+            let hasDefaultValue =
+                arguments.commandLine(for: [flag]) == options.defaultArguments(for: flag)
             let isScopeOfRemovedCheck =
                 flag.name == Flag.checkOn.name && given.removes(.checkCommand)
             return !hasDefaultValue && !isScopeOfRemovedCheck
@@ -55,7 +56,7 @@ struct Service: Equatable {
         }
         let words = arguments.commandLine(for: kept) + replacing + command
         do throws(UsageError) {
-            let new = try Service(words).options
+            let new = try ServiceDefinition(words).options
             for old in options.addresses
             where old.isNamed(in: new.check ?? "") && !new.addresses.map(\.host).contains(old.host)
             {
@@ -64,7 +65,7 @@ struct Service: Equatable {
                 )
             }
             let defaulted = unmentioned.filter { !kept.map(\.name).contains($0.name) }
-            return try Service(defaulted.flatMap(new.choice) + words)
+            return try ServiceDefinition(defaulted.flatMap(new.defaultArguments) + words)
         } catch {
             throw given.usageError(error.description)
         }
@@ -72,11 +73,13 @@ struct Service: Equatable {
 
     /// The service's arguments, quoted for a shell, with one element for each flag and its value
     /// and one for the command.
-    var phrases: [String] {
-        let flags = words.prefix { $0 != "--" }
-        let starts = words.indices.filter { $0 <= flags.count && words[$0].hasPrefix("--") }
-        return zip(starts, starts.dropFirst() + [words.count]).map {
-            words[$0..<$1].map(\.shellQuoted).joined(separator: " ")
+    var shellArguments: [String] {
+        let flags = raftdArguments.prefix { $0 != "--" }
+        let starts = raftdArguments.indices.filter {
+            $0 <= flags.count && raftdArguments[$0].hasPrefix("--")
+        }
+        return zip(starts, starts.dropFirst() + [raftdArguments.count]).map {
+            raftdArguments[$0..<$1].map(\.shellQuoted).joined(separator: " ")
         }
     }
 
@@ -88,52 +91,56 @@ struct Service: Equatable {
         }
         options = try ServiceOptions(arguments)
         self.arguments = arguments
-        self.words = arguments.serviceWords
+        self.raftdArguments = arguments.serviceArguments
     }
 
     /// Reads the service from the `ExecStart=` line of a peer's unit.
     ///
     /// It throws an error if systemd would expand a specifier or a variable in one of the service's
     /// arguments.
-    init(_ line: StartLine) throws(UsageError) {
-        if let word = line.service.first(where: { $0.text == nil }) {
+    init(_ line: ExecStartLine) throws(UsageError) {
+        if let word = line.serviceArguments.first(where: { $0.text == nil }) {
             throw UsageError(
                 "systemd replaces a part of \(word.spelling); write it out, or write %% for % and $$ for $"
             )
         }
-        try self.init(line.service.compactMap(\.text))
+        try self.init(line.serviceArguments.compactMap(\.text))
     }
 
-    static func == (one: Service, other: Service) -> Bool { one.words == other.words }
+    static func == (one: ServiceDefinition, other: ServiceDefinition) -> Bool {
+        one.raftdArguments == other.raftdArguments
+    }
 
     /// This service with every alias of a systemd unit replaced by the unit's real name.
     ///
     /// An alias is not reliable, because `systemctl disable` removes it.
-    var withRealNames: Service {
-        var words = words
-        for index in stride(from: 1, to: words.count, by: 2) {
-            guard words[index - 1] == Flag.unit.name, let given = UnitName(words[index]) else {
+    var resolvingUnitAliases: ServiceDefinition {
+        var raftdArguments = raftdArguments
+        for index in stride(from: 1, to: raftdArguments.count, by: 2) {
+            guard raftdArguments[index - 1] == Flag.unit.name,
+                let given = UnitName(raftdArguments[index])
+            else {
                 break
             }
-            let real = (try? InstalledUnit(given).name) ?? given.disabledOwner
+            let real = (try? InstalledUnit(given).name) ?? given.unitDeclaringAlias
             guard let real, real != given else { continue }
-            words[index] = real.description
+            raftdArguments[index] = real.description
         }
-        return (try? Service(words)) ?? self
+        return (try? ServiceDefinition(raftdArguments)) ?? self
     }
 
     /// Returns the service that a peer with the given priority runs, which is empty for a witness
     /// (priority 0).
-    func part(ofPriority priority: Int) throws(UsageError) -> Service {
-        priority == 0 ? try Service([]) : self
+    func forPeer(withPriority priority: Int) throws(UsageError) -> ServiceDefinition {
+        priority == 0 ? try ServiceDefinition([]) : self
     }
 
     /// A sentence that tells the operator which machines run the health check.
     ///
     /// It is `nil` unless the service consists only of floating addresses and has a health check,
     /// because only then is there a choice.
-    var checkInWords: String? {
-        guard let check = options.checkOfAddresses else { return nil }
+    var healthCheckScopeNotice: String? {
+        guard let check = options.addressOnlyHealthCheck else { return nil }
         guard options.checkScope == .leader else {
             return
                 "Every machine runs the health check (--check-on all), so it must test its own machine."
@@ -150,10 +157,10 @@ struct Service: Equatable {
     /// privileges that the service needs.
     ///
     /// The drop-in keeps the program and the machine-specific flags of `line`.
-    func dropIn(startedLike line: StartLine, gates: [UnitGate]) -> String {
+    func dropInText(basedOn line: ExecStartLine, gates: [UnitGate]) -> String {
         var lines = [
             "# raftctl init or join wrote this file, and join replaces it.", "[Service]",
-            "ExecStart=", "ExecStart=\(line.value(with: words))",
+            "ExecStart=", "ExecStart=\(line.value(replacingServiceWith: raftdArguments))",
         ]
         if !options.addresses.isEmpty {
             lines += ["AmbientCapabilities", "CapabilityBoundingSet"].map {
@@ -162,7 +169,7 @@ struct Service: Equatable {
         }
         if needsRoot { lines += UnitGate.supervision }
         lines += gates.map(\.lastResort)
-        return (lines + timeouts).map { $0 + "\n" }.joined()
+        return (lines + timeoutSettings).map { $0 + "\n" }.joined()
     }
 
     /// The settings that extend systemd's timeouts for the peer's unit if the service has more than
@@ -170,7 +177,7 @@ struct Service: Equatable {
     ///
     /// The unit normally allows 60 s for a stop: a grace period of 10 s, and 50 s for a cleanup and
     /// for hooks that hang.
-    private var timeouts: [String] {
+    private var timeoutSettings: [String] {
         guard options.plannedGrace > .seconds(10) else { return [] }
         let seconds = options.plannedGrace.components.seconds + 50
         // The start needs more time too, because `raftd` begins by stopping a unit that is already
@@ -186,7 +193,7 @@ extension UnitName {
     ///
     /// The unit files have to be searched, because systemd forgets an alias while its unit is
     /// disabled.
-    fileprivate var disabledOwner: UnitName? {
+    fileprivate var unitDeclaringAlias: UnitName? {
         // A unit's name may have a backslash, and `\E` would end the literal part of the pattern.
         let name = description.replacing(text: #"\E"#, with: #"\E\\E\Q"#)
         let line = #"^Alias=(.* )?\Q\#(name)\E( |$)"#.shellQuoted
@@ -204,12 +211,12 @@ extension ServiceOptions {
     /// By default, a service that exits moves to another machine. If the service consists only of
     /// floating addresses, every machine runs the health check, unless the check names one of those
     /// addresses.
-    fileprivate func choice(of flag: Flag) -> [String] {
+    fileprivate func defaultArguments(for flag: Flag) -> [String] {
         let hasService = runsProgram || !addresses.isEmpty
         if flag.name == Flag.onExit.name, hasService {
             return [flag.name, ExitPolicy.resign.rawValue]
         }
-        guard flag.name == Flag.checkOn.name, let check = checkOfAddresses,
+        guard flag.name == Flag.checkOn.name, let check = addressOnlyHealthCheck,
             !addresses.contains(where: { $0.isNamed(in: check) })
         else { return [] }
         return [flag.name, CheckScope.all.rawValue]
@@ -217,12 +224,14 @@ extension ServiceOptions {
 
     /// The health check command if the service consists only of floating addresses, and `nil`
     /// otherwise.
-    fileprivate var checkOfAddresses: String? { runsProgram || addresses.isEmpty ? nil : check }
+    fileprivate var addressOnlyHealthCheck: String? {
+        runsProgram || addresses.isEmpty ? nil : check
+    }
 }
 
 extension ParsedArguments {
     /// The service's flags and its command, in a canonical spelling and order.
-    fileprivate var serviceWords: [String] {
+    fileprivate var serviceArguments: [String] {
         commandLine(for: ServiceOptions.flags) + (trailingArguments.map { ["--"] + $0 } ?? [])
     }
 }

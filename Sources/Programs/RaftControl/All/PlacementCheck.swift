@@ -11,44 +11,46 @@ internal import RaftVerdict
 /// all three services move to db2 while db3 stays idle, which is reported as a pile-up. If one of
 /// the clusters prefers db3 to db2, the services split two to one, and the failure of db1 is no
 /// longer reported.
-struct Placement {
+struct PlacementCheck {
     /// A cluster, with the machine that each of its peers runs on.
     struct Cluster {
-        let service: Services.Service
-        fileprivate let seats: [Seat]
+        let entry: ClusterDirectory.Entry
+        fileprivate let placedPeers: [PlacedPeer]
 
         /// Determines the machine of each of the cluster's peers.
         ///
         /// `resolved` holds each peer's IP address in the order of the cluster file. A peer whose
         /// address is `nil` or missing is identified by its host name instead.
-        init(_ service: Services.Service, resolved: [String?] = []) {
-            let machines = MachineNames(service.configuration)
-            let peers = service.configuration.peers
-            self.service = service
-            seats = peers.enumerated().map { index, peer in
+        init(_ entry: ClusterDirectory.Entry, resolved: [String?] = []) {
+            let machines = MachineNames(entry.configuration)
+            let peers = entry.configuration.peers
+            self.entry = entry
+            placedPeers = peers.enumerated().map { index, peer in
                 let name = machines.name(of: peer.id).lowercased()
                 let resolvedAddress = resolved.dropFirst(index).first ?? nil
                 let host = resolvedAddress ?? peer.address.host.lowercased()
                 let isShared = name != peer.address.host.lowercased()
-                return Seat(peer: peer, host: host, machine: isShared ? name : host, name: name)
+                return PlacedPeer(
+                    peer: peer, host: host, machine: isShared ? name : host, machineName: name)
             }
         }
 
         /// Returns the peers that can still become leader if the given machine fails.
-        fileprivate func heirs(of failed: String) -> [Seat] {
-            seats.filter { $0.machine != failed && $0.peer.priority > 0 }
+        fileprivate func possibleLeaders(afterFailureOf failed: String) -> [PlacedPeer] {
+            placedPeers.filter { $0.machine != failed && $0.peer.priority > 0 }
         }
 
         /// Returns the machines that are expected to lead if the given machine fails, which are
         /// those with the highest remaining priority.
-        fileprivate func favourites(after failed: String) -> [String] {
-            let best = heirs(of: failed).map(\.peer.priority).max()
-            return heirs(of: failed).filter { $0.peer.priority == best }.map(\.machine)
+        fileprivate func preferredMachines(afterFailureOf failed: String) -> [String] {
+            let best = possibleLeaders(afterFailureOf: failed).map(\.peer.priority).max()
+            return possibleLeaders(afterFailureOf: failed).filter { $0.peer.priority == best }.map(
+                \.machine)
         }
     }
 
     /// A peer together with the machine that it runs on.
-    fileprivate struct Seat {
+    fileprivate struct PlacedPeer {
         let peer: ClusterConfiguration.Peer
         /// The peer's IP address, or its lowercased host name if the address is not known.
         let host: String
@@ -58,7 +60,7 @@ struct Placement {
         /// machine of its own.
         let machine: String
         /// The name of the peer's machine as it appears in messages.
-        let name: String
+        let machineName: String
     }
 
     /// One line of the checklist, with the mark that shows how serious it is.
@@ -69,34 +71,35 @@ struct Placement {
     /// The number of services on one machine at which a pile-up fails the check.
     ///
     /// A smaller pile-up is only a warning.
-    private static let smallestPile = 3
+    private static let smallestFailingPileUp = 3
 
-    private static let advice = "give each service its own order of priorities, such as 3, 2, 1"
+    private static let priorityAdvice =
+        "give each service its own order of priorities, such as 3, 2, 1"
 
     init(_ clusters: [Cluster]) { self.clusters = clusters }
 
     /// A checklist line for each problem, or a single line that says that there is none.
     var findings: [Line] {
-        let found = clashes + piles
+        let found = conflicts + pileUps
         return found.isEmpty ? [(.good, "names, ports and priorities fit together")] : found
     }
 
     /// A line for each name or address that two clusters share.
-    private var clashes: [Line] {
+    private var conflicts: [Line] {
         clusters.indices.flatMap { index in
-            clusters[..<index].flatMap { clashes(between: $0, and: clusters[index]) }
+            clusters[..<index].flatMap { conflicts(between: $0, and: clusters[index]) }
         }
     }
 
-    private func clashes(between one: Cluster, and other: Cluster) -> [Line] {
-        let files = "\(one.service.path) and \(other.service.path)"
-        let name = one.service.configuration.cluster
+    private func conflicts(between one: Cluster, and other: Cluster) -> [Line] {
+        let files = "\(one.entry.path) and \(other.entry.path)"
+        let name = one.entry.configuration.cluster
         var found: [Line] = []
-        if name == other.service.configuration.cluster {
+        if name == other.entry.configuration.cluster {
             found.append((.bad, "\(files) both have the name \(name); rename one cluster"))
         }
-        let shared = one.seats.first { placed in
-            other.seats.contains {
+        let shared = one.placedPeers.first { placed in
+            other.placedPeers.contains {
                 $0.host == placed.host && $0.peer.address.port == placed.peer.address.port
             }
         }
@@ -111,29 +114,34 @@ struct Placement {
     ///
     /// Each line describes the worst such pile-up. If no cluster ranks its machines by priority, a
     /// single general warning replaces these lines.
-    private var piles: [Line] {
-        var machines: [Seat] = []
-        for placed in clusters.flatMap(\.seats)
+    private var pileUps: [Line] {
+        var machines: [PlacedPeer] = []
+        for placed in clusters.flatMap(\.placedPeers)
         where !machines.contains(where: { $0.machine == placed.machine }) {
             machines.append(placed)
         }
         let found = machines.compactMap { failed -> Line? in
-            let candidates = machines.map { ($0.name, pile(on: $0.machine, after: failed.machine)) }
+            let candidates = machines.map {
+                ($0.machineName, avoidablePileUp(on: $0.machine, afterFailureOf: failed.machine))
+            }
             guard let (target, names) = candidates.max(by: { $0.1.count < $1.1.count }),
                 !names.isEmpty
             else { return nil }
             return (
-                names.count < Self.smallestPile ? .doubtful : .bad,
-                "if \(failed.name) fails, the priorities let \(names.count) of \(clusters.count) "
-                    + "services pile up on \(target) (\(names.joined(separator: ", "))); \(Self.advice)"
+                names.count < Self.smallestFailingPileUp ? .doubtful : .bad,
+                "if \(failed.machineName) fails, the priorities let \(names.count) of \(clusters.count) "
+                    + "services pile up on \(target) (\(names.joined(separator: ", "))); \(Self.priorityAdvice)"
             )
         }
         let hasOrder = clusters.contains {
-            Set($0.seats.map(\.peer.priority)).subtracting([0]).count > 1
+            Set($0.placedPeers.map(\.peer.priority)).subtracting([0]).count > 1
         }
         guard !hasOrder, !found.isEmpty else { return found }
         return [
-            (.doubtful, "without priorities, all services may run on one machine; \(Self.advice)")
+            (
+                .doubtful,
+                "without priorities, all services may run on one machine; \(Self.priorityAdvice)"
+            )
         ]
     }
 
@@ -142,15 +150,16 @@ struct Placement {
     ///
     /// The result is empty unless the pile-up is avoidable, which means that one of these services
     /// could run on a machine with at least two fewer services.
-    private func pile(on target: String, after failed: String) -> [String] {
+    private func avoidablePileUp(on target: String, afterFailureOf failed: String) -> [String] {
         let destinations = clusters.map { cluster -> String? in
-            let preferred = cluster.favourites(after: failed)
+            let preferred = cluster.preferredMachines(afterFailureOf: failed)
             return preferred.contains(target) ? target : preferred.first
         }
         let pile = zip(clusters, destinations).filter { $0.1 == target }.map(\.0)
-        let isAvoidable = pile.flatMap { $0.heirs(of: failed) }.contains { alternative in
+        let isAvoidable = pile.flatMap { $0.possibleLeaders(afterFailureOf: failed) }.contains {
+            alternative in
             destinations.count { $0 == alternative.machine } + 2 <= pile.count
         }
-        return isAvoidable ? pile.map(\.service.name) : []
+        return isAvoidable ? pile.map(\.entry.name) : []
     }
 }

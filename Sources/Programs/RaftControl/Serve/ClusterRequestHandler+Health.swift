@@ -6,19 +6,20 @@ internal import RaftConfiguration
 internal import RaftVerdict
 internal import RaftWire
 
-extension WebService {
+extension ClusterRequestHandler {
     /// How long a peer's reply may be reused, which is also the minimum time between two queries.
     ///
     /// A reply is out of date after one heartbeat interval.
-    var freshness: Duration { configuration.timing.heartbeatInterval }
+    var maximumResultAge: Duration { configuration.timing.heartbeatInterval }
 
     /// Answers all requests for `/leader` and `/health` from a query of this machine's peers.
     ///
     /// The responses omit the lease's remaining time. A lease that a client relies on delays the
     /// failover after a crash, and load balancers poll constantly.
-    mutating func answer(here query: PeerQuery, at now: Instant) {
-        let leader = leaderHere(query, at: now)
-        let text = text(of: leader ?? reportsHere(query, at: now).first, leadsHere: leader != nil)
+    mutating func answerHealthChecks(from query: PeerQuery, at now: Instant) {
+        let leader = localLeader(query, at: now)
+        let text = healthCheckBody(
+            for: leader ?? localReports(query, at: now).first, leadsHere: leader != nil)
         respond(
             Response(leader == nil ? .serviceUnavailable : .ok, .json, text), to: "/leader", at: now
         )
@@ -29,56 +30,58 @@ extension WebService {
     /// Answers `/health` with status 200 as soon as one peer on this machine hears a leader,
     /// without waiting for its other peers.
     mutating func answerIfHealthy(_ query: PeerQuery, at now: Instant) {
-        let leader = leaderHere(query, at: now)
-        guard let report = leader ?? reportsHere(query, at: now).first(where: \.hearsLeader)
+        let leader = localLeader(query, at: now)
+        guard let report = leader ?? localReports(query, at: now).first(where: \.hearsLeader)
         else { return }
-        let text = text(of: report, leadsHere: leader != nil)
+        let text = healthCheckBody(for: report, leadsHere: leader != nil)
         respond(Response(.ok, .json, text), to: "/health", at: now)
     }
 
     /// Answers `/ready`, which tells a rolling restart whether this machine's peer is fully back,
     /// so that the next peer may be stopped.
     mutating func answerReady(_ view: ClusterView, at now: Instant) {
-        let blockers = peersHere.map { view.notReadyMessage(for: view.peers[$0]) }
+        let blockers = localPeerIndices.map { view.notReadyMessage(for: view.peers[$0]) }
         let isReady = blockers.contains(nil)
         let text = JSONWriter.line { json in
             json.write(isReady, "ready")
             if !isReady {
-                json.write(blockers.compactMap(\.self).first ?? Self.noPeerHere, "reason")
+                json.write(blockers.compactMap(\.self).first ?? Self.noLocalPeerReason, "reason")
             }
         }
         respond(Response(isReady ? .ok : .serviceUnavailable, .json, text), to: "/ready", at: now)
     }
 
-    private static let noPeerHere = "no peer has an address of this machine"
+    private static let noLocalPeerReason = "no peer has an address of this machine"
 
     /// Returns whether the responses to `/leader` and `/health` are decided, so that further
     /// replies from this machine's peers cannot change them.
-    func isKnown(here query: PeerQuery, at now: Instant) -> Bool {
-        leaderHere(query, at: now) != nil
-            || peersHere.allSatisfy { index in
+    func canAnswerHealthChecks(from query: PeerQuery, at now: Instant) -> Bool {
+        localLeader(query, at: now) != nil
+            || localPeerIndices.allSatisfy { index in
                 !query.targets[index].replies.isEmpty || query.targets[index].unreachable != nil
             }
     }
 
     /// Returns a fresh report of the peer on this machine that leads and holds the lease, or `nil`
     /// if there is no such peer.
-    private func leaderHere(_ query: PeerQuery, at now: Instant) -> StateReport? {
-        reportsHere(query, at: now, notOlderThan: freshness).first { $0.isLeader && $0.holdsLease }
+    private func localLeader(_ query: PeerQuery, at now: Instant) -> StateReport? {
+        localReports(query, at: now, notOlderThan: maximumResultAge).first {
+            $0.isLeader && $0.holdsLease
+        }
     }
 
-    private func reportsHere(
+    private func localReports(
         _ query: PeerQuery, at now: Instant, notOlderThan limit: Duration? = nil
     ) -> [StateReport] {
         let view = query.view(of: configuration, at: now, notOlderThan: limit)
-        return peersHere.compactMap { view.peers[$0].report }
+        return localPeerIndices.compactMap { view.peers[$0].report }
     }
 
     /// Returns the JSON body for `/leader` and `/health`, which describes the leader as this
     /// machine's peer sees it.
     ///
     /// If `report` is `nil`, the body says why there is no report.
-    private func text(of report: StateReport?, leadsHere: Bool) -> String {
+    private func healthCheckBody(for report: StateReport?, leadsHere: Bool) -> String {
         JSONWriter.line { json in
             json.write(report?.id.number, "id")
             json.write(report?.role.rawValue, "role")
@@ -89,7 +92,7 @@ extension WebService {
             json.write(leadsHere, "leadsHere")
             guard report == nil else { return }
             json.write(
-                peersHere.isEmpty ? Self.noPeerHere : "it does not answer",
+                localPeerIndices.isEmpty ? Self.noLocalPeerReason : "it does not answer",
                 "reason")
         }
     }

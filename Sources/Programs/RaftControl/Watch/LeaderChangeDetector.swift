@@ -11,7 +11,7 @@ internal import RaftWire
 /// in a view still name peer 1, so there may be no majority for either. Reporting that at once
 /// would print a false outage. So the loss of the leader is reported only if it lasts for
 /// `leaderLossDelay`.
-struct Watcher {
+struct LeaderChangeDetector {
     /// How long the cluster must be without an agreed leader before the loss is reported.
     ///
     /// During a hand-over, the peers' replies date from different moments, so they disagree for a
@@ -21,36 +21,40 @@ struct Watcher {
     /// The shortest time without a leader that is mentioned in the report of a new leader.
     ///
     /// A shorter gap may be an artefact of polling.
-    private static let blink = Duration.milliseconds(10)
+    private static let shortestReportedGap = Duration.milliseconds(10)
 
     /// How long to wait for the first agreed leader before reporting that there is none.
     private let initialTimeout: Duration
 
     /// The most recent leader that a majority agreed on, or `nil` if none has been seen yet.
-    private var last: LeaderAndTerm?
+    private var lastLeader: LeaderAndTerm?
     /// The time since which there has been no agreed leader, and whether that has been reported.
     ///
     /// It is `nil` while there is a leader.
-    private var lost: (at: Instant, isReported: Bool)?
+    private var leaderLoss: (at: Instant, isReported: Bool)?
 
     /// Creates a detector that gives the peers `initialTimeout` to name their first leader.
     init(from now: Instant, initialTimeout: Duration) {
         self.initialTimeout = initialTimeout
-        lost = (now, false)
+        leaderLoss = (now, false)
     }
 
-    var hasLostLeader: Bool { lost != nil }
+    var hasLostLeader: Bool { leaderLoss != nil }
 
     /// Records a new view of the cluster, and returns the leader change that it shows, if any.
     mutating func detectChange(in view: ClusterView, at now: Instant) -> LeaderChangeNotice? {
-        guard let agreedLeader = view.agreement.agreedLeader else { return miss(view, now) }
-        defer {
-            last = agreedLeader
-            lost = nil
+        guard let agreedLeader = view.agreement.agreedLeader else {
+            return handleLeaderlessView(view, at: now)
         }
-        guard agreedLeader != last || lost?.isReported == true else { return nil }
+        defer {
+            lastLeader = agreedLeader
+            leaderLoss = nil
+        }
+        guard agreedLeader != lastLeader || leaderLoss?.isReported == true else { return nil }
         var gap: Duration?
-        if last != nil, let lost, now - lost.at >= Self.blink { gap = now - lost.at }
+        if lastLeader != nil, let leaderLoss, now - leaderLoss.at >= Self.shortestReportedGap {
+            gap = now - leaderLoss.at
+        }
         return LeaderChangeNotice(
             leadership: agreedLeader, address: view.address(of: agreedLeader.leader),
             cause: view.report(of: agreedLeader.leader)?.cause, gap: gap)
@@ -58,20 +62,22 @@ struct Watcher {
 
     /// Records a view without an agreed leader, and returns a notice once that state has lasted
     /// long enough.
-    private mutating func miss(_ view: ClusterView, _ now: Instant) -> LeaderChangeNotice? {
-        let since = lost ?? (now, false)
-        lost = since
+    private mutating func handleLeaderlessView(_ view: ClusterView, at now: Instant)
+        -> LeaderChangeNotice?
+    {
+        let since = leaderLoss ?? (now, false)
+        leaderLoss = since
         guard let deadline, now >= deadline else { return nil }
-        lost = (since.at, true)
-        return LeaderChangeNotice(lost: last, verdict: view.verdict.description)
+        leaderLoss = (since.at, true)
+        return LeaderChangeNotice(lost: lastLeader, verdict: view.verdict.description)
     }
 
     /// The time at which to call `detectChange(in:at:)` again even if no reply arrives.
     ///
     /// It is `nil` unless the loss of the leader is waiting to be reported.
     var deadline: Instant? {
-        guard let lost, !lost.isReported else { return nil }
-        return lost.at + (last == nil ? initialTimeout : Self.leaderLossDelay)
+        guard let leaderLoss, !leaderLoss.isReported else { return nil }
+        return leaderLoss.at + (lastLeader == nil ? initialTimeout : Self.leaderLossDelay)
     }
 }
 
@@ -98,7 +104,7 @@ struct LeaderChangeNotice: Equatable {
         term = leadership.term
         self.address = address
         self.cause = cause
-        let reason = cause.map { ": \($0.causeInWords)" } ?? ""
+        let reason = cause.map { ": \($0.leaderChangeCauseDescription)" } ?? ""
         let wait = gap.map { "; no leader was seen for \($0.inWords)" } ?? ""
         text = "\(leadership)\(reason)\(wait)"
     }

@@ -7,15 +7,15 @@ internal import RaftWire
 
 /// A grid that shows what each machine does for each cluster, for `raftctl state --all` and the
 /// start page of `raftctl serve --all`.
-struct Overview {
+struct MultiClusterOverview {
     /// One cluster in the grid, with the state that its peers have reported.
     struct Row {
-        let service: Services.Service
+        let cluster: ClusterDirectory.Entry
         let view: ClusterView
 
         /// The cluster's peers, each with the lowercased name of its machine.
-        fileprivate var places: [(machine: String, peer: PeerView)] {
-            let machines = MachineNames(service.configuration)
+        fileprivate var peersWithMachines: [(machine: String, peer: PeerView)] {
+            let machines = MachineNames(cluster.configuration)
             return view.peers.map { (machines.name(of: $0.id).lowercased(), $0) }
         }
     }
@@ -25,14 +25,14 @@ struct Overview {
     /// A JSON object that maps each cluster's name to the output of `raftctl state --json` for that
     /// cluster.
     var json: String {
-        let fields = rows.map { "\($0.service.name.quoted): \($0.view.json.dropLast())" }
+        let fields = rows.map { "\($0.cluster.name.quoted): \($0.view.json.dropLast())" }
         return "{\n\(fields.joined(separator: ",\n"))\n}\n"
     }
 
     /// The machines of all clusters, in the order in which the cluster files first mention them.
     var machines: [String] {
         var machines: [String] = []
-        for entry in rows.flatMap(\.places) where !machines.contains(entry.machine) {
+        for entry in rows.flatMap(\.peersWithMachines) where !machines.contains(entry.machine) {
             machines.append(entry.machine)
         }
         return machines
@@ -41,7 +41,7 @@ struct Overview {
     /// Returns one cell for each of the `machines`, which says what that machine does for the row's
     /// cluster.
     func cells(of row: Row) -> [Table.Cell] {
-        let peers = row.places
+        let peers = row.peersWithMachines
         let verdict = row.view.verdict
         return machines.map { machine in
             peers.first { $0.machine == machine }.map { verdict.cell(of: $0.peer) }
@@ -52,14 +52,14 @@ struct Overview {
     /// Returns the lines of a table with a row for each cluster and a column for each machine.
     ///
     /// The health verdict of each cluster that has a problem follows below the table.
-    func table(_ paint: Paint, width: Int? = nil) -> [String] {
-        let cells = rows.map { [Table.Cell($0.service.name)] + self.cells(of: $0) }
+    func tableLines(_ paint: TextPainter, width: Int? = nil) -> [String] {
+        let cells = rows.map { [Table.Cell($0.cluster.name)] + self.cells(of: $0) }
         let table = Table(columns: (["SERVICE"] + machines).map { ($0, false) }, rows: cells)
         let verdicts = rows.flatMap { row -> [String] in
             let verdict = row.view.verdict
             // A drain needs no extra line, because the table already shows it.
             guard verdict.problems.contains(where: { $0.code != .drained }) else { return [] }
-            return verdict.lines(paint, prefix: "\(row.service.name): ")
+            return verdict.lines(paint, prefix: "\(row.cluster.name): ")
         }
         return table.lines(paint, width: width)
             + (verdicts.isEmpty ? [] : [""] + verdicts.wrapped(to: width))

@@ -4,7 +4,7 @@ internal import RaftResources
 
 /// The files and the service that a setup command is about to install, after it has verified that
 /// this machine can run them.
-struct CheckedSetup {
+struct ValidatedSetup {
     /// A systemd drop-in that keeps a unit from starting unless this machine's peer holds the
     /// leader's lease.
     struct Gate {
@@ -20,7 +20,7 @@ struct CheckedSetup {
     let id: NodeID
 
     /// The service as this machine runs it, which is empty on a witness (a peer that only votes).
-    let service: Service
+    let service: ServiceDefinition
 
     /// A gate for each systemd unit of the service.
     ///
@@ -29,7 +29,7 @@ struct CheckedSetup {
     let gates: [Gate]
     /// The current `ExecStart=` line of the peer's unit, whose machine-specific flags the new
     /// drop-in keeps.
-    let line: StartLine
+    let execStart: ExecStartLine
 
     /// The warnings of `raftd --check`, with one sentence per element.
     var warnings: [String] = []

@@ -12,7 +12,7 @@ internal import RaftPOSIX
 /// A machine keeps its id for good. Suppose that db1, db2 and db3 are peers 1, 2 and 3. The command
 /// `raftctl update web db1 db2 db4` moves db3 to the file's list of former peers, and makes db4
 /// peer 4. If db3 is added again later, it is peer 3 again.
-struct Layout {
+struct ClusterFileEditor {
     private var json: JSONValue
 
     /// Decides whether two different host names or addresses refer to the same machine.
@@ -20,20 +20,20 @@ struct Layout {
 
     /// The flags of `init` and `update` that change the cluster file.
     static let flags: [Flag] = [.port, .witness, .prefer, .electionTimeout]
-    private static let usualPort: UInt16 = 7001
-    private static let timeouts = "electionTimeoutMilliseconds"
+    private static let defaultPort: UInt16 = 7001
+    private static let electionTimeoutKey = "electionTimeoutMilliseconds"
 
     /// The JSON key that lists the removed peers, so that their ids are not given to other
     /// machines.
     ///
     /// A key that begins with an underscore is a comment, so version 0.3.0 accepts it and passes it
     /// on.
-    private static let former = "_former"
+    private static let formerPeersKey = "_former"
 
     /// The JSON key that saves the priority that a peer had before `--prefer` changed it.
     ///
     /// Like `formerPeersKey`, it is a comment to version 0.3.0.
-    private static let unpreferred = "_priority"
+    private static let originalPriorityKey = "_priority"
 
     init(_ text: String) { json = (try? JSONParser.value(of: text.systemBytes)) ?? .null }
 
@@ -44,7 +44,7 @@ struct Layout {
 
     /// The shortest election timeout that the cluster file sets, in milliseconds.
     private var timeout: UInt64 {
-        json[Self.timeouts]?.numbers?.first
+        json[Self.electionTimeoutKey]?.numbers?.first
             ?? UInt64(Timing().electionTimeout.lowerBound.milliseconds)
     }
 
@@ -54,7 +54,7 @@ struct Layout {
     ///
     /// The result is `nil` if the arguments change nothing. `record` is this machine's membership
     /// record, whose ids are not given to new machines.
-    func text(after arguments: ParsedArguments, _ record: MembershipRecord? = nil)
+    func text(applying arguments: ParsedArguments, _ record: MembershipRecord? = nil)
         throws(UsageError) -> String?
     {
         var new = self
@@ -66,7 +66,7 @@ struct Layout {
             let rows = member.value.elements.map {
                 "    { \("\($0)".dropFirst().dropLast()) }"
             }
-            let isTable = ["peers", Self.former].contains(member.key)
+            let isTable = ["peers", Self.formerPeersKey].contains(member.key)
             return "  \(member.key.quoted): "
                 + (isTable ? "[\n\(rows.joined(separator: ",\n"))\n  ]" : "\(member.value)")
         }
@@ -81,7 +81,7 @@ struct Layout {
         let isNew = given.map { $0.milliseconds != timeout } ?? arguments.removes(.electionTimeout)
         guard isNew || peers.isEmpty else { return }
         let new = Timing(shortestTimeout: given ?? Timing.recommendedTimeout).electionTimeout
-        json[Self.timeouts] = .list(
+        json[Self.electionTimeoutKey] = .list(
             [new.lowerBound, new.upperBound].map { .number("\($0.milliseconds)") })
     }
 
@@ -93,9 +93,9 @@ struct Layout {
     {
         let port =
             try arguments.number(.port, in: 1...65_535).map { UInt16($0) }
-            ?? (arguments.removes(.port) ? Self.usualPort : nil)
+            ?? (arguments.removes(.port) ? Self.defaultPort : nil)
         let named = try arguments.operands.dropFirst().map(arguments.parseMachine)
-        var known = everyPeer(with: record)
+        var known = allKnownPeers(including: record)
         var new = named.isEmpty ? peers : []
         let witnesses = try arguments.values(.witness).map(arguments.parseMachine)
         for (position, machine) in (named + witnesses).enumerated() {
@@ -109,34 +109,34 @@ struct Layout {
             }
             var peer = known[index(of: machine, in: known) ?? 0]
             let portSource = peers.contains(peer) ? peer : peers.first
-            peer.address = machine.at(portSource?.address?.port ?? Self.usualPort)
+            peer.address = machine.withPort(portSource?.address?.port ?? Self.defaultPort)
             new.append(peer)
         }
         if let port {
-            for index in new.indices { new[index].address = new[index].address?.at(port) }
+            for index in new.indices { new[index].address = new[index].address?.withPort(port) }
         }
         guard Set(new) != Set(peers) else { return }
         peers = new
         let removed = known.filter { !new.map(\.id).contains($0.id) }
-        json[Self.former] = removed.isEmpty ? nil : .list(removed)
+        json[Self.formerPeersKey] = removed.isEmpty ? nil : .list(removed)
     }
 
     /// Returns one entry for each peer id that was ever used, from the current peers, the former
     /// peers and the membership record.
     ///
     /// A peer that was removed by editing the cluster file by hand appears only in the record.
-    private func everyPeer(with record: MembershipRecord?) -> [JSONValue] {
+    private func allKnownPeers(including record: MembershipRecord?) -> [JSONValue] {
         let recorded =
             record?.members.map { JSONValue(id: $0.id.number, address: $0.address) } ?? []
         var ids: Set<UInt64?> = [nil]
-        return (peers + (json[Self.former]?.elements ?? []) + recorded)
+        return (peers + (json[Self.formerPeersKey]?.elements ?? []) + recorded)
             .filter { ids.insert($0.id).inserted }
     }
 
     /// Finds a machine in a list of peers, preferring an entry with the same host to one that
     /// `isSameMachine` matches.
     private func index(of machine: PeerAddress, in list: [JSONValue]) -> Int? {
-        list.firstIndex { $0.address?.at(machine.port) == machine }
+        list.firstIndex { $0.address?.withPort(machine.port) == machine }
             ?? list.firstIndex { $0.address.map { isSameMachine($0, machine) } == true }
     }
 
@@ -147,13 +147,13 @@ struct Layout {
             .map { index(of: $0, in: peers) }
         if arguments.removes(.prefer) { json["preempt"] = nil }
         for (index, peer) in peers.enumerated() {
-            let restored = arguments.removes(.prefer) ? peer[Self.unpreferred]?.number : nil
+            let restored = arguments.removes(.prefer) ? peer[Self.originalPriorityKey]?.number : nil
             let promoted: UInt64? = peer.priority == 0 && arguments.removes(.witness) ? 1 : nil
             let isWitness = witnesses.contains(index)
             let priority = isWitness ? 0 : (restored ?? promoted)
             guard let priority else { continue }
             peers[index].priority = priority
-            peers[index][Self.unpreferred] = nil
+            peers[index][Self.originalPriorityKey] = nil
         }
         guard let name = arguments.value(.prefer) else { return }
         guard let index = index(of: try arguments.parseMachine(name), in: peers),
@@ -162,14 +162,14 @@ struct Layout {
             throw arguments.invalidValueError(
                 for: .prefer, expected: "a machine that runs the service", found: name)
         }
-        prefer(index)
+        preferPeer(at: index)
     }
 
     /// Turns on preemption, and makes the peer at the given index the only one with the highest
     /// priority.
     ///
     /// Every priority that changes is saved, so that `--without prefer` can restore it.
-    private mutating func prefer(_ chosen: Int) {
+    private mutating func preferPeer(at chosen: Int) {
         json["preempt"] = .bool(true)
         let highestOther =
             peers.indices.filter { $0 != chosen }.map { peers[$0].priority }.max() ?? 0
@@ -181,8 +181,8 @@ struct Layout {
             let hasTopPriority = peer.priority == top
             guard hasTopPriority != isChosen else { continue }
             peers[index].priority = isChosen ? top : top - 1
-            peers[index][Self.unpreferred] =
-                peer[Self.unpreferred] ?? .number("\(max(1, peer.priority))")
+            peers[index][Self.originalPriorityKey] =
+                peer[Self.originalPriorityKey] ?? .number("\(max(1, peer.priority))")
         }
     }
 
@@ -190,14 +190,14 @@ struct Layout {
 
     /// The machines and flags with which `raftctl init` would create this cluster file, quoted for
     /// a shell.
-    var phrases: [String] {
+    var shellArguments: [String] {
         let highest = peers.filter { $0.priority > 1 && $0.priority == peers.map(\.priority).max() }
         let preferred = json["preempt"] == .bool(true) && highest.count == 1 ? highest : []
         let ports = Set(peers.compactMap(\.address?.port))
         return [
             peers.map(\.host), peers.filter { $0.priority == 0 }.map { "--witness \($0.host)" },
             preferred.map { "--prefer \($0.host)" },
-            ports.filter { ports.count == 1 && $0 != Self.usualPort }.map { "--port \($0)" },
+            ports.filter { ports.count == 1 && $0 != Self.defaultPort }.map { "--port \($0)" },
             ["--election-timeout \(timeout % 1_000 == 0 ? "\(timeout / 1_000)s" : "\(timeout)ms")"],
         ].flatMap(\.self)
     }
@@ -205,8 +205,10 @@ struct Layout {
     /// Descriptions of the settings that `shellArguments` may not cover, such as keys that were
     /// added by hand.
     var otherSettings: [String] {
-        json.members.filter { !["peers", Self.former, Self.timeouts].contains($0.key) }
-            .map { "\($0.key.quoted): \($0.value)" }
+        json.members.filter {
+            !["peers", Self.formerPeersKey, Self.electionTimeoutKey].contains($0.key)
+        }
+        .map { "\($0.key.quoted): \($0.value)" }
             + peers.filter { $0.priority > 1 }.map { "priority \($0.priority) for \($0.host)" }
     }
 }
@@ -243,7 +245,9 @@ extension PeerAddress {
             host.contains(":") && host.first != "[" ? "[\(host)]:\(port)" : "\(host):\(port)")
     }
 
-    fileprivate func at(_ port: UInt16) -> PeerAddress? { PeerAddress(host: host, port: port) }
+    fileprivate func withPort(_ port: UInt16) -> PeerAddress? {
+        PeerAddress(host: host, port: port)
+    }
 }
 
 extension ParsedArguments {

@@ -16,7 +16,7 @@ extension Flag {
 ///
 /// `Installation.healthCheckTrial` gathers the inputs, and `Installation.runHealthCheck` runs the
 /// check.
-struct CheckTrial {
+struct HealthCheckTrial {
     /// Whether to try the health check now.
     enum Decision: Equatable {
         /// There is nothing to try, because the service has no health check or this machine already
@@ -68,7 +68,7 @@ struct CheckTrial {
     ///
     /// `failure` continues the words "the new health check", for example with "fails: connection
     /// refused".
-    static func refusal(_ failure: String, remedy: String) -> CommandError {
+    static func failureError(_ failure: String, remedy: String) -> CommandError {
         CommandError(
             "nothing was changed, because the new health check \(failure). \(remedy). If it cannot "
                 + "pass yet, as a check for the next version, add \(Flag.untriedCheck.name)")
@@ -78,7 +78,7 @@ struct CheckTrial {
     /// the trial to `join` on the leader.
     ///
     /// The advice explains how to correct or revert the check if the leader rejects it.
-    static func adviceForRefusal(cluster: String, oldCheck: String?) -> String {
+    static func adviceForDeferredTrial(cluster: String, oldCheck: String?) -> String {
         let revert =
             oldCheck.map { "--check-command \($0.shellQuoted)" } ?? "--without check-command"
         return "The leader's join tries it if it can. If that join refuses it, skip the remaining "

@@ -3,7 +3,7 @@ internal import RaftCommandLine
 
 /// A summary of what `raftctl join` or `update` changes on this machine, and of what the operator
 /// still has to do.
-struct JoinOutcome {
+struct SetupOutcome {
     let paths: SetupPaths
     let id: NodeID
 
@@ -17,7 +17,7 @@ struct JoinOutcome {
     /// Whether the peer was already running, in which case the command reloads it.
     ///
     /// A peer that was not running is started by `join`, but not by `update`.
-    var hasReloaded = false
+    var wasPeerRunning = false
 
     /// The changed keys of the cluster file that take effect only when the peer is restarted.
     var restartKeys: [String] = []
@@ -57,29 +57,31 @@ struct JoinOutcome {
 
     /// Whether the running peer has to be restarted for the new configuration to take full effect.
     var needsRestart: Bool {
-        guard hasReloaded else { return false }
+        guard wasPeerRunning else { return false }
         return isServiceOutdated || !restartKeys.isEmpty
     }
 
     /// The lines that `join` prints after it has set up the machine.
-    var sentences: [String] {
+    var summaryLines: [String] {
         // If the cluster file omits this machine, there is no name to print for it.
         let name = isListed ? " as \(machineName)" : ""
         let done =
-            "This machine has \(hasReloaded ? "reloaded" : "started") raftd@\(paths.name)\(name)."
-        return [done] + differences + [restart, leaving].compactMap(\.self) + warnings
+            "This machine has \(wasPeerRunning ? "reloaded" : "started") raftd@\(paths.name)\(name)."
+        return [done] + differences + [restartAdvice, leaveAdvice].compactMap(\.self) + warnings
     }
 
     /// The lines that `join --dry-run` prints after the list of planned steps.
-    var forecast: [String] { differences + [restart].compactMap(\.self) + warningsOfChecks }
+    var dryRunLines: [String] {
+        differences + [restartAdvice].compactMap(\.self) + validationWarnings
+    }
 
     /// The warnings that apply even if nothing is changed, so that a dry run prints them too.
-    var warningsOfChecks: [String] {
-        [overriding].compactMap(\.self) + preflightWarnings.map { "Warning: \($0)." }
+    var validationWarnings: [String] {
+        [overrideWarning].compactMap(\.self) + preflightWarnings.map { "Warning: \($0)." }
     }
 
     /// The line with which `join` ends if the cluster is ready.
-    var readiness: String { "The cluster is ready\(needsRestart ? " for that restart" : "")." }
+    var readyMessage: String { "The cluster is ready\(needsRestart ? " for that restart" : "")." }
 
     /// All warnings that the command prints after it has changed the machine.
     var warnings: [String] {
@@ -88,16 +90,16 @@ struct JoinOutcome {
                 + "To free it after the peer's restart, disable that unit and remove the file."
         }
         let blocked = blockedUnits.map { "\($0) is stopped, and cannot start on this witness." }
-        return blocked + gates + warningsOfChecks
+        return blocked + gates + validationWarnings
     }
 
-    private var overriding: String? {
+    private var overrideWarning: String? {
         guard isOverridden else { return nil }
         return "Another drop-in replaces the invitation's flags and command; see systemctl cat "
             + "raftd@\(paths.name)."
     }
 
-    private var restart: String? {
+    private var restartAdvice: String? {
         guard needsRestart else { return nil }
         let changes = restartKeys + (isServiceOutdated ? ["the service"] : [])
         let order =
@@ -107,10 +109,10 @@ struct JoinOutcome {
         return "The change of \(changes.listed(with: "and")) needs a restart, \(order)"
     }
 
-    private var leaving: String? {
+    private var leaveAdvice: String? {
         guard !isListed else { return nil }
         return
-            "\(paths.configuration) no longer lists this machine. When raftctl members --wait has returned, "
+            "\(paths.clusterFile) no longer lists this machine. When raftctl members --wait has returned, "
             + "type here: raftctl leave \(paths.name)"
     }
 }

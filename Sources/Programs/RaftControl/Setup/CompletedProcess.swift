@@ -3,7 +3,7 @@ internal import RaftCommandLine
 internal import RaftPOSIX
 
 /// A completed run of an external program, such as `systemctl`, that a setup command has started.
-struct SystemProgram {
+struct CompletedProcess {
     let hasSucceeded: Bool
     let output: String
 
@@ -20,7 +20,7 @@ struct SystemProgram {
         let reader = pipe.takeReader()
         var child = try Self.start(program, arguments, into: pipe.takeWriter())
         var bytes: [UInt8] = []
-        while let more = try reader.nextBytes() { bytes += more }
+        while let more = try reader.readNextChunk() { bytes += more }
         output = String(systemBytes: bytes)
         hasSucceeded = try child.wait() == .status(0)
     }
@@ -30,7 +30,7 @@ struct SystemProgram {
         into writer: consuming FileDescriptor
     ) throws -> ChildProcess {
         try writer.makeBlocking()
-        var launch = launch(program, arguments)
+        var launch = launchSettings(program, arguments)
         launch.standardOutput = writer.rawValue
         launch.standardError = writer.rawValue
         let child = try ChildProcess(launch)
@@ -41,7 +41,7 @@ struct SystemProgram {
     /// Returns the settings for launching a program in the environment of a systemd unit.
     ///
     /// The program is terminated if `raftctl` dies.
-    static func launch(_ program: String, _ arguments: [String]) -> Launch {
+    static func launchSettings(_ program: String, _ arguments: [String]) -> Launch {
         // The shell searches for the program in the unit's PATH, which may be longer than the
         // caller's.
         Launch(
@@ -50,15 +50,15 @@ struct SystemProgram {
     }
 
     /// The program's output, joined into a single line.
-    var summary: String { output.split(separator: "\n").joined(separator: " ") }
+    var singleLineOutput: String { output.split(separator: "\n").joined(separator: " ") }
 }
 
 /// Runs `systemctl` and returns its output, or throws an error if it fails.
 @discardableResult
 func systemctl(_ arguments: String...) throws -> String {
-    let run = try SystemProgram("systemctl", arguments)
+    let run = try CompletedProcess("systemctl", arguments)
     guard run.hasSucceeded else {
-        throw CommandError("systemctl \(arguments.joined(separator: " ")): \(run.summary)")
+        throw CommandError("systemctl \(arguments.joined(separator: " ")): \(run.singleLineOutput)")
     }
     return run.output
 }
@@ -66,7 +66,7 @@ func systemctl(_ arguments: String...) throws -> String {
 /// Runs a shell command and returns its output as a single line, or throws an error if it fails.
 @discardableResult
 func shell(_ command: String) throws -> String {
-    let run = try SystemProgram("sh", ["-c", command])
-    guard run.hasSucceeded else { throw CommandError("\(command): \(run.summary)") }
-    return run.summary
+    let run = try CompletedProcess("sh", ["-c", command])
+    guard run.hasSucceeded else { throw CommandError("\(command): \(run.singleLineOutput)") }
+    return run.singleLineOutput
 }

@@ -14,14 +14,14 @@ internal import RaftWire
 /// - `running.json` is a link to the configuration that the script last applied.
 /// - `cluster.json` is the link that the peers read. It points at the checkout's `cluster.json` if
 ///   the script did not have to change anything, and otherwise at a derived file.
-struct ScriptCluster {
+struct DevelopmentCluster {
     /// How long to wait for the local peers to report which cluster file they have loaded.
     private static let queryTimeout = Duration.milliseconds(500)
 
     /// The relative path of the checkout as a prefix, such as `../`.
     ///
     /// It is empty if the checkout is the working directory.
-    private let checkout: String
+    private let checkoutPrefix: String
 
     /// Finds the running cluster of the checkout that contains the working directory, or returns
     /// `nil` if there is none.
@@ -29,10 +29,10 @@ struct ScriptCluster {
     /// The search goes up through the parent directories, and ends at the nearest `cluster.json`.
     /// In a parent directory, `.run` must belong to the current user, because anybody can create
     /// `/tmp/.run`.
-    static func find() -> ScriptCluster? {
+    static func find() -> DevelopmentCluster? {
         let depth = WholeFile.resolved(".").split(separator: "/").count
         for level in 0...depth {
-            let cluster = ScriptCluster(checkout: String(repeating: "../", count: level))
+            let cluster = DevelopmentCluster(checkoutPrefix: String(repeating: "../", count: level))
             let isTrusted = level == 0 || WholeFile.isOwnedByThisUser(cluster.runDirectory)
             if isTrusted, cluster.hasLivePeer { return cluster }
             if WholeFile.exists(cluster.editablePath) { return nil }
@@ -53,19 +53,19 @@ struct ScriptCluster {
 
     /// Returns the path of `run-cluster.sh` if the given cluster file belongs to this cluster, and
     /// `nil` otherwise.
-    func script(ifItRuns file: String) -> String? {
+    func scriptPath(ifRunning file: String) -> String? {
         let isOwn = [editablePath, "\(runDirectory)/running.json"].contains {
             WholeFile.resolved($0) == WholeFile.resolved(file)
         }
         guard isOwn else { return nil }
-        return (checkout.isEmpty ? "./" : checkout) + "run-cluster.sh"
+        return (checkoutPrefix.isEmpty ? "./" : checkoutPrefix) + "run-cluster.sh"
     }
 
     /// The directory in which the script keeps its pid files and links.
-    private var runDirectory: String { checkout + ".run" }
+    private var runDirectory: String { checkoutPrefix + ".run" }
 
     /// The path of the checkout's own `cluster.json`, which the developer may edit.
-    private var editablePath: String { checkout + ClusterConfiguration.localPath }
+    private var editablePath: String { checkoutPrefix + ClusterConfiguration.localPath }
 
     /// Whether any pid file names a running peer of this checkout.
     ///
@@ -75,7 +75,7 @@ struct ScriptCluster {
         let pidFiles = ((try? WholeFile.names(in: runDirectory)) ?? []).filter {
             $0.hasSuffix(".pid")
         }
-        let peersLink = WholeFile.resolved(checkout + ".") + "/.run/cluster.json"
+        let peersLink = WholeFile.resolved(checkoutPrefix + ".") + "/.run/cluster.json"
         return pidFiles.contains { name in
             commandLine(ofPidFile: "\(runDirectory)/\(name)").dropFirst()
                 .starts(with: ["--config", peersLink])

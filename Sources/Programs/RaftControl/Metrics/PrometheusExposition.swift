@@ -3,16 +3,16 @@ internal import RaftVerdict
 
 /// Merges the metrics of several peers into one document in the Prometheus text format, with the
 /// samples grouped by metric.
-struct Exposition {
+struct PrometheusExposition {
     /// The `# HELP` and `# TYPE` lines and the samples of one metric.
-    private struct Family {
+    private struct MetricFamily {
         let name: String
         var comments: [String] = []
         /// The sample lines, one for each series (the metric's name with a set of labels).
         var samples: [(series: Substring, line: String)] = []
     }
 
-    private var families: [Family] = []
+    private var families: [MetricFamily] = []
 
     /// Adds all metrics in a text that is in the Prometheus format, such as the complete reply of
     /// one peer.
@@ -29,7 +29,7 @@ struct Exposition {
     }
 
     private mutating func add(comment: String, to name: String) {
-        let index = index(of: name)
+        let index = findOrAddFamily(named: name)
         guard !families[index].comments.contains(comment) else { return }
         families[index].comments.append(comment)
     }
@@ -42,7 +42,7 @@ struct Exposition {
         let series = line.lastIndex(of: " ").map { line[..<$0] } ?? line
         let name = String(series.prefix { $0 != "{" })
         let belongsToCurrent = !current.isEmpty && name.hasPrefix(current)
-        let index = index(of: belongsToCurrent ? current : name)
+        let index = findOrAddFamily(named: belongsToCurrent ? current : name)
         if let duplicate = families[index].samples.firstIndex(where: { $0.series == series }) {
             families[index].samples[duplicate].line = String(line)
         } else {
@@ -52,9 +52,9 @@ struct Exposition {
 
     /// Returns the index of the metric family with the given name, after creating the family if
     /// necessary.
-    private mutating func index(of name: String) -> Int {
+    private mutating func findOrAddFamily(named name: String) -> Int {
         if let index = families.firstIndex(where: { $0.name == name }) { return index }
-        families.append(Family(name: name))
+        families.append(MetricFamily(name: name))
         return families.count - 1
     }
 

@@ -8,7 +8,7 @@ internal import RaftWire
 
 // The outcome is computed before any change is made, so `--dry-run` reports exactly what a real run
 // does.
-extension JoinOutcome {
+extension SetupOutcome {
     /// Describes how the running peer differs from the files that are installed now.
     ///
     /// `view` supplies the peer's own report, which is the only way to learn that an edit by hand
@@ -19,10 +19,10 @@ extension JoinOutcome {
             paths: facts.paths, id: id, machineName: MachineNames(file).names([id]),
             isListed: file.peer(id) != nil)
         guard let peer = facts.peer else { return }
-        hasReloaded = true
+        wasPeerRunning = true
         isServiceOutdated = peer.service != facts.configuredService
         let starting = facts.files[facts.startingConfigurationPath].flatMap {
-            try? ClusterConfiguration(json: $0.text.systemBytes, fileName: paths.configuration)
+            try? ClusterConfiguration(json: $0.text.systemBytes, fileName: paths.clusterFile)
         }
         let reported =
             view?.report(of: id)?.restartKeys?.split { ", ".contains($0) }.map(String.init) ?? []
@@ -34,10 +34,10 @@ extension JoinOutcome {
     ///
     /// `facts` and `view` describe the machine and the cluster before the change.
     init(
-        installing setup: CheckedSetup, over old: SharedFiles?, on facts: MachineFacts,
+        installing setup: ValidatedSetup, over old: SharedFiles?, on facts: MachineFacts,
         _ view: ClusterView?
     ) {
-        let present = facts.files[facts.paths.configuration]
+        let present = facts.files[facts.paths.clusterFile]
         let isFileNew = present?.text != setup.files.configuration
         var after = facts
         after.configuredService = facts.service(after: setup)
@@ -58,8 +58,8 @@ extension JoinOutcome {
 
 extension MachineFacts {
     /// Returns whether the files and boot links on this machine already match `setup`.
-    fileprivate func hasInstalled(_ setup: CheckedSetup) -> Bool {
-        for case .write(let path, let text, _, _) in SetupPlan.writingFiles(of: setup, on: self)
+    fileprivate func hasInstalled(_ setup: ValidatedSetup) -> Bool {
+        for case .write(let path, let text, _, _) in SetupPlan.writeFileSteps(for: setup, on: self)
         where files[path]?.text != text {
             return false
         }
@@ -68,6 +68,7 @@ extension MachineFacts {
         {
             return false
         }
-        return !links(of: [paths.unit]).isEmpty && links(of: setup.units.map(\.description)).isEmpty
+        return !allBootLinks(of: [paths.peerUnit]).isEmpty
+            && allBootLinks(of: setup.units.map(\.description)).isEmpty
     }
 }
