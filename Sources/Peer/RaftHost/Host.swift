@@ -17,7 +17,7 @@ public import RaftServer
 ///    The limit keeps a flood of datagrams from delaying heartbeats.
 @usableFromInline
 package protocol Host: ~Copyable {
-    associatedtype Composition: Server
+    associatedtype HostedServer: Server
     associatedtype Failure: Error
 
     var now: Instant { get }
@@ -26,12 +26,12 @@ package protocol Host: ~Copyable {
     mutating func wait(until deadline: Instant) throws(Failure)
 
     /// Returns the next input from the network, or `nil` if none is waiting.
-    mutating func nextFromNetwork() throws(Failure) -> ServerInput?
+    mutating func nextNetworkInput() throws(Failure) -> ServerInput?
 
     /// Returns all pending inputs that do not come from the network, such as signals, requests of
     /// local clients and resolved host names.
-    mutating func collectLocalInputs(for server: Composition) throws(Failure)
-        -> [Composition.Input]
+    mutating func collectLocalInputs(for server: HostedServer) throws(Failure)
+        -> [HostedServer.Input]
 
     /// Sends datagrams, and returns an input for each one that could not be sent.
     mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput]
@@ -48,13 +48,13 @@ package protocol Host: ~Copyable {
     /// Performs actions of the server, after any state that they depend on has been saved.
     ///
     /// - Returns: The inputs that result immediately, such as failures.
-    mutating func perform(_ actions: Composition.Actions, of server: Composition)
-        -> [Composition.Input]
+    mutating func perform(_ actions: HostedServer.Actions, of server: HostedServer)
+        -> [HostedServer.Input]
 
     mutating func write(_ lines: [LogLine])
 
     /// Returns whether the event loop should exit after performing these actions.
-    func isLast(_ actions: Composition.Actions) -> Bool
+    func endsLoop(_ actions: HostedServer.Actions) -> Bool
 }
 
 extension Host where Self: ~Copyable {
@@ -66,8 +66,8 @@ extension Host where Self: ~Copyable {
     /// - Throws: The host's error if the disk or a system call fails permanently.
     @inlinable
     package mutating func runLoop(
-        _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
-    ) throws(Failure) -> Composition.Actions {
+        _ loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
+    ) throws(Failure) -> HostedServer.Actions {
         while true {
             if let last = try carryOut(&loop, using: &generator) { return last }
             try wait(until: loop.deadline)
@@ -76,10 +76,10 @@ extension Host where Self: ~Copyable {
     }
 
     @inlinable
-    mutating func gather(into loop: inout EventLoop<Composition>) throws(Failure) {
+    mutating func gather(into loop: inout EventLoop<HostedServer>) throws(Failure) {
         if let outcome = try pollSaveOutcome() { loop.endWrite(outcome, at: now) }
         for _ in 0..<ServerInput.datagramsPerIteration {
-            guard let input = try nextFromNetwork() else { break }
+            guard let input = try nextNetworkInput() else { break }
             loop.add(input)
         }
         let inputs = try collectLocalInputs(for: loop.server)
@@ -91,8 +91,8 @@ extension Host where Self: ~Copyable {
     /// The result is the server's final actions if it has stopped, and `nil` otherwise.
     @inlinable
     mutating func carryOut(
-        _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
-    ) throws(Failure) -> Composition.Actions? {
+        _ loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
+    ) throws(Failure) -> HostedServer.Actions? {
         while let effect = loop.next(at: now, using: &generator) {
             switch consume effect {
             case .step(_, let output):
@@ -101,7 +101,7 @@ extension Host where Self: ~Copyable {
             case .perform(let actions):
                 let results = perform(actions, of: loop.server)
                 loop.add(results)
-                if isLast(actions) { return actions }
+                if endsLoop(actions) { return actions }
             case .save(let change): try save(change)
             }
         }

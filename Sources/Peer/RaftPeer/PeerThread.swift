@@ -11,7 +11,7 @@ internal import RaftStorage
 /// requests of the user's tasks from the `Mailbox`, and tracks them in `PendingCalls`. It never
 /// touches the state machine, but queues jobs for the `StateMachineThread`.
 struct PeerThread: Host, ~Copyable {
-    typealias Composition = LibraryServer
+    typealias HostedServer = LibraryServer
     typealias Log = @Sendable (String) -> Void
 
     private var peerIO: PeerIO
@@ -100,15 +100,15 @@ struct PeerThread: Host, ~Copyable {
         if !jobs.isEmpty { stateMachineThread.add(jobs) }
     }
 
-    mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
+    mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
         try peerIO.nextFromNetwork()
     }
 
-    mutating func collectLocalInputs(for server: Composition) throws(HostFailure) -> [Composition
+    mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [HostedServer
         .Input]
     {
         defer { write(peerIO.drainLogLines()) }
-        var inputs = peerIO.collectBackgroundResults().map(Composition.input)
+        var inputs = peerIO.collectBackgroundResults().map(HostedServer.input)
         if now >= nextSample {
             nextSample = now + .milliseconds(50)
             inputs.append(.sampled(stateMachineThread.activity))
@@ -145,9 +145,9 @@ struct PeerThread: Host, ~Copyable {
     }
 
     mutating func perform(
-        _ actions: Composition.Actions, of server: Composition
-    ) -> [Composition.Input] {
-        let results = peerIO.perform(actions.peer).map(Composition.input)
+        _ actions: HostedServer.Actions, of server: HostedServer
+    ) -> [HostedServer.Input] {
+        let results = peerIO.perform(actions.peer).map(HostedServer.input)
         if let level = actions.peer.logLevel { logLevel = level }
         let node = server.peer.node
         mailbox.publish(
@@ -166,7 +166,7 @@ struct PeerThread: Host, ~Copyable {
         }
     }
 
-    func isLast(_ actions: Composition.Actions) -> Bool {
+    func endsLoop(_ actions: HostedServer.Actions) -> Bool {
         actions.hasStopped || callers.failure != nil
     }
 }

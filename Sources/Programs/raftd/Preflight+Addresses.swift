@@ -31,10 +31,10 @@ extension Preflight {
         let listenAddresses = try ListeningPlace(
             of: run.id, in: run.configuration,
             and: ClusterConfiguration.recordedPeers(in: run.options.directory),
-            listening: run.options.listening, lookUp: lookUp)
+            listening: run.options.listenAddress, lookUp: lookUp)
         guard let listenAddresses else {
-            if let listening = run.options.listening {
-                checklist.add(.bad, "--listen \(listening): this name has no address")
+            if let listenAddress = run.options.listenAddress {
+                checklist.add(.bad, "--listen \(listenAddress): this name has no address")
             }
             return
         }
@@ -51,7 +51,7 @@ extension Preflight {
     /// Returns a note for the report if the peer has to listen on an additional address, because
     /// this machine resolves its own name to one that the other peers cannot reach.
     private func difference(of listenAddresses: ListeningPlace) -> String? {
-        guard run.options.listening == nil, let own = run.configuration.peer(run.id)?.address,
+        guard run.options.listenAddress == nil, let own = run.configuration.peer(run.id)?.address,
             let first = lookUp(own).first, listenAddresses.addresses[0] != first
         else { return nil }
         return "\(own.host) is \(first.hostText) on this machine, so this peer also listens at "

@@ -11,7 +11,9 @@ extension Preflight {
             checkAccess("read", "-r", run.path)
             if let path = run.options.keyFile { checkAccess("read", "-r", path) }
         }
-        if let name = run.options.guarding.command.first, let path = Launch.path(ofProgram: name) {
+        if let name = run.options.guardOptions.command.first,
+            let path = Launch.path(ofProgram: name)
+        {
             checkAccess("run", "-x", path)
         }
         checkOtherDirectories()

@@ -33,7 +33,7 @@ struct Preflight {
     /// Runs all checks.
     init(_ run: RunOptions) {
         self.run = run
-        let service = run.options.guarding
+        let service = run.options.guardOptions
         checkConfiguration()
         checkPriorities()
         checkKeys()
@@ -170,7 +170,7 @@ struct Preflight {
     /// the lease, even on a network without delay.
     private mutating func checkTiming() {
         var timing = run.configuration.timing
-        timing.leaseNotice = run.options.guarding.plan.noticeBeforeEnd
+        timing.leaseNotice = run.options.guardOptions.plan.noticeBeforeEnd
         guard !timing.fits(roundTrip: .zero) else { return }
         checklist.add(
             .doubtful,

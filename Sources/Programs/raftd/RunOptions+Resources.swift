@@ -14,15 +14,15 @@ extension RunOptions {
         if let problem = addressOfPeer { throw problem }
         var options = options
         for unit in try service.units.map(InstalledUnit.init(_:))
-        where !options.guarding.units.map(\.name).contains(unit.name) {
-            options.guarding.units.append(unit)
+        where !options.guardOptions.units.map(\.name).contains(unit.name) {
+            options.guardOptions.units.append(unit)
         }
         let cluster = configuration.cluster
-        let ungated = try options.guarding.units
+        let ungated = try options.guardOptions.units
             .filter { !$0.rules.has(UnitGate($0.name, cluster: cluster)) }
             .map { try GatedUnit($0.name, cluster: cluster) }
         guard ungated.isEmpty else { throw MissingGates(units: ungated) }
-        return (options, try HeldResources(options.guarding, cluster: cluster, id: "\(id)"))
+        return (options, try HeldResources(options.guardOptions, cluster: cluster, id: "\(id)"))
     }
 
     /// The error to report if a floating IP address is also the address of a peer, which would lose

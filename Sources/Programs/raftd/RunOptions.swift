@@ -52,9 +52,9 @@ struct RunOptions {
         isBeforeSetup = arguments.has(.beforeSetup)
         let givenID = try arguments.number(.id, in: 0...Term.last.number).map { NodeID($0) }
         var options = DaemonOptions.defaults
-        options.listening = try arguments.address(.listen)
+        options.listenAddress = try arguments.address(.listen)
         service = try ServiceOptions(arguments)
-        options.guarding = GuardOptions(service)
+        options.guardOptions = GuardOptions(service)
         options.isStandby = service.isStandby
         options.exitPolicy = service.exitPolicy
         options.checkScope = service.checkScope
@@ -78,7 +78,7 @@ struct RunOptions {
             id = try givenID ?? file.ownPeer(named: path, owner: file.owner(of: directory))
             configuration = file
         }
-        options.guarding.electionTimeout = configuration.timing.electionTimeout.lowerBound
+        options.guardOptions.electionTimeout = configuration.timing.electionTimeout.lowerBound
         options.configurationPath = path
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.directory(configuration, id)
@@ -91,7 +91,7 @@ struct RunOptions {
             + [path, options.directory, options.keyFile].compactMap(\.self).compactMap { path in
                 path.pathWarning.map { "\(path.printable): \($0)" }
             }
-        let mayEscape = !options.guarding.command.isEmpty && ThisProcess.mayStartUnkillable
+        let mayEscape = !options.guardOptions.command.isEmpty && ThisProcess.mayStartUnkillable
         let capabilityWarning = mayEscape ? "raftd \(Self.escape)" : nil
         let unsignedWarning = configuration.unsignedSettingWarning(keyFile: options.keyFile)
         warnings =

@@ -17,7 +17,7 @@ func leave(
     let isTextInMessage = format != .text && !text.isEmpty
     let message = reason.printable + (isTextInMessage ? "\n\(text)" : "")
     let line =
-        format.lastLine(message, of: run?.configuration.cluster, run?.id)
+        format.fatalErrorLine(message, cluster: run?.configuration.cluster, peer: run?.id)
         + (format == .text ? text : "")
     // Do not wait long for a log reader that hangs, or the service manager would not notice the
     // exit.

@@ -89,7 +89,7 @@ package struct Daemon: ~Copyable {
         // peers about that death.
         guard
             let binding = try Binding.bind(
-                files, listening: options.listening, timeout: .milliseconds(500),
+                files, listening: options.listenAddress, timeout: .milliseconds(500),
                 unless: { signals.hasStopSignal() })
         else { return 0 }
         let environment = Environment.forCommands(of: ownPeer, in: configuration)
@@ -97,23 +97,25 @@ package struct Daemon: ~Copyable {
         // running until this peer has the port. It must come before the event loop, because this
         // peer must not lead until the cleanup is done.
         do {
-            try resources.clear(grace: options.guarding.plan.plannedGrace, until: signals)
+            try resources.releaseAtStartup(
+                grace: options.guardOptions.plan.plannedGrace, interruptedBy: signals)
         } catch {
             throw .system(error)
         }
         if resources.units != nil, signals.hasStopSignal() { return 0 }
-        let cleanup = options.guarding.cleanUp(in: environment, until: signals)
+        let cleanup = options.guardOptions.runStartupCleanup(
+            in: environment, interruptedBy: signals)
         guard cleanup != .stopped else { return 0 }
         let socketDescriptor = binding.sockets.descriptors[0]
         let lock = files.storage.lockDescriptor
         let storeDriver = StoreSocketDriver(
-            for: options.guarding, lock: lock, in: options.directory)
+            for: options.guardOptions, lock: lock, in: options.directory)
         var settings = files.settings
         var generator = SystemGenerator()
         settings.version = options.version
         var loop = EventLoop(
             ServiceServer(
-                settings, command: options.command, hasHook: options.onChange != nil,
+                settings, command: options.commandSettings, hasHook: options.onChange != nil,
                 restoring: files.storage.state, log: files.storage.log,
                 snapshot: files.storage.snapshot, machine: Store(), reaching: binding.place.family,
                 at: .now, using: &generator))
@@ -123,30 +125,31 @@ package struct Daemon: ~Copyable {
             .prepared(commandProblem: options.commandProblem, cleanupProblem: cleanup.problem)
         ])
         var network = try HostFailure.calling { () throws(SystemError) in
-            try NetworkWatch(options.guarding.addresses)
+            try NetworkWatch(options.guardOptions.addresses)
         }
         loop.add(network.checkInterfaces())
-        let guardEnvironment = storeDriver.announced(in: environment)
+        let guardEnvironment = storeDriver.guardEnvironment(from: environment)
         let guardDriver = try HostFailure.calling { () throws(SystemError) in
             try GuardDriver(
-                options.guarding, environment: guardEnvironment, socket: socketDescriptor,
+                options.guardOptions, environment: guardEnvironment, socket: socketDescriptor,
                 lock: lock, resources: resources)
         }
         var host = LocalDaemonHost(
             peerIO: try files.open(with: binding), signals: signals, guardDriver: guardDriver,
-            hook: Hook(
+            hook: LeaderChangeHook(
                 command: options.onChange, environment: environment,
-                dropsNetworkRights: !options.guarding.addresses.isEmpty),
-            files: SettingsFiles(id: id, configuration: configuration, options: options),
+                dropsNetworkRights: !options.guardOptions.addresses.isEmpty),
+            settingsFiles: SettingsFiles(id: id, configuration: configuration, options: options),
             log: LogWriter(
                 cluster: configuration.cluster, peer: id,
                 level: options.logLevel(under: configuration), format: options.logFormat),
-            storeDriver: storeDriver, network: network)
-        host.service = ServiceWatch(
-            program: options.guarding.command.first, units: options.guarding.units.map(\.name),
+            storeDriver: storeDriver, networkWatch: network)
+        host.serviceWatch = ServiceWatch(
+            program: options.guardOptions.command.first,
+            units: options.guardOptions.units.map(\.name),
             cluster: configuration.cluster)
         if options.watchesConfiguration {
-            host.reader = SettingsReader(
+            host.settingsReader = SettingsReader(
                 watching: SettingsFiles.Contents(
                     configuration: .usable(configuration.withoutAddedPeers),
                     keys: settings.keys.map { .usable($0.ring) }))
@@ -159,15 +162,15 @@ extension DaemonOptions {
     /// The server's settings for the service that runs on the leader.
     ///
     /// The value is `nil` if the peer has no service.
-    fileprivate var command: CommandSettings? {
-        guard guarding.hasService else { return nil }
-        let addresses = guarding.addresses.map(\.host)
-        let names = guarding.units.isEmpty ? addresses : guarding.units.map { "\($0.name)" }
+    fileprivate var commandSettings: CommandSettings? {
+        guard guardOptions.hasService else { return nil }
+        let addresses = guardOptions.addresses.map(\.host)
+        let names = guardOptions.units.isEmpty ? addresses : guardOptions.units.map { "\($0.name)" }
         var command = CommandSettings(
-            name: guarding.command.first?.printable ?? names.joined(separator: " + "),
-            exitPolicy: exitPolicy, plan: guarding.plan, isStandby: isStandby)
-        if guarding.units.count == 1 { command.unit = guarding.units[0].name.stem }
-        command.mayEscape = !guarding.command.isEmpty && ThisProcess.mayStartUnkillable
+            name: guardOptions.command.first?.printable ?? names.joined(separator: " + "),
+            exitPolicy: exitPolicy, plan: guardOptions.plan, isStandby: isStandby)
+        if guardOptions.units.count == 1 { command.unit = guardOptions.units[0].name.stem }
+        command.mayEscape = !guardOptions.command.isEmpty && ThisProcess.mayStartUnkillable
         command.addresses = addresses
         command.checkScope = checkScope
         return command
@@ -178,7 +181,7 @@ extension DaemonOptions {
     /// The value is `nil` if there is no command, or if no problem can be found without starting
     /// it.
     fileprivate var commandProblem: String? {
-        guarding.command.first.flatMap { Launch.problem(ofProgram: $0) }
+        guardOptions.command.first.flatMap { Launch.problem(ofProgram: $0) }
     }
 }
 

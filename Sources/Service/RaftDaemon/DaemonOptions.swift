@@ -19,7 +19,7 @@ package struct DaemonOptions: Sendable {
     /// The address to listen on, from `--listen`.
     ///
     /// If it is `nil`, the peer listens on its address in the cluster file.
-    package var listening: PeerAddress?
+    package var listenAddress: PeerAddress?
 
     /// The path of the file with the keys that sign datagrams.
     ///
@@ -28,7 +28,7 @@ package struct DaemonOptions: Sendable {
 
     /// The options for the guard process, which runs the user's service while this peer holds the
     /// leader's lease.
-    package var guarding = GuardOptions.defaults
+    package var guardOptions = GuardOptions.defaults
 
     /// Whether the service's command starts on every peer as a standby, and asks to lead once it
     /// has warmed up.

@@ -19,7 +19,7 @@ struct DaemonTests {
             let configuration = try DaemonDirectory.configuration(port: holder.localAddress.port)
             let options = DaemonOptions(
                 directory: directory.file("data"),
-                guarding: GuardOptions(cleanup: "touch \(directory.file("cleaned"))"))
+                guardOptions: GuardOptions(cleanup: "touch \(directory.file("cleaned"))"))
             do throws(HostFailure) {
                 let status = try Daemon(NodeID(1), of: configuration, options).run()
                 Issue.record("it exits with \(status)")
@@ -41,7 +41,7 @@ struct DaemonTests {
             let hook = "test \"$RAFT_LEADER\" && env >\(directory.file("told")) && kill $PPID"
             let options = DaemonOptions(
                 directory: directory.file("data"),
-                listening: try PeerAddress(listeningOn: "127.0.0.1:0"), onChange: hook,
+                listenAddress: try PeerAddress(listeningOn: "127.0.0.1:0"), onChange: hook,
                 logFormat: .json, version: "1.2.3")
             let configuration = try DaemonDirectory.configuration(port: 7_001)
             #expect(try Daemon.run(NodeID(1), of: configuration, options) == 0)
@@ -72,7 +72,7 @@ struct DaemonTests {
             signal(SIGHUP, SIG_IGN)
             let options = DaemonOptions(
                 directory: directory.file("data"),
-                listening: try PeerAddress(listeningOn: "127.0.0.1:0"),
+                listenAddress: try PeerAddress(listeningOn: "127.0.0.1:0"),
                 onChange: "test \"$RAFT_LEADER\" && kill -HUP $PPID && kill $PPID")
             let configuration = try DaemonDirectory.configuration(port: 7_001)
             #expect(try Daemon.run(NodeID(1), of: configuration, options) == 0)
@@ -90,8 +90,8 @@ struct DaemonTests {
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
             var options = DaemonOptions(
                 directory: directory.file("data"),
-                listening: try PeerAddress(listeningOn: "127.0.0.1:0"),
-                guarding: GuardOptions(command: ["/no/such/service"], cleanup: "exit 3"),
+                listenAddress: try PeerAddress(listeningOn: "127.0.0.1:0"),
+                guardOptions: GuardOptions(command: ["/no/such/service"], cleanup: "exit 3"),
                 onChange: "test \"$RAFT_LEADER\" && kill $PPID")
             options.warnings = ["the timing is odd"]
             let configuration = try DaemonDirectory.configuration(port: 7_001)
@@ -136,7 +136,8 @@ struct DaemonTests {
                 try storage.save(ClusterMemory(members: [NodeID(1), NodeID(2), NodeID(3)]))
             }
             let options = DaemonOptions(
-                directory: directory.path, listening: try PeerAddress(listeningOn: "127.0.0.1:0"),
+                directory: directory.path,
+                listenAddress: try PeerAddress(listeningOn: "127.0.0.1:0"),
                 logFormat: .json)
             let daemon = try Daemon(
                 NodeID(1), of: try DaemonDirectory.configuration(port: 7_001), options)

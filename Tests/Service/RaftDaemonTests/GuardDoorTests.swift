@@ -68,7 +68,7 @@ struct GuardDoorTests {
             let stage = try ScriptedGuard(
                 before: ScriptedGuard.startCommand, after: ScriptedGuard.takeOrder)
             let command = try stage.command()
-            _ = stage.door.give([.extend(until: .zero)], sparing: nil)
+            _ = stage.door.send([.extend(until: .zero)], sparing: nil)
             #expect(try stage.next() == [.guardGone])
             #expect(command.state == nil)
             #expect(try stage.next() == [.guardReport(.ready)])
@@ -79,7 +79,7 @@ struct GuardDoorTests {
     func cannotStart() async {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: ScriptedGuard.takeOrder + "rm guard")
-            var news = stage.door.give([.extend(until: .zero)], sparing: nil)
+            var news = stage.door.send([.extend(until: .zero)], sparing: nil)
             for _ in 1...2 where news.count < 2 { news += try stage.next() }
             guard news.first == .guardGone, case .guardFailed(let reason)? = news.last else {
                 return #expect(Bool(false), "\(news)")
@@ -94,7 +94,7 @@ struct GuardDoorTests {
             let stage = try ScriptedGuard(
                 before: ScriptedGuard.startCommand, after: "exec sleep 1000")
             let watch = try ProcessWatch(stage.command())
-            _ = stage.door.give([.start(Term(1), leaseUntil: .now)], sparing: nil)
+            _ = stage.door.send([.start(Term(1), leaseUntil: .now)], sparing: nil)
             let news = stage.door.advance(sparing: nil)
             let descriptor = stage.door.descriptor
             #expect(news == [])
@@ -110,7 +110,7 @@ struct GuardDoorTests {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
             var news: [ServiceInput] = []
             for _ in 1...100_000 where stage.door.descriptor != nil {
-                news += stage.door.give([.extend(until: .zero)], sparing: nil)
+                news += stage.door.send([.extend(until: .zero)], sparing: nil)
             }
             let descriptor = stage.door.descriptor
             if news.isEmpty { news = try stage.next() }
@@ -127,7 +127,7 @@ struct GuardDoorTests {
                 before: ScriptedGuard.startCommand,
                 after: ScriptedGuard.takeOrder + ScriptedGuard.say(.cleaning(Term(1)))
                     + ScriptedGuard.say(refusal))
-            let news = stage.door.leave(by: .now + .seconds(20))
+            let news = stage.door.stopGuard(leaseEnd: .now + .seconds(20))
             #expect(news == [.guardReport(refusal)])
             let orders = stage.directory.read("orders")
             #expect(orders == "quit\n")

@@ -34,7 +34,7 @@ struct GuardProcessTests {
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let guardian = try GuardProcess(
             options, channel: theirs, socket: FileDescriptor(owning: dup(socket.descriptor)))
-        try guardian.guardDaemon(cleaningUpAfter: nil)
+        try guardian.runLoop(cleaningUpAfter: nil)
         var lines = GuardLines<GuardReport>()
         guard case .bytes(let bytes) = try ours.read(maximumBytes: 65_536) else {
             throw Unexpected()
@@ -139,7 +139,7 @@ struct GuardProcessTests {
                 GuardOptions(command: ["true"], cleanup: "setsid sleep 1000 & sleep 1000"),
                 channel: channel, socket: FileDescriptor(owning: dup(socket.descriptor)))
             #expect(throws: SystemError.self) {
-                try guardian.guardDaemon(cleaningUpAfter: Term(7))
+                try guardian.runLoop(cleaningUpAfter: Term(7))
             }
             #expect(try Children.next() == Children.Outcome.none)
         }
@@ -155,7 +155,7 @@ struct GuardProcessTests {
             let guardian = try GuardProcess(
                 GuardOptions(command: ["true"]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)))
-            try guardian.guardDaemon(cleaningUpAfter: nil)
+            try guardian.runLoop(cleaningUpAfter: nil)
             #expect(try ours.read(maximumBytes: 99) == .bytes(GuardReport.ready.bytes))
         }
     }
@@ -172,7 +172,7 @@ struct GuardProcessTests {
                 socket: FileDescriptor(owning: dup(socket.descriptor)))
             // SIGALRM ends a guard that would wait for ever.
             alarm(20)
-            try guardian.guardDaemon(cleaningUpAfter: nil)
+            try guardian.runLoop(cleaningUpAfter: nil)
             #expect(try Children.next() == Children.Outcome.none)
         }
     }
@@ -204,7 +204,7 @@ struct GuardProcessTests {
                 GuardOptions(command: ["/bin/sh", "-c", command]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)),
                 daemon: ProcessWatch(daemon))
-            try guardian.guardDaemon(cleaningUpAfter: nil)
+            try guardian.runLoop(cleaningUpAfter: nil)
             #expect(try Children.next() == Children.Outcome.none)
             #expect(try peer.receive(maximumBytes: 9)?.bytes == [7])
         }

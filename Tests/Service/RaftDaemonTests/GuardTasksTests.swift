@@ -16,7 +16,7 @@ struct GuardTasksTests {
             checkPlan: CheckPlan(
                 interval: .seconds(1), timeout: .seconds(2), failures: 3, grace: .seconds(4)),
             grace: .seconds(5))
-        options.lostTerm = Term(6)
+        options.pendingCleanupTerm = Term(6)
         options.electionTimeout = .seconds(3)
         #expect(GuardOptions(options.arguments) == options)
         #expect(GuardOptions(GuardOptions().arguments) == GuardOptions())
@@ -42,7 +42,7 @@ struct GuardTasksTests {
         let end = Instant.now + .seconds(20)
         while !inputs.contains(.descendantsGone), Instant.now < end {
             tasks.checkOutput?.read()
-            while let input = try tasks.next() {
+            while let input = try tasks.nextEvent() {
                 inputs.append(input)
                 if input == .descendantsGone { break }
             }
@@ -116,8 +116,8 @@ struct GuardTasksTests {
                 }
                 let failure = GuardReport.checked(.failing(inARow: 1, .ended(.status(22))))
                 guard
-                    case .checked(.failing(1, .ended(.status(22)), let text)) = tasks.explain(
-                        failure)
+                    case .checked(.failing(1, .ended(.status(22)), let text)) = tasks.addingDetails(
+                        to: failure)
                 else { throw Unexpected() }
                 #expect(text == "one; [2Jtwo")
             })
@@ -133,7 +133,7 @@ struct GuardTasksTests {
                 throw Unexpected()
             }
             let words = "its interpreter /no/such/python is missing"
-            let told = tasks.explain(.cannotStart(Term(1), errno: 2))
+            let told = tasks.addingDetails(to: .cannotStart(Term(1), errno: 2))
             #expect(told == .cannotStart(Term(1), errno: 2, because: words))
         }
     }
@@ -161,7 +161,7 @@ struct GuardTasksTests {
                     // The worker keeps running, and exits later by itself.
                     let end = Instant.now + .seconds(20)
                     var first: GuardInput?
-                    while first == nil, Instant.now < end { first = try tasks.next() }
+                    while first == nil, Instant.now < end { first = try tasks.nextEvent() }
                     guard first == .taskEnded(.command, .status(0), leavingOthers: true) else {
                         throw Unexpected()
                     }
@@ -196,7 +196,7 @@ struct GuardTasksTests {
             for task in [GuardTask.check, .command] { _ = tasks.spawn(task, in: Term(1)) }
             let end = Instant.now + .seconds(20)
             var first: GuardInput?
-            while first == nil, Instant.now < end { first = try tasks.next() }
+            while first == nil, Instant.now < end { first = try tasks.nextEvent() }
             #expect(first == .taskEnded(.command, .status(0), leavingOthers: false))
             _ = try Self.ends(&tasks, killing: true)
         }
@@ -216,7 +216,7 @@ struct GuardTasksTests {
             tasks.terminateAll()
             let end = Instant.now + .seconds(20)
             while command.state != .ended, Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
-            #expect(try tasks.next() == .taskEnded(.command, .signal(15)))
+            #expect(try tasks.nextEvent() == .taskEnded(.command, .signal(15)))
             tasks.kill(.check)
             #expect(try Self.ends(&tasks) == [.taskEnded(.check, .signal(9)), .descendantsGone])
         }
@@ -234,10 +234,12 @@ struct GuardTasksTests {
             while directory.read("service").isEmpty { Poll.sleep(for: .milliseconds(1)) }
             let number = CInt(directory.read("service").dropLast())
             let service = try #require(number.flatMap(ProcessID.init))
-            #expect(tasks.stopped == nil)
+            #expect(tasks.suspendedProcess == nil)
             try service.send(.stop)
             let end = Instant.now + .seconds(20)
-            while tasks.stopped != UInt32(service.rawValue) { try #require(Instant.now < end) }
+            while tasks.suspendedProcess != UInt32(service.rawValue) {
+                try #require(Instant.now < end)
+            }
             _ = tasks.killAll()
             guard try Self.ends(&tasks).last == .descendantsGone else { throw Unexpected() }
         }
@@ -248,12 +250,13 @@ struct GuardTasksTests {
         await #expect(processExitsWith: .success) {
             var tasks = try GuardTasks(GuardOptions(command: ["sleep", "1000"]))
             let nothing = "no process of it can be found"
-            #expect(tasks.explain(.lingers(Term(1))) == .lingers(Term(1), because: nothing))
+            #expect(
+                tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: nothing))
             guard case .spawned(_, let process) = tasks.spawn(.command, in: Term(1)) else {
                 throw Unexpected()
             }
             let words = "process \(process) (sleep) has not ended yet"
-            #expect(tasks.explain(.lingers(Term(1))) == .lingers(Term(1), because: words))
+            #expect(tasks.addingDetails(to: .lingers(Term(1))) == .lingers(Term(1), because: words))
             _ = try Self.ends(&tasks, killing: true)
         }
     }
@@ -267,11 +270,12 @@ struct GuardTasksTests {
                 ("exit 3", .failed("exited with status 3")),
             ] {
                 let options = GuardOptions(cleanup: command)
-                #expect(options.cleanUp(in: .inherited, until: signals) == outcome)
+                #expect(
+                    options.runStartupCleanup(in: .inherited, interruptedBy: signals) == outcome)
             }
             raise(SIGTERM)
             let options = GuardOptions(cleanup: "sleep 1000 & sleep 1000")
-            #expect(options.cleanUp(in: .inherited, until: signals) == .stopped)
+            #expect(options.runStartupCleanup(in: .inherited, interruptedBy: signals) == .stopped)
         }
     }
 
@@ -283,9 +287,11 @@ struct GuardTasksTests {
             var starter = try ChildProcess(shell("sleep 1000 & setsid sleep 1000 & exit 0"))
             _ = try starter.wait()
             let hook = try shell("sleep 1000; true").start()
-            let leftovers = Leftovers(sparing: [hook])
+            let leftovers = AdoptedOrphans(sparing: [hook])
             let end = Instant.now + .seconds(20)
-            while leftovers.clear().isEmpty, Instant.now < end { Poll.sleep(for: .milliseconds(1)) }
+            while leftovers.killAll().isEmpty, Instant.now < end {
+                Poll.sleep(for: .milliseconds(1))
+            }
             #expect(ProcessID.current.children == [hook])
             #expect(hook.state != .ended)
             hook.sendToGroup(.kill)

@@ -15,7 +15,7 @@ struct HookTests {
     @Test("it finds the change in its environment")
     func environment() throws {
         let directory = try DaemonDirectory()
-        var hook = Hook(
+        var hook = LeaderChangeHook(
             command:
                 "echo $RAFT_TERM $RAFT_LEADER $RAFT_LEADER_ADDRESS $RAFT_REASON >\(directory.file("told"))",
             environment: .inherited)
@@ -27,7 +27,7 @@ struct HookTests {
 
     @Test("without a command, a change is handled at once, and there is nothing to reap")
     func withoutCommand() {
-        var hook = Hook(command: nil, environment: .inherited)
+        var hook = LeaderChangeHook(command: nil, environment: .inherited)
         let input = hook.run(notice)
         let hasEnded = hook.reap()
         #expect(input == .hookEnded)
@@ -37,7 +37,7 @@ struct HookTests {
     @Test("killing a hook also kills its children")
     func kill() throws {
         let directory = try DaemonDirectory()
-        var hook = Hook(
+        var hook = LeaderChangeHook(
             command: "sleep 1000 & echo $! >\(directory.file("child")); wait",
             environment: .inherited)
         #expect(hook.run(notice) == nil)

@@ -83,7 +83,7 @@ extension LocalMachineTests {
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
             let door = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: directory.path)
-            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
+            let path = try #require(door.guardEnvironment(from: Environment())["RAFT_SOCKET"])
             var machine = try Self.machine(
                 in: directory, guardedBy: "exec sleep 1000", storeDoor: door)
             let leader = StoreDoorTests.leader()
@@ -113,14 +113,14 @@ extension LocalMachineTests {
             guard let stream = try listener.accept(), let known = LocalClient(of: stream) else {
                 throw Unexpected()
             }
-            let isStarted = door.hasStarted(known)
+            let isStarted = door.isDescendantOfGuard(known)
             #expect(!isStarted)
             Self.clear()
             let end = Instant.now + .seconds(20)
             while !door.advance(sparing: nil).contains(.guardGone), Instant.now < end {
                 Poll.sleep(for: .milliseconds(1))
             }
-            let isStartedByNone = door.hasStarted(known)
+            let isStartedByNone = door.isDescendantOfGuard(known)
             #expect(!isStartedByNone)
             _ = client
         }

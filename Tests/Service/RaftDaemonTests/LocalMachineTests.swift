@@ -35,7 +35,7 @@ struct LocalMachineTests {
         return LocalDaemonHost(
             peerIO: try PeerIO(PeerSockets(socket), storage), signals: signals,
             guardDriver: door,
-            hook: Hook(command: onChange, environment: .inherited),
+            hook: LeaderChangeHook(command: onChange, environment: .inherited),
             settingsFiles: SettingsFiles(
                 id: NodeID(1), configuration: configuration,
                 options: DaemonOptions(
@@ -175,7 +175,7 @@ struct LocalMachineTests {
             #expect(sent.bytes == [7])
             #expect(peer.send([8], to: sent.source) == .sent)
             try machine.wait(until: end)
-            guard case .datagram(let answer)? = try machine.nextFromNetwork() else {
+            guard case .datagram(let answer)? = try machine.nextNetworkInput() else {
                 throw Unexpected()
             }
             #expect(answer.bytes == [8])

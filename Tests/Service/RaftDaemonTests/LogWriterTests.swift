@@ -71,12 +71,14 @@ struct LogWriterTests {
             (false, nil, false), (true, nil, true),
         ]
         for known in cases {
-            log.followsCommand = known.followsCommand
-            #expect(log.beginsNewLine(after: known.endsLine) == known.beginsNewLine, "\(known)")
+            log.mayFollowPartialLine = known.followsCommand
+            #expect(
+                log.needsLeadingLineFeed(streamEndsLine: known.endsLine) == known.beginsNewLine,
+                "\(known)")
         }
-        log.followsCommand = false
+        log.mayFollowPartialLine = false
         log.isJournal = true
-        #expect(log.beginsNewLine(after: nil), "the journal leaves out empty lines")
+        #expect(log.needsLeadingLineFeed(streamEndsLine: nil), "the journal leaves out empty lines")
     }
 
     @Test("in a file, and after the end of a command in a pipe, an event has a line of its own")
@@ -100,7 +102,7 @@ struct LogWriterTests {
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
             dup2(writer.rawValue, STDERR_FILENO)
-            log.followsCommand = true
+            log.mayFollowPartialLine = true
             log.write(.linesLost(4))
             log.write(.linesLost(5))
             guard case .bytes(let bytes) = try reader.read(maximumBytes: 4_096) else {
@@ -115,7 +117,8 @@ struct LogWriterTests {
     @Test("the fatal last line follows the log format")
     func lastLine() {
         func line(_ format: LogFormat, isJournal: Bool) -> String {
-            format.lastLine("no such file", of: nil, nil, isJournal: isJournal, at: "noon")
+            format.fatalErrorLine(
+                "no such file", cluster: nil, peer: nil, isJournal: isJournal, at: "noon")
         }
         #expect(line(.text, isJournal: false) == "raftd: no such file\n")
         #expect(line(.text, isJournal: true) == "<3>raftd: no such file\n")

@@ -10,7 +10,7 @@ import RaftWire
 
 /// A machine whose clock and network the test controls, and that records all actions.
 struct ScriptedMachine: DaemonHost, ~Copyable {
-    typealias Composition = ServiceServer<Store>
+    typealias HostedServer = ServiceServer<Store>
 
     final class Script {
         var now = Instant.zero + .seconds(1_000)
@@ -40,11 +40,11 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         script.waits.removeFirst()(script)
     }
 
-    mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
+    mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
         script.inbox.isEmpty ? nil : script.inbox.removeFirst()
     }
 
-    mutating func collectLocalInputs(for server: Composition) throws(HostFailure) -> [ServiceInput]
+    mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [ServiceInput]
     {
         defer { script.elsewhere = [] }
         return script.elsewhere
@@ -67,7 +67,7 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         return script.isLogFull ? .full("no room") : .saved(script.saveTime)
     }
 
-    mutating func perform(_ actions: ServiceActions, of server: Composition) -> [ServiceInput] {
+    mutating func perform(_ actions: ServiceActions, of server: HostedServer) -> [ServiceInput] {
         defer { script.diary += actions.responses.map { "answers ticket \($0.ticket)" } }
         return send(actions.peer.datagrams).map(ServiceInput.peer)
     }
@@ -91,7 +91,7 @@ struct ScriptedMachine: DaemonHost, ~Copyable {
         script.diary += records.map { "logs \($0.event)" }
     }
 
-    mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
+    mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
         script.diary.append("leaves")
         return script.survivors
     }

@@ -37,7 +37,7 @@ struct SettingsFilesTests {
             let files = SettingsFiles(
                 id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
                 options: options)
-            return files.inputs(of: files.read(), at: present).map { input in
+            return files.inputs(for: files.read(), currentLogLevel: present).map { input in
                 if case .configurationRead(let change) = input { change.logLevel } else { nil }
             }
         }
@@ -109,7 +109,7 @@ struct SettingsFilesTests {
         let files = SettingsFiles(
             id: NodeID(1), configuration: try DaemonDirectory.configuration(port: 1),
             options: options)
-        let inputs = files.inputs(of: files.read(), at: .info)
+        let inputs = files.inputs(for: files.read(), currentLogLevel: .info)
         guard case .keysRefused(let reason)? = inputs.first else {
             return #expect(Bool(false), "\(inputs)")
         }

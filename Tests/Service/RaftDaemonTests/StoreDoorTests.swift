@@ -46,29 +46,29 @@ struct StoreDoorTests {
             _ = unsafe setenv("RUNTIME_DIRECTORY", "\(directory.path):/no/such", 1)
             var door = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
-            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
+            let path = try #require(door.guardEnvironment(from: Environment())["RAFT_SOCKET"])
             #expect(path.hasPrefix("\(directory.path)/"))
             let leader = Self.leader()
             let term = Self.leader().node.durable.term
 
-            #expect(door.open(for: Self.start(term), at: .now) == [])
+            #expect(door.openIfNeeded(for: Self.start(term), at: .now) == [])
             let client = try StoreSocketTests.ask("GET /store/a", at: "\(path)/\(term)")
             // The command starts again in the same leadership.
-            #expect(door.open(for: Self.start(term), at: .now) == [])
+            #expect(door.openIfNeeded(for: Self.start(term), at: .now) == [])
             var inputs: [ServiceInput] = []
             let end = Instant.now + Self.patience
             while inputs.isEmpty, Instant.now < end { inputs = door.receive { _ in true } }
             guard case .read(let ticket)? = inputs.first else { throw Unexpected() }
-            #expect(door.serve(Self.allowing(ticket), by: leader) == [])
+            #expect(door.respondToClients(Self.allowing(ticket), of: leader) == [])
             #expect(try StoreSocketTests.status(client) == "HTTP/1.1 404 Not Found")
             #expect(door.descriptor != nil)
 
-            #expect(door.open(for: Self.start(Term(99)), at: .now) == [])
+            #expect(door.openIfNeeded(for: Self.start(Term(99)), at: .now) == [])
             #expect(throws: SystemError.self) {
                 _ = try FileDescriptor(connectedTo: "\(path)/\(term)")
             }
             _ = try FileDescriptor(connectedTo: "\(path)/99")
-            #expect(door.serve(ServiceActions(), by: Fixture.server(at: .zero)) == [])
+            #expect(door.respondToClients(ServiceActions(), of: Fixture.server(at: .zero)) == [])
             #expect(door.descriptor == nil)
             #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: "\(path)/99") }
             door.close()
@@ -86,12 +86,12 @@ struct StoreDoorTests {
             _ = unsafe setenv("RUNTIME_DIRECTORY", directory.path, 1)
             var door = StoreSocketDriver(
                 for: GuardOptions(command: ["true"]), lock: STDERR_FILENO, in: "/no/such")
-            let path = try #require(door.announced(in: Environment())["RAFT_SOCKET"])
+            let path = try #require(door.guardEnvironment(from: Environment())["RAFT_SOCKET"])
             func look(at second: Int) -> [ServiceInput] {
-                door.open(for: [], at: .zero + .seconds(second))
+                door.openIfNeeded(for: [], at: .zero + .seconds(second))
             }
             #expect(door.problems == [])
-            #expect(door.open(for: Self.start(Term(1)), at: .zero) == [])
+            #expect(door.openIfNeeded(for: Self.start(Term(1)), at: .zero) == [])
             #expect(look(at: 1) == [])
             _ = unsafe unlink("\(path)/1")
             #expect(look(at: 2) == [.socketRestored])
@@ -115,16 +115,17 @@ struct StoreDoorTests {
     func environment() {
         let door = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
         let given = ["RAFT_CONFIG": "/a.json", "RUNTIME_DIRECTORY": "/run/app:/run/raft/a"]
-        #expect(door.announced(in: Environment(given))["RAFT_SOCKET_CONFIG"] == "/a.json")
-        #expect(door.announced(in: Environment(given))["RUNTIME_DIRECTORY"] == "/run/app")
-        #expect(door.announced(in: Environment())["RAFT_SOCKET_CONFIG"] == "")
+        #expect(door.guardEnvironment(from: Environment(given))["RAFT_SOCKET_CONFIG"] == "/a.json")
+        #expect(door.guardEnvironment(from: Environment(given))["RUNTIME_DIRECTORY"] == "/run/app")
+        #expect(door.guardEnvironment(from: Environment())["RAFT_SOCKET_CONFIG"] == "")
     }
 
     @Test("Without a command there is no socket, and an inherited RAFT_SOCKET is removed")
     func withoutCommand() {
         var door = StoreSocketDriver(for: GuardOptions(), lock: STDERR_FILENO, in: "/no/such")
-        #expect(door.announced(in: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
-        #expect(door.open(for: Self.start(Term(1)), at: .now) == [])
+        #expect(
+            door.guardEnvironment(from: Environment(["RAFT_SOCKET": "/a"]))["RAFT_SOCKET"] == nil)
+        #expect(door.openIfNeeded(for: Self.start(Term(1)), at: .now) == [])
         #expect(door.descriptor == nil)
         #expect(door.problems.isEmpty)
     }

@@ -90,7 +90,7 @@ struct StoreSocketTests {
         var socket: StoreSocket? = try StoreSocket(at: path, in: Term(3))
         let client = try Self.ask("DELETE /store/a", at: path)
         _ = try socket.map { try Self.hear($0) }
-        socket?.end(at: .now)
+        socket?.endAllRequests(at: .now)
         socket = nil
         #expect(try Self.status(client) == "HTTP/1.1 504 Gateway Timeout")
         // A child that another test is starting may hold the connection for a moment.

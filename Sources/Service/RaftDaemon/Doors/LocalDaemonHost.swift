@@ -10,15 +10,15 @@ internal import RaftStore
 /// The host of the event loop in `raftd`, which manages child processes in addition to a peer's
 /// I/O.
 protocol DaemonHost: Host, ~Copyable
-where Composition == ServiceServer<Store>, Failure == HostFailure {
+where HostedServer == ServiceServer<Store>, Failure == HostFailure {
     /// Stops the guard process and the service that it runs, and waits until both have exited.
     ///
     /// - Returns: One input for each process that could not be killed.
-    mutating func leave(by leaseEnd: Instant) -> [ServiceInput]
+    mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput]
 }
 
 extension DaemonHost where Self: ~Copyable {
-    func isLast(_ actions: ServiceActions) -> Bool { actions.exitStatus != nil }
+    func endsLoop(_ actions: ServiceActions) -> Bool { actions.exitStatus != nil }
 
     /// Runs the event loop until the server stops, and returns the exit status for `raftd`.
     ///
@@ -27,17 +27,17 @@ extension DaemonHost where Self: ~Copyable {
     ///
     /// - Throws: `HostFailure` if the disk or a system call fails permanently.
     mutating func run(
-        _ loop: inout EventLoop<Composition>, using generator: inout some RandomNumberGenerator
+        _ loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
     ) throws(HostFailure) -> Int32 {
         do {
             let last = try runLoop(&loop, using: &generator)
             // The server has already waited for the service, and has logged any process that
             // survived.
-            _ = leave(by: loop.server.commandUntil)
+            _ = stopGuard(leaseEnd: loop.server.commandUntil)
             return last.exitStatus ?? 0
         } catch {
             var server = loop.server
-            for input in leave(by: server.commandUntil) {
+            for input in stopGuard(leaseEnd: server.commandUntil) {
                 write(server.handle([input], at: now, using: &generator).log)
             }
             throw error
@@ -59,47 +59,47 @@ extension DaemonHost where Self: ~Copyable {
 /// In each iteration, the host waits for the descriptors and deadlines of all parts at once, and
 /// then collects their inputs for the server.
 struct LocalDaemonHost: DaemonHost, ~Copyable {
-    typealias Composition = ServiceServer<Store>
+    typealias HostedServer = ServiceServer<Store>
 
     var peerIO: PeerIO
     let signals: SignalPipe
     var guardDriver: GuardDriver
-    var hook: Hook
-    let files: SettingsFiles
+    var hook: LeaderChangeHook
+    let settingsFiles: SettingsFiles
     var log: LogWriter
     var storeDriver: StoreSocketDriver
-    var lister = Jobs<ListingJob, ServiceInput> { $0.run() }
-    var reader = SettingsReader()
-    var network = NetworkWatch()
-    var service = ServiceWatch()
+    var listingJobs = Jobs<ListingJob, ServiceInput> { $0.run() }
+    var settingsReader = SettingsReader()
+    var networkWatch = NetworkWatch()
+    var serviceWatch = ServiceWatch()
     var systemState = SystemStateWatch()
     var watchdog = SystemdWatchdog()
 
     /// The deadline of the most recent wait.
     ///
     /// Until that time, the store's socket needs attention only if its descriptor is ready.
-    var due = Instant.zero
+    var waitDeadline = Instant.zero
 
     var now: Instant { .now }
 
     mutating func wait(until deadline: Instant) throws(HostFailure) {
-        due = deadline.orEarlier(guardDriver.deadline).orEarlier(storeDriver.deadline)
-            .orEarlier(reader.deadline).orEarlier(watchdog.deadline)
+        waitDeadline = deadline.orEarlier(guardDriver.deadline).orEarlier(storeDriver.deadline)
+            .orEarlier(settingsReader.deadline).orEarlier(watchdog.deadline)
         peerIO.beginWait()
         peerIO.watch(signals.descriptor)
         peerIO.watch(guardDriver.descriptor)
         peerIO.watch(storeDriver.descriptor)
-        peerIO.watch(lister.descriptor)
-        peerIO.watch(reader.descriptor)
-        peerIO.watch(network.descriptor)
-        try peerIO.wait(until: due)
+        peerIO.watch(listingJobs.descriptor)
+        peerIO.watch(settingsReader.descriptor)
+        peerIO.watch(networkWatch.descriptor)
+        try peerIO.wait(until: waitDeadline)
     }
 
-    mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
+    mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
         try peerIO.nextFromNetwork()
     }
 
-    mutating func collectLocalInputs(for server: Composition) throws(HostFailure) -> [ServiceInput]
+    mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [ServiceInput]
     {
         try collectLocalInputs()
     }
@@ -112,22 +112,26 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         if let change = systemState.advance(at: now, isUrgent: !inputs.isEmpty) {
             inputs.insert(change, at: 0)
         }
-        if let contents = reader.advance(files, at: now) { inputs += reload(contents) }
-        if peerIO.isReady(network.descriptor) { inputs += network.checkInterfaces() }
-        if let inspection = service.advance(at: now) { inputs.append(inspection) }
+        if let contents = settingsReader.advance(settingsFiles, at: now) {
+            inputs += reload(contents)
+        }
+        if peerIO.isReady(networkWatch.descriptor) { inputs += networkWatch.checkInterfaces() }
+        if let inspection = serviceWatch.advance(at: now) { inputs.append(inspection) }
         watchdog.advance(at: now)
         let isGuardDue = guardDriver.deadline.map { now >= $0 } ?? false
         if isGuardDue || peerIO.isReady(guardDriver.descriptor) {
             inputs += guardDriver.advance(sparing: hook.process)
         }
-        if inputs.contains(where: \.isEndOfCommand) { log.followsCommand = true }
+        if inputs.contains(where: \.isEndOfChildProcess) { log.mayFollowPartialLine = true }
         inputs += results
-        if now >= due || peerIO.isReady(storeDriver.descriptor) {
+        if now >= waitDeadline || peerIO.isReady(storeDriver.descriptor) {
             inputs += storeDriver.receive(
-                from: { $0.isPrivileged || guardDriver.hasStarted($0) },
-                isCommand: { guardDriver.hasStarted($0) && $0.isKillable })
+                from: { $0.isPrivileged || guardDriver.isDescendantOfGuard($0) },
+                isCommand: { guardDriver.isDescendantOfGuard($0) && $0.isKillable })
         }
-        if peerIO.isReady(lister.descriptor), let result = lister.next() { inputs.append(result) }
+        if peerIO.isReady(listingJobs.descriptor), let result = listingJobs.next() {
+            inputs.append(result)
+        }
         return inputs
     }
 
@@ -135,7 +139,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     /// to the I/O layer.
     private mutating func reload(_ contents: SettingsFiles.Contents) -> [ServiceInput] {
         if case .usable(let file)? = contents.configuration { peerIO.follow(file) }
-        let read = files.inputs(of: contents, at: log.level)
+        let read = settingsFiles.inputs(for: contents, currentLogLevel: log.level)
         // Until the server applies the new level, use the more verbose one, so that the change
         // itself is logged.
         log.level = max(log.level, read.compactMap(\.logLevel).max() ?? log.level)
@@ -164,25 +168,27 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         return try peerIO.pollSaveOutcome()
     }
 
-    mutating func perform(_ actions: ServiceActions, of server: Composition) -> [ServiceInput] {
-        perform(actions) + storeDriver.serve(actions, by: server)
+    mutating func perform(_ actions: ServiceActions, of server: HostedServer) -> [ServiceInput] {
+        perform(actions) + storeDriver.respondToClients(actions, of: server)
     }
 
     /// Performs all of the server's actions, except for responding to the clients of the store's
     /// socket.
     mutating func perform(_ actions: ServiceActions) -> [ServiceInput] {
         // The store's socket must exist before the guard starts the service.
-        var inputs = storeDriver.open(for: actions.guardOrders, at: now)
-        inputs += guardDriver.give(actions.guardOrders, sparing: hook.process)
+        var inputs = storeDriver.openIfNeeded(for: actions.guardOrders, at: now)
+        inputs += guardDriver.send(actions.guardOrders, sparing: hook.process)
         inputs += peerIO.perform(actions.peer).map(ServiceInput.peer)
-        if let job = actions.listingJob, let result = lister.start(job) { inputs.append(result) }
+        if let job = actions.listingJob, let result = listingJobs.start(job) {
+            inputs.append(result)
+        }
         for action in actions.hook {
             switch action {
             case .run(let notice): if let failure = hook.run(notice) { inputs.append(failure) }
             case .kill: hook.kill()
             }
         }
-        if actions.readsFiles { reader.requestReload() }
+        if actions.readsFiles { settingsReader.requestReload() }
         if let level = actions.peer.logLevel { log.level = level }
         if !actions.notifications.isEmpty {
             ServiceManager.notify(actions.notifications.map(\.text).joined(separator: "\n"))
@@ -194,16 +200,16 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
         for line in lines { log.write(line) }
     }
 
-    mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
+    mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
         defer { storeDriver.close() }
-        return guardDriver.leave(by: leaseEnd)
+        return guardDriver.stopGuard(leaseEnd: leaseEnd)
     }
 }
 
 extension ServiceInput {
     /// Whether this input reports the end of a child process that shares the output streams of
     /// `raftd`.
-    fileprivate var isEndOfCommand: Bool {
+    fileprivate var isEndOfChildProcess: Bool {
         switch self {
         case .guardReport(.ended), .guardReport(.cleanupFailed), .guardGone, .hookEnded: true
         case _: false

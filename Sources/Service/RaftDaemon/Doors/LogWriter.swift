@@ -28,25 +28,25 @@ struct LogWriter: Sendable {
     /// Whether a child process has ended since the last log line was written.
     ///
     /// The child shares standard error, and may have left a line unfinished.
-    var followsCommand = false
+    var mayFollowPartialLine = false
 
     /// The number of dropped lines that the log has not reported yet.
-    var lost: UInt64 = 0
+    var droppedLineCount: UInt64 = 0
 
     /// Writes the line if its level is enabled.
     mutating func write(_ line: LogLine) {
         guard line.level <= level else { return }
-        if lost > 0, offer(.linesLost(lost)) { lost = 0 }
-        if !offer(line) { lost += 1 }
+        if droppedLineCount > 0, tryToWrite(.linesLost(droppedLineCount)) { droppedLineCount = 0 }
+        if !tryToWrite(line) { droppedLineCount += 1 }
     }
 
     /// Writes a line without blocking, and returns whether standard error accepted it.
-    private mutating func offer(_ line: LogLine) -> Bool {
-        let start = beginsNewLine(after: StandardStream.error.endsLine) ? "\n" : ""
+    private mutating func tryToWrite(_ line: LogLine) -> Bool {
+        let start = needsLeadingLineFeed(streamEndsLine: StandardStream.error.endsLine) ? "\n" : ""
         guard StandardStream.error.offer(start + text(of: line, at: WallClock.timestamp)) else {
             return false
         }
-        followsCommand = false
+        mayFollowPartialLine = false
         return true
     }
 
@@ -60,19 +60,19 @@ struct LogWriter: Sendable {
     ///
     /// - Parameter endsLine: Whether the stream ends with a line feed, or `nil` if that is unknown.
     /// - Returns: `true` if a line feed should be written first.
-    func beginsNewLine(after endsLine: Bool?) -> Bool {
+    func needsLeadingLineFeed(streamEndsLine endsLine: Bool?) -> Bool {
         if let endsLine { return !endsLine }
-        return isJournal || followsCommand
+        return isJournal || mayFollowPartialLine
     }
 
     /// Formats a log event as one line of text or JSON, including the final line feed.
     func text(of line: LogLine, at time: String) -> String {
         let sentence = "peer \(peer): \(line.message.printable)"
-        let priority = isJournal ? line.level.priority : ""
+        let syslogPrefix = isJournal ? line.level.syslogPrefix : ""
         return switch format {
-        case .text where isJournal: "\(priority)\(sentence)\n"
+        case .text where isJournal: "\(syslogPrefix)\(sentence)\n"
         case .text: "\(time) \(line.level.rawValue) \(sentence)\n"
-        case .json: priority + line.object(at: time, of: cluster, peer)
+        case .json: syslogPrefix + line.jsonLine(at: time, cluster: cluster, peer: peer)
         }
     }
 }
@@ -82,28 +82,29 @@ extension LogFormat {
     ///
     /// The result includes the final line feed. Pass `nil` for the cluster and the peer if they are
     /// not known yet.
-    package func lastLine(_ reason: String, of cluster: String?, _ peer: NodeID?) -> String {
+    package func fatalErrorLine(_ reason: String, cluster: String?, peer: NodeID?) -> String {
         let stream = StandardStream.error
         let time = WallClock.timestamp
-        let line = lastLine(reason, of: cluster, peer, isJournal: stream.isJournal, at: time)
+        let line = fatalErrorLine(
+            reason, cluster: cluster, peer: peer, isJournal: stream.isJournal, at: time)
         return stream.endsLine == false ? "\n" + line : line
     }
 
-    func lastLine(
-        _ reason: String, of cluster: String?, _ peer: NodeID?, isJournal: Bool, at time: String
+    func fatalErrorLine(
+        _ reason: String, cluster: String?, peer: NodeID?, isJournal: Bool, at time: String
     ) -> String {
         let line = LogLine.fatal(reason)
-        let priority = isJournal ? line.level.priority : ""
+        let syslogPrefix = isJournal ? line.level.syslogPrefix : ""
         return switch self {
-        case .text: "\(priority)raftd: \(reason)\n"
-        case .json: priority + line.object(at: time, of: cluster, peer)
+        case .text: "\(syslogPrefix)raftd: \(reason)\n"
+        case .json: syslogPrefix + line.jsonLine(at: time, cluster: cluster, peer: peer)
         }
     }
 }
 
 extension LogLine {
     /// Formats this log event as a JSON object, followed by a line feed.
-    fileprivate func object(at time: String, of cluster: String?, _ peer: NodeID?) -> String {
+    fileprivate func jsonLine(at time: String, cluster: String?, peer: NodeID?) -> String {
         var json = JSONWriter()
         json.write(time, "time")
         json.write(level.rawValue, "level")
@@ -124,7 +125,7 @@ extension LogLine {
 extension LogLevel {
     /// The `syslog(3)` priority prefix for this level, which the systemd journal strips from the
     /// start of a line.
-    fileprivate var priority: String {
+    fileprivate var syslogPrefix: String {
         switch self {
         case .error: "<3>"
         case .warning: "<4>"

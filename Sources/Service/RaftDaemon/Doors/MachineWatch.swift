@@ -50,13 +50,13 @@ struct SystemdWatchdog {
     /// It is a small fraction of systemd's timeout, because the process may stall just before a
     /// notification is due.
     private let interval = ServiceManager.watchdogTimeout.map { min($0 / 4, .milliseconds(200)) }
-    private var next = Instant.zero
+    private var nextNotificationTime = Instant.zero
 
-    var deadline: Instant? { interval == nil ? nil : next }
+    var deadline: Instant? { interval == nil ? nil : nextNotificationTime }
 
     mutating func advance(at now: Instant) {
-        guard let interval, now >= next else { return }
-        next = now + interval
+        guard let interval, now >= nextNotificationTime else { return }
+        nextNotificationTime = now + interval
         ServiceManager.notify("WATCHDOG=1")
     }
 }

@@ -13,10 +13,10 @@ internal import RaftService
 /// would be noticed only at the next failover. The checks run on a separate thread, because systemd
 /// may take seconds to answer and a network disk may hang.
 struct ServiceWatch {
-    private var inspector: Inspector?
+    private var inspector: ServiceInspector?
     private var isInspecting = false
     private var nextInspection = Instant.zero
-    private var jobs = Jobs<Inspector, Inspector> { $0.inspected() }
+    private var jobs = Jobs<ServiceInspector, ServiceInspector> { $0.runInspection() }
 
     private static let interval = Duration.milliseconds(500)
 
@@ -29,7 +29,7 @@ struct ServiceWatch {
         // Checking a path under an automount would mount a disk that the leader may be using.
         if let program, Automounts.ofThisMachine.contains(program) { return }
         guard program != nil || !units.isEmpty else { return }
-        inspector = Inspector(program: program, units: units, cluster: cluster)
+        inspector = ServiceInspector(program: program, units: units, cluster: cluster)
     }
 
     /// Starts an inspection of the service if one is due, and returns the result of a finished
@@ -39,7 +39,7 @@ struct ServiceWatch {
     /// enough.
     mutating func advance(at now: Instant) -> ServiceInput? {
         guard let previous = inspector else { return nil }
-        var finished: Inspector?
+        var finished: ServiceInspector?
         if isInspecting {
             finished = jobs.next()
         } else if now >= nextInspection {
@@ -56,9 +56,9 @@ struct ServiceWatch {
 
 /// Checks whether the service could start, and caches systemd's replies until the unit files
 /// change.
-private struct Inspector: Sendable {
+private struct ServiceInspector: Sendable {
     private let program: String?
-    private let names: [UnitName]
+    private let unitNames: [UnitName]
     private let cluster: String
 
     /// The paths of the gate drop-ins, which keep the units from starting without the lease.
@@ -86,12 +86,12 @@ private struct Inspector: Sendable {
     init(program: String?, units: [UnitName], cluster: String) {
         self.program = program
         self.cluster = cluster
-        names = units
+        unitNames = units
         dropIns = units.map { UnitGate($0, cluster: cluster).dropInPath }.filter(WholeFile.exists)
     }
 
     /// Runs one inspection, and returns a copy of this inspector that contains the result.
-    func inspected() -> Inspector {
+    func runInspection() -> ServiceInspector {
         var next = self
         if let program {
             next.result = ServiceInspection(startBlocker: Launch.problem(ofProgram: program))
@@ -106,22 +106,26 @@ private struct Inspector: Sendable {
         let times = (Self.unitDirectories + dropIns).map(WholeFile.modificationTime)
         guard times != modificationTimes else { return }
         // If systemd does not reply, the next inspection tries again.
-        guard let answers = try? names.map({ try GatedUnit($0, cluster: cluster) }) else { return }
+        guard let answers = try? unitNames.map({ try GatedUnit($0, cluster: cluster) }) else {
+            return
+        }
         units = answers
         modificationTimes = times
     }
 
     private var inspectionOfUnits: ServiceInspection {
-        let startProblems = units.compactMap { $0.reasonStartWouldFail(isAlone: names.count == 1) }
+        let startProblems = units.compactMap {
+            $0.reasonStartWouldFail(isAlone: unitNames.count == 1)
+        }
         var inspection = ServiceInspection(startBlocker: startProblems.first)
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
         let isDropInRemoved = !dropIns.allSatisfy(WholeFile.exists)
         inspection.lacksGate = isDropInRemoved || loaded.contains { !$0.rules.isHeld(by: $0.gate) }
-        inspection.ungatedUnit = loaded.flatMap { $0.rules.workers(besides: names) }.first
+        inspection.ungatedUnit = loaded.flatMap { $0.rules.workers(besides: unitNames) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
-        if !loaded.isEmpty, loaded.count == names.count {
+        if !loaded.isEmpty, loaded.count == unitNames.count {
             inspection.longestStop = loaded.map(\.rules.longestStop).reduce(.zero, +)
         }
         return inspection

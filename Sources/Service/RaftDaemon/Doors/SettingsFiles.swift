@@ -15,7 +15,7 @@ struct SettingsFiles: Sendable {
     let options: DaemonOptions
 
     /// The result of loading one settings file.
-    enum Content<Value: Equatable & Sendable>: Equatable {
+    enum LoadResult<Value: Equatable & Sendable>: Equatable {
         /// The file is valid, and contains this value.
         case usable(Value)
         /// The file cannot be used, for the given reason.
@@ -30,8 +30,8 @@ struct SettingsFiles: Sendable {
     ///
     /// A property is `nil` if the peer has no such file, or if the file has not changed.
     struct Contents: Equatable {
-        var configuration: Content<ClusterConfiguration>?
-        var keys: Content<KeyRing>?
+        var configuration: LoadResult<ClusterConfiguration>?
+        var keys: LoadResult<KeyRing>?
     }
 
     /// Reads the cluster file and the key file.
@@ -40,26 +40,28 @@ struct SettingsFiles: Sendable {
     func read() -> Contents {
         Contents(
             configuration: options.configurationPath.map { path in
-                Content { try ClusterConfiguration.load(path) }
-            }, keys: options.keyFile.map { path in Content { try KeyFile.load(path) } })
+                LoadResult { try ClusterConfiguration.load(path) }
+            }, keys: options.keyFile.map { path in LoadResult { try KeyFile.load(path) } })
     }
 
     /// Converts the loaded files into inputs for the server.
     ///
     /// The given level is the current log level, which is needed to detect whether the cluster file
     /// changes it.
-    func inputs(of contents: Contents, at level: LogLevel) -> [ServerInput] {
+    func inputs(for contents: Contents, currentLogLevel level: LogLevel) -> [ServerInput] {
         let keys: ServerInput? =
             switch contents.keys {
             case .usable(let ring): .keysRead(ring)
             case .invalid(let reason): .keysRefused(reason)
             case nil: nil
             }
-        return [contents.configuration.map { input(of: $0, at: level) }, keys].compactMap(\.self)
+        return [contents.configuration.map { input(for: $0, currentLogLevel: level) }, keys]
+            .compactMap(\.self)
     }
 
-    private func input(of content: Content<ClusterConfiguration>, at level: LogLevel) -> ServerInput
-    {
+    private func input(
+        for content: LoadResult<ClusterConfiguration>, currentLogLevel level: LogLevel
+    ) -> ServerInput {
         switch content {
         case .invalid(let reason): return .configurationRefused(reason)
         case .usable(let other):

@@ -12,7 +12,7 @@ struct SettingsReader {
     /// The contents of the files at the previous read, which are kept to detect changes.
     ///
     /// The value is `nil` without `--watch-config`.
-    private var last: SettingsFiles.Contents?
+    private var lastContents: SettingsFiles.Contents?
 
     /// Whether the read in progress was requested by SIGHUP, as opposed to being periodic.
     ///
@@ -26,7 +26,7 @@ struct SettingsReader {
     /// Creates a reader that polls for changes from the given contents.
     ///
     /// If the contents are `nil`, the files are read only on request.
-    init(watching contents: SettingsFiles.Contents? = nil) { last = contents }
+    init(watching contents: SettingsFiles.Contents? = nil) { lastContents = contents }
 
     var descriptor: CInt? { jobs.descriptor }
 
@@ -36,7 +36,7 @@ struct SettingsReader {
     var deadline: Instant? {
         guard isCurrentReadRequested == nil else { return nil }
         if hasPendingRequest { return .zero }
-        return last == nil ? nil : nextRead
+        return lastContents == nil ? nil : nextRead
     }
 
     /// Requests a reload that reports both settings files even if they have not changed.
@@ -59,10 +59,10 @@ struct SettingsReader {
     private mutating func finishRead(_ read: SettingsFiles.Contents, at now: Instant)
         -> SettingsFiles.Contents
     {
-        let baseline = isCurrentReadRequested == true ? nil : last
+        let baseline = isCurrentReadRequested == true ? nil : lastContents
         isCurrentReadRequested = nil
         nextRead = now + Self.pollInterval
-        if last != nil { last = read }
+        if lastContents != nil { lastContents = read }
         return SettingsFiles.Contents(
             configuration: read.configuration == baseline?.configuration ? nil : read.configuration,
             keys: read.keys == baseline?.keys ? nil : read.keys)

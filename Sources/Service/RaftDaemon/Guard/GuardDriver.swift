@@ -22,14 +22,14 @@ struct GuardDriver: ~Copyable {
     private var options: GuardOptions
     private let resources: HeldResources
     private let environment: Environment
-    private let descriptors: [CInt]
-    private let watch: ProcessWatch?
+    private let sharedDescriptors: [CInt]
+    private let daemonWatch: ProcessWatch?
     private var supervisor: GuardSupervisor
-    private var process: ProcessID?
+    private var guardProcess: ProcessID?
     /// The main process of the service's command, as reported by the guard.
     ///
     /// The value is `nil` until the current guard has started a command.
-    private var command: ProcessID?
+    private var commandProcess: ProcessID?
     private var channel: FileDescriptor?
     private var lines = GuardLines<GuardReport>()
 
@@ -56,8 +56,8 @@ struct GuardDriver: ~Copyable {
         self.options = options
         self.resources = resources
         self.environment = environment
-        descriptors = [socket, lock]
-        watch = try? ProcessWatch(.current)
+        sharedDescriptors = [socket, lock]
+        daemonWatch = try? ProcessWatch(.current)
         supervisor = GuardSupervisor(options.plan, at: .now)
         try ThisProcess.adoptOrphans()
         try start()
@@ -66,12 +66,12 @@ struct GuardDriver: ~Copyable {
     private mutating func start() throws(SystemError) {
         var pair = try Channel()
         let guardEnd = pair.takeFirst()
-        let watched = watch.map { [$0.descriptor] } ?? []
+        let watched = daemonWatch.map { [$0.descriptor] } ?? []
         var launch = Launch(program, options.arguments, environment: environment)
         launch.name = GuardProcess.name
-        launch.inherited = [guardEnd.rawValue] + descriptors + watched
-        process = try launch.start()
-        command = nil
+        launch.inherited = [guardEnd.rawValue] + sharedDescriptors + watched
+        guardProcess = try launch.start()
+        commandProcess = nil
         channel = pair.takeSecond()
         lines = GuardLines()
     }
@@ -90,8 +90,8 @@ struct GuardDriver: ~Copyable {
     ///
     /// That is true for the service's command, the health check, the cleanup, and everything that
     /// they start.
-    func hasStarted(_ client: LocalClient) -> Bool {
-        process.map { client.descends(from: $0) } ?? false
+    func isDescendantOfGuard(_ client: LocalClient) -> Bool {
+        guardProcess.map { client.descends(from: $0) } ?? false
     }
 
     /// The latest time at which `advance(sparing:)` must be called, even if the guard sends
@@ -102,7 +102,7 @@ struct GuardDriver: ~Copyable {
     ///
     /// `spared` is a child of `raftd` that is not part of the service, and so must not be killed as
     /// an orphan.
-    mutating func give(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServiceInput] {
+    mutating func send(_ orders: [GuardOrder], sparing spared: ProcessID?) -> [ServiceInput] {
         orders.flatMap { handle(.order($0), sparing: spared) }
     }
 
@@ -114,10 +114,10 @@ struct GuardDriver: ~Copyable {
         // systemd's descriptor need not be watched, because the supervisor has a deadline every few
         // milliseconds while it waits for systemd.
         let events = resources.units?.receive().map(GuardSupervisor.Input.unit) ?? []
-        return (hear() + events + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
+        return (readReports() + events + [.clockAdvanced]).flatMap { handle($0, sparing: spared) }
     }
 
-    private mutating func hear() -> [GuardSupervisor.Input] {
+    private mutating func readReports() -> [GuardSupervisor.Input] {
         var inputs: [GuardSupervisor.Input] = []
         while channel != nil {
             switch (try? channel?.read(maximumBytes: 4_096)) ?? .ended {
@@ -143,18 +143,18 @@ struct GuardDriver: ~Copyable {
             if case .report(let report) = input {
                 serverInputs.append(.guardReport(report))
                 if case .started(_, let number) = report {
-                    command = ProcessID(rawValue: CInt(clamping: number))
+                    commandProcess = ProcessID(rawValue: CInt(clamping: number))
                 }
             }
             for action in supervisor.handle(input, at: .now) {
                 switch action {
                 case .start(let lostTerm):
-                    options.lostTerm = lostTerm
+                    options.pendingCleanupTerm = lostTerm
                     unhandled += tryToStart()
                 case .sendOrder(let order): unhandled += write(order)
                 case .killCommand: killCommand()
                 case .killGuard: killGuard()
-                case .clear: unhandled += leftovers(sparing: spared).clear()
+                case .clear: unhandled += orphans(sparing: spared).killAll()
                 case .releaseAddress: resources.addresses?.release()
                 case .unit(let action):
                     unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
@@ -190,8 +190,10 @@ struct GuardDriver: ~Copyable {
     /// at this very moment. The command is killed first, because finding the other processes can be
     /// slow: a process may have many threads, and some kernels do not list a process's children.
     private func killCommand() {
-        guard let guardID = process else { return }
-        if let command, command.descends(from: guardID) { command.sendToGroup(.kill) }
+        guard let guardID = guardProcess else { return }
+        if let commandProcess, commandProcess.descends(from: guardID) {
+            commandProcess.sendToGroup(.kill)
+        }
         let children = ProcessID.areChildrenListed ? guardID.children : []
         for process in children + guardID.descendants() {
             process.sendToGroup(.kill)
@@ -205,20 +207,20 @@ struct GuardDriver: ~Copyable {
     /// does not exit.
     private mutating func killGuard() {
         killCommand()
-        try? process?.send(.kill)
-        process = nil
+        try? guardProcess?.send(.kill)
+        guardProcess = nil
         channel = nil
     }
 
     /// Returns the orphans that `raftd` has adopted, which are all its descendants except the
     /// guard, the spared child, and their descendants.
-    private func leftovers(sparing spared: ProcessID?) -> Leftovers {
-        Leftovers(sparing: [process, spared].compactMap { $0 })
+    private func orphans(sparing spared: ProcessID?) -> AdoptedOrphans {
+        AdoptedOrphans(sparing: [guardProcess, spared].compactMap { $0 })
     }
 
     /// Reaps adopted orphans that have exited, such as processes that the `--on-change` hook left
     /// behind.
-    func reapOrphans(sparing spared: ProcessID?) { leftovers(sparing: spared).reap() }
+    func reapOrphans(sparing spared: ProcessID?) { orphans(sparing: spared).reap() }
 
     /// Waits until the guard process sends a report or the supervisor's deadline passes.
     ///
@@ -236,7 +238,7 @@ struct GuardDriver: ~Copyable {
     /// tell the other peers that this peer is gone.
     ///
     /// - Returns: One input for each process that could not be killed.
-    mutating func leave(by leaseEnd: Instant) -> [ServiceInput] {
+    mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
         var inputs = handle(.leave(leaseUntil: leaseEnd), sparing: nil)
         while !supervisor.hasLeft {
             wait()

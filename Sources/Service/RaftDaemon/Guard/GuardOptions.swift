@@ -56,7 +56,7 @@ package struct GuardOptions: Hashable, Sendable {
     ///
     /// The new guard runs the cleanup for that term before anything else. The value is `nil` if no
     /// cleanup is outstanding.
-    var lostTerm: Term?
+    var pendingCleanupTerm: Term?
 
     /// The options for a peer without a service, whose guard only tells the other peers when
     /// `raftd` dies.
@@ -68,11 +68,11 @@ package struct GuardOptions: Hashable, Sendable {
         GuardPlan(
             hasCleanup: cleanup != nil, check: check == nil ? nil : checkPlan, grace: grace,
             plannedGrace: plannedGrace, stopSignal: stopSignal, stopsMainFirst: stopsMainFirst,
-            service: service,
+            service: serviceKind,
             holdsAddress: !addresses.isEmpty, electionTimeout: electionTimeout)
     }
 
-    private var service: GuardPlan.Service {
+    private var serviceKind: GuardPlan.Service {
         if !units.isEmpty { return .units }
         let hasOnlyAddresses = command.isEmpty && !addresses.isEmpty
         return hasOnlyAddresses ? .nothing : .command
@@ -84,7 +84,7 @@ package struct GuardOptions: Hashable, Sendable {
 
     /// Returns a copy of the launch that drops the network capabilities, which `raftd` has only to
     /// manage floating addresses.
-    func confined(_ launch: Launch) -> Launch {
+    func droppingNetworkRights(_ launch: Launch) -> Launch {
         var launch = launch
         launch.dropsNetworkRights = !addresses.isEmpty
         return launch
@@ -117,18 +117,19 @@ extension GuardOptions {
 
     /// The time limit for the cleanup that `raftd` runs when it starts, during which the peer
     /// cannot join the cluster.
-    private static let limit = Duration.seconds(10)
+    private static let startupCleanupTimeout = Duration.seconds(10)
 
     /// Runs the `--cleanup` command, if there is one, because an earlier run of `raftd` may have
     /// ended without running it.
-    func cleanUp(
-        in environment: Environment, until signals: borrowing SignalPipe
+    func runStartupCleanup(
+        in environment: Environment, interruptedBy signals: borrowing SignalPipe
     ) -> CleanupOutcome {
         guard let cleanup else { return .done }
-        let deadline = Instant.now + Self.limit
+        let deadline = Instant.now + Self.startupCleanupTimeout
         do throws(SystemError) {
             var child = try ChildProcess(
-                confined(.shell(cleanup, environment: environment, adoptingOrphans: true)))
+                droppingNetworkRights(
+                    .shell(cleanup, environment: environment, adoptingOrphans: true)))
             while Instant.now < deadline, !signals.hasStopSignal() {
                 if let exit = try child.reap() {
                     return exit == .status(0) ? .done : .failed("\(ProcessEnd(exit))")
@@ -155,7 +156,7 @@ extension GuardOptions {
     package var arguments: [String] {
         let durations = [grace, checkPlan.interval, checkPlan.timeout, checkPlan.grace]
         return [Self.flag] + durations.map { "\($0.microseconds)" } + ["\(checkPlan.failures)"]
-            + [lostTerm.map { "after \($0)" } ?? "-"]
+            + [pendingCleanupTerm.map { "after \($0)" } ?? "-"]
             + [cleanup.map { "cleanup \($0)" } ?? "-", check.map { "check \($0)" } ?? "-"]
             + ["\(stopSignal)", stopsMainFirst ? "main-first" : "-"]
             + [addresses.map(\.description).joined(separator: " ")]
@@ -174,8 +175,9 @@ extension GuardOptions {
             let stopSignal = StopSignal(arguments[9]), let timeout = Int64(arguments[13])
         else { return nil }
         self.init(
-            command: Array(arguments[15...]), cleanup: Self.value(of: "cleanup ", in: arguments[7]),
-            check: Self.value(of: "check ", in: arguments[8]),
+            command: Array(arguments[15...]),
+            cleanup: Self.value(afterPrefix: "cleanup ", in: arguments[7]),
+            check: Self.value(afterPrefix: "check ", in: arguments[8]),
             checkPlan: CheckPlan(
                 interval: durations[1], timeout: durations[2], failures: failures,
                 grace: durations[3]),
@@ -189,11 +191,11 @@ extension GuardOptions {
             let group = String(line.dropFirst(name.count + 1))
             return UnitName(String(name)).map { InstalledUnit($0, controlGroup: group) }
         }
-        let lostTerm = Self.value(of: "after ", in: arguments[6]).flatMap { UInt64($0) }
-        self.lostTerm = lostTerm.map { Term($0) }
+        let lostTerm = Self.value(afterPrefix: "after ", in: arguments[6]).flatMap { UInt64($0) }
+        self.pendingCleanupTerm = lostTerm.map { Term($0) }
     }
 
-    private static func value(of name: String, in argument: String) -> String? {
+    private static func value(afterPrefix name: String, in argument: String) -> String? {
         argument.hasPrefix(name) ? String(argument.dropFirst(name.count)) : nil
     }
 }

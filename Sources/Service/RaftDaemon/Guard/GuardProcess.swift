@@ -22,12 +22,12 @@ internal import RaftResources
 ///
 /// This is a class because a noncopyable struct would double the module's compile time.
 package final class GuardProcess {
-    private var subject: Guard
+    private var logic: Guard
     private var tasks: GuardTasks
     private let resources: HeldResources
     private let channel: FileDescriptor
     private var socket: UDPSocket?
-    private let own: SocketAddress
+    private let localAddress: SocketAddress
     private let daemon: ProcessWatch?
     private let lock: FileDescriptor?
     private let signals: SignalPipe
@@ -36,10 +36,10 @@ package final class GuardProcess {
     private var hasChannelEnded = false
     private var hasDaemonDied = false
     /// Whether the guard has killed its children since it last checked which of them have exited.
-    private var hasKilled = false
+    private var needsReapAfterKill = false
 
     /// The numbers of the file descriptors that the guard inherits from `raftd`.
-    enum Place: CInt {
+    enum InheritedDescriptor: CInt {
         case channel = 3
         case socket, lock, daemon
     }
@@ -55,8 +55,8 @@ package final class GuardProcess {
     package static func run(_ arguments: [String]) -> ExitStatus? {
         guard let options = GuardOptions(arguments) else { return nil }
         do {
-            guard let channel = FileDescriptor(inherited: Place.channel.rawValue),
-                let socket = FileDescriptor(inherited: Place.socket.rawValue)
+            guard let channel = FileDescriptor(inherited: InheritedDescriptor.channel.rawValue),
+                let socket = FileDescriptor(inherited: InheritedDescriptor.socket.rawValue)
             else { return .usage }
             ThisProcess.setName(Self.name)
             let environment = Environment.inherited
@@ -65,9 +65,9 @@ package final class GuardProcess {
                 id: environment["RAFT_ID"] ?? "", isGuard: true)
             let process = try GuardProcess(
                 options, resources, channel: channel, socket: socket,
-                lock: FileDescriptor(inherited: Place.lock.rawValue),
-                daemon: ProcessWatch(inherited: Place.daemon.rawValue))
-            try process.guardDaemon(cleaningUpAfter: options.lostTerm)
+                lock: FileDescriptor(inherited: InheritedDescriptor.lock.rawValue),
+                daemon: ProcessWatch(inherited: InheritedDescriptor.daemon.rawValue))
+            try process.runLoop(cleaningUpAfter: options.pendingCleanupTerm)
             if process.hasDaemonDied, let path = environment["RAFT_SOCKET"] {
                 SocketDirectory(existing: path).remove()
             }
@@ -90,8 +90,8 @@ package final class GuardProcess {
         let timer = try WakeTimer()
         let tasks = try GuardTasks(options)
         let adopted = try UDPSocket(adopting: socket)
-        subject = Guard(options.plan)
-        own = adopted.localAddress
+        logic = Guard(options.plan)
+        localAddress = adopted.localAddress
         self.lock = lock
         self.daemon = daemon
         self.tasks = tasks
@@ -106,31 +106,31 @@ package final class GuardProcess {
     ///
     /// If a term is given, the guard first runs the cleanup that a previous guard left undone in
     /// that term.
-    func guardDaemon(cleaningUpAfter term: Term?) throws(SystemError) {
+    func runLoop(cleaningUpAfter term: Term?) throws(SystemError) {
         do throws(SystemError) {
             var isDone = perform(.begun(cleaningUpAfter: term))
             while !isDone { isDone = try waitAndStep() }
         } catch {
-            endTasks()
+            killServiceAfterError()
             throw error
         }
     }
 
     /// Kills the service and releases its floating addresses after an error, because the service
     /// must not keep running without a guard.
-    private func endTasks() {
+    private func killServiceAfterError() {
         _ = resources.units?.perform(.kill)
         resources.addresses?.release()
         let deadline = Instant.now + GuardPlan.longestAfterDeath
         while Instant.now < deadline {
             _ = tasks.killAll()
-            while let input = try? tasks.next() { if input == .descendantsGone { return } }
+            while let input = try? tasks.nextEvent() { if input == .descendantsGone { return } }
             Poll.sleep(for: .milliseconds(1))
         }
     }
 
     private func waitAndStep() throws(SystemError) -> Bool {
-        timer.set(to: subject.deadline)
+        timer.set(to: logic.deadline)
         _ = try Poll.wait(for: descriptors, until: nil)
         while signals.next() != nil {}
         return try step()
@@ -166,13 +166,13 @@ package final class GuardProcess {
         if try reap() || perform(.clockAdvanced) { return true }
         if resources.addresses?.isDisturbed() == true, perform(.addressDisturbed) { return true }
         // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
-        return hasKilled ? try reap() : false
+        return needsReapAfterKill ? try reap() : false
     }
 
     /// Handles the child processes that have exited, and returns whether the guard should exit.
     private func reap() throws(SystemError) -> Bool {
-        hasKilled = false
-        while let input = try tasks.next() {
+        needsReapAfterKill = false
+        while let input = try tasks.nextEvent() {
             if perform(input) { return true }
             if input == .descendantsGone { break }
         }
@@ -198,7 +198,7 @@ package final class GuardProcess {
     private func perform(_ input: GuardInput) -> Bool {
         var unhandled = [input]
         while !unhandled.isEmpty {
-            for action in subject.handle(unhandled.removeFirst(), at: .now) {
+            for action in logic.handle(unhandled.removeFirst(), at: .now) {
                 if action == .exit { return true }
                 unhandled += perform(action)
             }
@@ -213,15 +213,17 @@ package final class GuardProcess {
         case .terminateMain: tasks.terminateMain()
         case .terminateAll: tasks.terminateAll()
         case .killAll:
-            hasKilled = true
+            needsReapAfterKill = true
             return tasks.killAll()
         case .kill(let task): tasks.kill(task)
-        case .findSuspendedProcess: return [.suspensionChecked(suspendedProcess: tasks.stopped)]
+        case .findSuspendedProcess:
+            return [.suspensionChecked(suspendedProcess: tasks.suspendedProcess)]
         case .holdAddress: return resources.addresses.map { [$0.hold()] } ?? []
         case .announceAddress: resources.addresses?.announce()
         case .releaseAddress: resources.addresses?.release()
         case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []
-        case .report(let report): sendReport(tasks.explain(report, beside: resources.units))
+        case .report(let report):
+            sendReport(tasks.addingDetails(to: report, units: resources.units))
         case .send(let bytes, let address): send(bytes, to: address)
         case .closeSocket: socket = nil
         case .exit: break
@@ -239,12 +241,12 @@ package final class GuardProcess {
         guard let address = SocketAddress(text: String(decoding: address, as: UTF8.self)) else {
             return
         }
-        let mayReach = address.isLoopback || !own.isLoopback
+        let mayReach = address.isLoopback || !localAddress.isLoopback
         let outcome = mayReach ? socket?.send(bytes, to: address) : nil
         guard outcome != .sent else { return }
         // `raftd` may have moved to another local address since it started. That address is free
         // now, so send from there.
-        guard let origin = address.originHere?.withPort(own.port) else { return }
+        guard let origin = address.originHere?.withPort(localAddress.port) else { return }
         _ = try? UDPSocket(boundTo: origin).send(bytes, to: address)
     }
 }

@@ -9,7 +9,7 @@ struct GuardTasks {
     private let options: GuardOptions
     private var running: [(task: GuardTask, process: ProcessID)] = []
     /// The processes that the guard has no permission to kill, so that each is reported only once.
-    private var refused: Set<ProcessID> = []
+    private var unkillableProcesses: Set<ProcessID> = []
 
     /// The child process whose exit was reported most recently.
     ///
@@ -28,7 +28,7 @@ struct GuardTasks {
     /// in order to warm up.
     ///
     /// The value is `nil` if no standby has been started.
-    private var standby: UInt64?
+    private var standbyRun: UInt64?
 
     /// The output of the most recent health check, or `nil` if no check has run yet.
     private(set) var checkOutput: ProgramOutput?
@@ -44,22 +44,22 @@ struct GuardTasks {
     ///
     /// Later health checks use the same store socket as this standby.
     mutating func spawnStandby(run: UInt64) -> GuardInput {
-        standby = run
+        standbyRun = run
         return spawn(.command, in: .zero)
     }
 
     /// Starts the process for a task, and returns an input that reports success or failure.
     mutating func spawn(_ task: GuardTask, in term: Term) -> GuardInput {
-        guard var launch = launch(task).map(options.confined) else {
+        guard var launch = makeLaunch(for: task).map(options.droppingNetworkRights) else {
             return .spawnFailed(task, errno: 0)
         }
         launch.environment["RAFT_TERM"] = term == .zero ? nil : "\(term)"
         // In the guard's own environment, `RAFT_SOCKET` is the directory of the store's sockets. A
         // cleanup gets no socket, because the cleanup may outlast the socket.
         let directory = task == .cleanup ? nil : launch.environment["RAFT_SOCKET"]
-        let owner = standby.map { StoreSocketDriver.Owner.standby(run: $0) } ?? .leadership(term)
+        let owner = standbyRun.map { StoreSocketDriver.Scope.standby(run: $0) } ?? .leadership(term)
         launch.environment["RAFT_SOCKET"] = directory.map { "\($0)/\(owner.name)" }
-        if task == .command, standby != nil { launch.environment["RAFT_STANDBY"] = "1" }
+        if task == .command, standbyRun != nil { launch.environment["RAFT_STANDBY"] = "1" }
         do throws(SystemError) {
             let process = try start(task, launch)
             running.append((task, process))
@@ -85,7 +85,7 @@ struct GuardTasks {
         return try launch.start()
     }
 
-    private func launch(_ task: GuardTask) -> Launch? {
+    private func makeLaunch(for task: GuardTask) -> Launch? {
         switch task {
         case .command:
             options.command.first.map {
@@ -100,7 +100,7 @@ struct GuardTasks {
     ///
     /// - Returns: `taskEnded` if a task has exited, or `nil` if all children are still running.
     ///   Once no children are left, every call returns `descendantsGone`.
-    mutating func next() throws(SystemError) -> GuardInput? {
+    mutating func nextEvent() throws(SystemError) -> GuardInput? {
         while true {
             reap()
             switch try Children.next() {
@@ -117,7 +117,7 @@ struct GuardTasks {
                 let didCommandSucceed = task == .command && exit == .status(0)
                 return .taskEnded(
                     task, ProcessEnd(exit),
-                    leavingOthers: didCommandSucceed && leavesOthers(process))
+                    leavingOthers: didCommandSucceed && hasRemainingProcesses(after: process))
             }
         }
     }
@@ -130,7 +130,7 @@ struct GuardTasks {
 
     /// Returns whether the service's command has left other processes running after its main
     /// process exited.
-    private func leavesOthers(_ main: ProcessID) -> Bool {
+    private func hasRemainingProcesses(after main: ProcessID) -> Bool {
         let tasks = running.map(\.process)
         return ProcessID.current.children.contains { !tasks.contains($0) && $0.state != .ended }
     }
@@ -148,7 +148,7 @@ extension GuardTasks {
     mutating func terminateAll() {
         let groups = mainProcesses
         for group in groups {
-            group.sendToGroup(number: signal)
+            group.sendToGroup(number: stopSignalNumber)
             // A stopped process handles the signal only after it is resumed.
             group.sendToGroup(.resume)
         }
@@ -163,10 +163,10 @@ extension GuardTasks {
         running.filter { $0.task == .command }.map(\.process)
     }
 
-    private var signal: CInt { CInt(options.stopSignal.number) }
+    private var stopSignalNumber: CInt { CInt(options.stopSignal.number) }
 
     private func sendStopSignal(to process: ProcessID) {
-        try? process.send(number: signal)
+        try? process.send(number: stopSignalNumber)
         try? process.send(.resume)
     }
 
@@ -189,7 +189,9 @@ extension GuardTasks {
     }
 
     private mutating func kill(_ process: ProcessID) -> GuardInput? {
-        guard let errno = process.kill(), refused.insert(process).inserted else { return nil }
+        guard let errno = process.kill(), unkillableProcesses.insert(process).inserted else {
+            return nil
+        }
         return .killRefused(process: UInt32(process.rawValue), errno: errno)
     }
 
@@ -206,20 +208,20 @@ extension GuardTasks {
     /// The id of a process of the service's command that a signal such as SIGSTOP has suspended.
     ///
     /// The value is `nil` if none is found.
-    var stopped: UInt32? {
+    var suspendedProcess: UInt32? {
         mainProcesses.first?.firstStopped.map { UInt32($0.rawValue) }
     }
 
     /// Returns the report with details for the log filled in, such as why the command could not
     /// start or what a failed health check printed.
-    func explain(_ report: GuardReport, beside units: UnitHolder? = nil) -> GuardReport {
+    func addingDetails(to report: GuardReport, units: UnitHolder? = nil) -> GuardReport {
         switch report {
         case .cannotStart(let term, let errno, _):
             let problem = options.command.first.flatMap {
                 Launch.problem(ofProgram: $0, after: ErrorNumber(rawValue: CInt(errno)))
             }
             return .cannotStart(term, errno: errno, because: problem ?? "")
-        case .lingers(let term, _): return .lingers(term, because: remainder(beside: units))
+        case .lingers(let term, _): return .lingers(term, because: describeSurvivor(units: units))
         case .checked(.failing(let count, let failure, _)):
             checkOutput?.read()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
@@ -231,7 +233,7 @@ extension GuardTasks {
 
     /// Describes, for the log, a process of the service that has survived being killed, and why it
     /// has survived.
-    private func remainder(beside units: UnitHolder?) -> String {
+    private func describeSurvivor(units: UnitHolder?) -> String {
         let survivors = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
             $0.state != .ended
         }
@@ -242,7 +244,7 @@ extension GuardTasks {
             return units == nil ? "no process of it can be found" : "systemd has not stopped it yet"
         }
         let name = "process \(process) (\(process.name ?? "unnamed"))"
-        if refused.contains(process) { return "\(name) has other rights than raftd" }
+        if unkillableProcesses.contains(process) { return "\(name) has other rights than raftd" }
         return switch process.state {
         case .waitingInKernel:
             "\(name) waits in the kernel, mostly for a disk or a network file system"

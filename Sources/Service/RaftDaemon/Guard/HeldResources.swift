@@ -42,7 +42,9 @@ package struct HeldResources {
     /// that period, this method returns early, and systemd finishes stopping the units.
     ///
     /// - Throws: `SystemError` if the units do not stop.
-    func clear(grace: Duration, until signals: borrowing SignalPipe) throws(SystemError) {
+    func releaseAtStartup(grace: Duration, interruptedBy signals: borrowing SignalPipe)
+        throws(SystemError)
+    {
         addresses?.release()
         guard let units else { return }
         let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)

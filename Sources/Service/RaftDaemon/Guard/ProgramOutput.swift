@@ -5,10 +5,10 @@ internal import RaftPOSIX
 final class ProgramOutput {
     private let reader: FileDescriptor
     private var isOpen = true
-    private var end: [UInt8] = []
+    private var tail: [UInt8] = []
 
     /// The maximum number of bytes to keep, which is small enough to fit in a log line.
-    private static let limit = 400
+    private static let maximumTailBytes = 400
 
     /// The capacity of a pipe, so that a single read gets everything that a program printed before
     /// it exited.
@@ -47,7 +47,8 @@ final class ProgramOutput {
     func read() {
         guard isOpen else { return }
         switch try? reader.read(maximumBytes: Self.pipeBytes) {
-        case .bytes(let bytes): end = Array((end + bytes.suffix(Self.limit)).suffix(Self.limit))
+        case .bytes(let bytes):
+            tail = Array((tail + bytes.suffix(Self.maximumTailBytes)).suffix(Self.maximumTailBytes))
         case .wouldBlock: break
         case .ended, nil: isOpen = false
         }
@@ -55,7 +56,7 @@ final class ProgramOutput {
 
     /// The last lines of the output, joined with semicolons and stripped of control characters.
     var text: String {
-        String(decoding: end, as: UTF8.self).split(whereSeparator: \.isNewline)
+        String(decoding: tail, as: UTF8.self).split(whereSeparator: \.isNewline)
             .map { line in
                 String(line.unicodeScalars.filter { $0.properties.generalCategory != .control })
             }

@@ -31,11 +31,11 @@ final class StoreSocket {
     /// close it.
     private final class RejectedClient {
         let stream: FileDescriptor
-        let until: Instant
+        let closeTime: Instant
 
-        init(_ stream: consuming FileDescriptor, until: Instant) {
+        init(_ stream: consuming FileDescriptor, closeTime: Instant) {
             self.stream = stream
-            self.until = until
+            self.closeTime = closeTime
         }
     }
 
@@ -64,8 +64,8 @@ final class StoreSocket {
     /// The latest time at which `receive(from:isCommand:at:)` must be called, even if no client
     /// sends anything.
     var deadline: Instant? {
-        (service.deadline ?? sockets.deadline ?? rejectedClients.first?.until)?
-            .orEarlier(sockets.deadline).orEarlier(rejectedClients.first?.until)
+        (service.deadline ?? sockets.deadline ?? rejectedClients.first?.closeTime)?
+            .orEarlier(sockets.deadline).orEarlier(rejectedClients.first?.closeTime)
     }
 
     // MARK: Receiving
@@ -80,7 +80,7 @@ final class StoreSocket {
         from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false },
         at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
-        rejectedClients.removeAll { $0.until <= now }
+        rejectedClients.removeAll { $0.closeTime <= now }
         // Any of the connections may have timed out, so all of them are checked at the deadline.
         let isDue = service.server.deadline.map { $0 <= now } ?? false
         var numbers = isDue ? service.server.numbers : []
@@ -109,7 +109,7 @@ final class StoreSocket {
         _ = try? stream.write(StoreService.refusal[...])
         stream.endWriting()
         if rejectedClients.count == Self.maximumRejectedClients { rejectedClients.removeFirst() }
-        rejectedClients.append(RejectedClient(stream, until: now + Self.rejectedClientTimeout))
+        rejectedClients.append(RejectedClient(stream, closeTime: now + Self.rejectedClientTimeout))
         return nil
     }
 
@@ -132,7 +132,7 @@ final class StoreSocket {
 
     /// Ends all pending requests because this peer no longer leads, and sends as much of the
     /// responses as is possible without blocking.
-    func end(at now: Instant) {
+    func endAllRequests(at now: Instant) {
         service.end(at: now)
         for number in service.server.numbers { try? send(to: [number], at: now) }
     }

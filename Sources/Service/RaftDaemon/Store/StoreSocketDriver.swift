@@ -21,7 +21,7 @@ internal import RaftStoreHTTP
 struct StoreSocketDriver {
     /// The period for which a store socket exists: one term as leader, or one run of a standby
     /// command.
-    enum Owner: Hashable {
+    enum Scope: Hashable {
         case leadership(Term)
         case standby(run: UInt64)
 
@@ -57,7 +57,7 @@ struct StoreSocketDriver {
     /// socket's file still exists.
     ///
     /// The value is `nil` if no socket is needed.
-    private var wanted: (scope: Owner, nextCheck: Instant)?
+    private var requiredSocket: (scope: Scope, nextCheck: Instant)?
 
     /// Whether the most recent attempt to create the socket failed.
     private var hasFailed = false
@@ -101,7 +101,7 @@ struct StoreSocketDriver {
     /// the sockets.
     ///
     /// The guard appends the name of the current socket before it starts the service's command.
-    func announced(in environment: Environment) -> Environment {
+    func guardEnvironment(from environment: Environment) -> Environment {
         var environment = environment
         environment["RAFT_SOCKET"] = directory?.path
         // This lets `raftctl` notice if the service has pointed `RAFT_CONFIG` at another cluster.
@@ -129,13 +129,15 @@ struct StoreSocketDriver {
     ///
     /// - Returns: An input for the server if the socket was restored, or if creating it has begun
     ///   to fail.
-    mutating func open(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
-        for scope in orders.compactMap(\.socketOwner) {
-            if wanted?.scope != scope { closeSocket() }
-            wanted = (scope, now)
+    mutating func openIfNeeded(for orders: [GuardOrder], at now: Instant) -> [ServiceInput] {
+        for scope in orders.compactMap(\.socketScope) {
+            if requiredSocket?.scope != scope { closeSocket() }
+            requiredSocket = (scope, now)
         }
-        guard let directory, let (scope, nextCheck) = wanted, now >= nextCheck else { return [] }
-        wanted = (scope, now + Self.checkInterval)
+        guard let directory, let (scope, nextCheck) = requiredSocket, now >= nextCheck else {
+            return []
+        }
+        requiredSocket = (scope, now + Self.checkInterval)
         let path = "\(directory.path)/\(scope.name)"
         var isSocketFileMissing: Bool { socket != nil && !WholeFile.exists(path) }
         let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
@@ -166,10 +168,10 @@ struct StoreSocketDriver {
     /// standby run is over.
     ///
     /// - Returns: Requests to list keys, for clients whose response still needs such a listing.
-    mutating func serve(_ actions: ServiceActions, by server: ServiceServer<Store>)
+    mutating func respondToClients(_ actions: ServiceActions, of server: ServiceServer<Store>)
         -> [ServiceInput]
     {
-        guard let scope = wanted?.scope else { return [] }
+        guard let scope = requiredSocket?.scope else { return [] }
         var term = socket?.term
         var isRunOver = false
         switch scope {
@@ -188,8 +190,8 @@ struct StoreSocketDriver {
     }
 
     private mutating func closeSocket() {
-        socket.take()?.end(at: .now)
-        wanted = nil
+        socket.take()?.endAllRequests(at: .now)
+        requiredSocket = nil
     }
 
     /// Closes the current socket, and removes the directory of the sockets.
@@ -204,7 +206,7 @@ extension GuardOrder {
     /// order.
     ///
     /// The value is `nil` if the order needs no new socket.
-    fileprivate var socketOwner: StoreSocketDriver.Owner? {
+    fileprivate var socketScope: StoreSocketDriver.Scope? {
         switch self {
         case .start(let term, _): .leadership(term)
         case .standBy(let run): .standby(run: run)

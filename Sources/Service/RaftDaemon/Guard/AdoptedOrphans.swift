@@ -4,7 +4,7 @@ internal import RaftGuard
 
 /// The orphaned processes that `raftd` has adopted, which were left behind by a dead guard process
 /// or by the `--on-change` hook.
-struct Leftovers {
+struct AdoptedOrphans {
     private let spared: [ProcessID]
 
     /// Treats all descendants of `raftd` as orphans, except for the given children and their
@@ -15,7 +15,7 @@ struct Leftovers {
     ///
     /// - Returns: An empty array while a killed process has not exited yet. Otherwise, a report for
     ///   each process that `raftd` has no permission to kill, followed by `leftoversGone`.
-    func clear() -> [GuardSupervisor.Input] {
+    func killAll() -> [GuardSupervisor.Input] {
         reap()
         // Without children, no search is needed.
         if (try? Children.next()) == Children.Outcome.none { return [.cleared] }

@@ -3,7 +3,7 @@ internal import RaftServer
 internal import RaftService
 
 /// Runs the user's `--on-change` command when the leader changes, one process at a time.
-struct Hook: ~Copyable {
+struct LeaderChangeHook: ~Copyable {
     let command: String?
     let environment: Environment
     var dropsNetworkRights = false
