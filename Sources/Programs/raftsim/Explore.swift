@@ -58,7 +58,7 @@ enum Explore {
             lastProgressTime = line.seconds
             peak = max(peak, residentGibibytes)
             line.show(
-                "\(progress.states) states, \(progress.waiting) still to explore, "
+                "\(progress.states) states, \(progress.unexpandedStates) still to explore, "
                     + "depth \(progress.depth) ")
             if peak > memoryLimit { stopReason = "reached the limit of \(memoryLimit) GiB" }
             if line.seconds > timeLimit { stopReason = "reached the limit of \(timeLimit) s" }
@@ -76,7 +76,7 @@ enum Explore {
             time         \((line.seconds * 10).rounded() / 10) s
             memory       \(Int(max(peak, residentGibibytes) * 1_024)) MiB resident
             """)
-        return conclude(report.end, stoppedBecause: stopReason)
+        return conclude(report.conclusion, stoppedBecause: stopReason)
     }
 
     private static func bounds(_ arguments: ParsedArguments) throws(UsageError) -> Explorer.Bounds {
@@ -88,12 +88,12 @@ enum Explore {
         bounds.entries = try arguments.count(entries, in: 0...4) ?? 0
         bounds.isProbing = arguments.has(probing)
         bounds.transfersLeadership = arguments.has(transfers) || arguments.has(handOver)
-        bounds.startsFresh = arguments.has(fresh)
+        bounds.startsWithEmptyDisks = arguments.has(fresh)
         bounds.takesSnapshots = arguments.has(snapshots)
         bounds.isThorough = arguments.has(thorough)
         bounds.replacement = try arguments.choice(replace)
         guard let replacement = bounds.replacement else { return bounds }
-        guard bounds.wipes == 0, !bounds.startsFresh else {
+        guard bounds.wipes == 0, !bounds.startsWithEmptyDisks else {
             throw UsageError("--replace goes with neither --wipes nor --fresh")
         }
         // A joint consensus needs a majority of the old disks.
@@ -106,7 +106,8 @@ enum Explore {
     }
 
     /// Prints how the exploration ended, and returns the corresponding exit status.
-    private static func conclude(_ end: Explorer.End, stoppedBecause reason: String?) -> CInt {
+    private static func conclude(_ end: Explorer.Conclusion, stoppedBecause reason: String?) -> CInt
+    {
         switch end {
         case .exhausted:
             say("exhausted within the bounds, no violation")

@@ -11,10 +11,10 @@ extension Explorer {
         /// A description of each safety rule that the last step breaks.
         package let violations: [String]
 
-        init(to state: Int, in search: Search) {
+        init(to state: Int, in search: BreadthFirstSearch) {
             let path = CounterexamplePath(to: state, in: search)
-            var replay = Replay(search.relation)
-            lines = path.story.map { replay.perform($0) }
+            var replay = PathReplayer(search.relation)
+            lines = path.neededSteps.map { replay.perform($0) }
             violations = path.violations
         }
     }
@@ -24,7 +24,7 @@ extension Explorer {
 ///
 /// The search knows states and messages only by their class numbers, which mean nothing to a
 /// reader.
-private struct Replay {
+private struct PathReplayer {
     private let relation: TransitionRelation
     private let minimization: StateMinimization
     private var peers: [PeerState]
@@ -33,17 +33,17 @@ private struct Replay {
     init(_ relation: TransitionRelation) {
         self.relation = relation
         minimization = relation.automaton.minimization
-        peers = minimization.stateIndex.generator.newPeers
+        peers = minimization.graph.generator.initialPeerStates
     }
 
     /// Performs one step of the path, and returns a line that describes the event and the peer's
     /// reaction to it.
     mutating func perform(_ step: CounterexamplePath.Step) -> String {
         let state = peers[step.peer]
-        let generator = minimization.stateIndex.generator
-        let variants = generator.timeAbstraction.datings(of: state.node)
+        let generator = minimization.graph.generator
+        let variants = generator.timeAbstraction.timedVariants(of: state.node)
         for action in actions(for: step.move, in: state) {
-            for outcome in generator.outcomes(of: action, to: state, datedAs: variants)
+            for outcome in generator.outcomes(of: action, to: state, timedAs: variants)
             where edge(to: outcome) == step.move.edge {
                 peers[step.peer] = outcome.state
                 sent += outcome.messages
@@ -55,9 +55,9 @@ private struct Replay {
 
     /// Returns the concrete actions that a transition of the automaton could stand for in the given
     /// state.
-    private func actions(for move: Automaton.Move, in state: PeerState) -> [Action] {
+    private func actions(for move: PeerAutomaton.Move, in state: PeerState) -> [PeerAction] {
         guard let trigger = move.trigger else {
-            return minimization.stateIndex.generator.actions(of: state.node.id).filter {
+            return minimization.graph.generator.spontaneousActions(of: state.node.id).filter {
                 ($0 == .crash) == move.isCrash && ($0 == .wipe) == move.isWipe
             }
         }
@@ -65,37 +65,38 @@ private struct Replay {
             guard message.to == state.node.id, let stateClass = minimization.class(of: state),
                 let messageClass = minimization.class(of: message)
             else { return false }
-            return relation.kept(messageClass, by: stateClass) == trigger
+            return relation.representative(of: messageClass, receiverState: stateClass) == trigger
         }.map { .receive($0) }
     }
 
     /// Translates a concrete outcome into classes of states and messages, or returns `nil` if the
     /// resulting state is unknown.
-    private func edge(to outcome: Outcome) -> StateIndex.Edge? {
+    private func edge(to outcome: StepOutcome) -> PeerStateGraph.Edge? {
         guard let target = minimization.class(of: outcome.state) else { return nil }
         let messages = Set(outcome.messages.compactMap(minimization.class)).sorted()
-        return StateIndex.Edge(target: target, messages: messages, violations: outcome.violations)
+        return PeerStateGraph.Edge(
+            target: target, messages: messages, violations: outcome.violations)
     }
 }
 
-extension Action {
+extension PeerAction {
     fileprivate func summary(_ peer: NodeID) -> String {
         switch self {
-        case .clock: "peer \(peer)'s clock goes on"
+        case .clockAdvance: "peer \(peer)'s clock goes on"
         case .crash: "peer \(peer) crashes"
         case .wipe: "peer \(peer) crashes and loses its disk"
-        case .refusal(let other): "peer \(peer) gets a datagram back from peer \(other)"
+        case .connectionRefused(let other): "peer \(peer) gets a datagram back from peer \(other)"
         case .proposal: "peer \(peer) gets a command"
         case .snapshot: "peer \(peer) takes a snapshot"
         case .transfer(let other): "peer \(peer) is asked to hand over to peer \(other)"
-        case .write: "peer \(peer) writes a record"
+        case .writeRecord: "peer \(peer) writes a record"
         case .receive(let message): "peer \(peer) gets peer \(message.from)'s \(message.summary)"
         }
     }
 }
 
-extension Outcome {
-    fileprivate func summary(of action: Action) -> String {
+extension StepOutcome {
+    fileprivate func summary(of action: PeerAction) -> String {
         var results = observations.map(\.description)
         if action == .crash {
             let vote = state.disk.state.vote.map { "voted for peer \($0)" } ?? "has not voted"

@@ -7,7 +7,7 @@ struct CounterexamplePath {
     /// One transition of one peer on the way to the violation.
     struct Step {
         let peer: Int
-        let move: Automaton.Move
+        let move: PeerAutomaton.Move
 
         /// The position in `steps` of the step that sent the message that this step receives.
         ///
@@ -20,21 +20,21 @@ struct CounterexamplePath {
     }
 
     private let relation: TransitionRelation
-    private var cluster: Cluster
+    private var cluster: ClusterState
     private var steps: [Step] = []
 
     /// A description of each safety rule that the last step breaks.
     private(set) var violations: [String] = []
 
     /// For each message class in the network, the position in `steps` of the step that sent it.
-    private var origins: [Int: Int] = [:]
+    private var sendingSteps: [Int: Int] = [:]
 
-    init(to state: Int, in search: Search) {
+    init(to state: Int, in search: BreadthFirstSearch) {
         relation = search.relation
-        cluster = search.relation.initial
-        giveReplies()
+        cluster = search.relation.initialState
+        appendReplies()
         for number in search.path(to: state).dropFirst() { advance(to: search.table[number]) }
-        for (peer, move) in relation.moves(in: cluster) where violations.isEmpty {
+        for (peer, move) in relation.enabledMoves(in: cluster) where violations.isEmpty {
             violations = relation.violations(of: move, of: peer, in: cluster)
             if !violations.isEmpty { appendStep(move, of: peer, isNeeded: true) }
         }
@@ -43,7 +43,7 @@ struct CounterexamplePath {
     /// The steps to show in the counterexample, in order.
     ///
     /// A reply is included only if a later step that is itself included receives the reply.
-    var story: [Step] {
+    var neededSteps: [Step] {
         var steps = steps
         for step in steps.indices.reversed() where steps[step].isNeeded {
             if let cause = steps[step].cause { steps[cause].isNeeded = true }
@@ -53,38 +53,39 @@ struct CounterexamplePath {
 
     /// Finds the transition that leads from the current cluster state to `next`, and appends it to
     /// the path.
-    private mutating func advance(to next: Cluster) {
-        let step = relation.moves(in: cluster).first { peer, move in
-            move.edge.violations.isEmpty && relation.after(move, of: peer, in: cluster) == next
+    private mutating func advance(to next: ClusterState) {
+        let step = relation.enabledMoves(in: cluster).first { peer, move in
+            move.edge.violations.isEmpty
+                && relation.successor(after: move, of: peer, in: cluster) == next
         }
         guard let step else { preconditionFailure("each state is a step from its parent") }
         appendStep(step.move, of: step.peer, isNeeded: true)
         cluster = next
-        let remaining = origins.compactMap { message, origin in
-            relation.kept(message, in: next).map { ($0, origin) }
+        let remaining = sendingSteps.compactMap { message, origin in
+            relation.representative(of: message, in: next).map { ($0, origin) }
         }
-        origins = Dictionary(remaining, uniquingKeysWith: min)
-        attribute(step.move.edge.messages)
-        giveReplies()
+        sendingSteps = Dictionary(remaining, uniquingKeysWith: min)
+        recordSentMessages(step.move.edge.messages)
+        appendReplies()
     }
 
-    private mutating func appendStep(_ move: Automaton.Move, of peer: Int, isNeeded: Bool) {
-        let cause = move.trigger.flatMap { origins[$0] }
+    private mutating func appendStep(_ move: PeerAutomaton.Move, of peer: Int, isNeeded: Bool) {
+        let cause = move.trigger.flatMap { sendingSteps[$0] }
         steps.append(Step(peer: peer, move: move, cause: cause, isNeeded: isNeeded))
     }
 
     /// Records that the latest step has sent the given messages, and returns whether any of them is
     /// new to the network.
     @discardableResult
-    private mutating func attribute(_ messages: [Int]) -> Bool {
+    private mutating func recordSentMessages(_ messages: [Int]) -> Bool {
         var isNew = false
         for message in messages {
-            guard let representative = relation.kept(message, in: cluster),
-                origins[representative] == nil
+            guard let representative = relation.representative(of: message, in: cluster),
+                sendingSteps[representative] == nil
             else {
                 continue
             }
-            origins[representative] = steps.count - 1
+            sendingSteps[representative] = steps.count - 1
             isNew = true
         }
         return isNew
@@ -92,14 +93,14 @@ struct CounterexamplePath {
 
     /// Appends an optional step for each reply that adds a new message to the network, until no
     /// such reply is left.
-    private mutating func giveReplies() {
+    private mutating func appendReplies() {
         var isComplete = false
         while !isComplete {
             isComplete = true
-            for (peer, state) in cluster.states.enumerated() {
-                for reply in relation.automaton.replies[state] where canGive(reply) {
+            for (peer, state) in cluster.peerStates.enumerated() {
+                for reply in relation.automaton.replies[state] where canSend(reply) {
                     appendStep(reply, of: peer, isNeeded: false)
-                    let isNew = attribute(reply.edge.messages)
+                    let isNew = recordSentMessages(reply.edge.messages)
                     if isNew { isComplete = false } else { steps.removeLast() }
                 }
             }
@@ -108,7 +109,7 @@ struct CounterexamplePath {
 
     /// Returns whether a peer can send the reply now, which is the case unless the message that it
     /// answers is missing from the network.
-    private func canGive(_ reply: Automaton.Move) -> Bool {
-        reply.trigger.map { origins[$0] != nil } ?? true
+    private func canSend(_ reply: PeerAutomaton.Move) -> Bool {
+        reply.trigger.map { sendingSteps[$0] != nil } ?? true
     }
 }

@@ -56,7 +56,7 @@ package enum Explorer {
         /// before they may vote.
         ///
         /// If this is `false`, the peers may vote from the beginning.
-        package var startsFresh = false
+        package var startsWithEmptyDisks = false
 
         /// Whether a peer may take a snapshot at any time.
         package var takesSnapshots = false
@@ -92,11 +92,11 @@ package enum Explorer {
 
         /// The number of states that have been reached, but whose transitions have not been tried
         /// yet.
-        package var waiting = 0
+        package var unexpandedStates = 0
     }
 
     /// The reason why an exploration ended.
-    package enum End: Hashable, Sendable {
+    package enum Conclusion: Hashable, Sendable {
         /// Every state within the bounds was visited, and no step broke a safety rule.
         case exhausted
         /// The caller stopped the exploration before it had visited every state.
@@ -107,7 +107,7 @@ package enum Explorer {
 
     /// The result of an exploration, with statistics about the size of the state space.
     package struct Report: Hashable, Sendable {
-        package var end = End.stopped
+        package var conclusion = Conclusion.stopped
         package var progress = Progress()
 
         /// The number of distinct states of individual peers, before equivalent states are merged.
@@ -136,8 +136,8 @@ package enum Explorer {
         precondition(1...12 ~= bounds.terms, "1 to 7 peers, 1 to 12 terms")
         precondition(0...15 ~= bounds.crashes, "15 crashes, one lost disk")
         precondition(0...1 ~= bounds.wipes, "15 crashes, one lost disk")
-        precondition(0...Cluster.mostEntries ~= bounds.entries, "0 to 4 entries")
-        let graph = StateIndex(SuccessorGenerator(bounds, transition)) {
+        precondition(0...ClusterState.maxEntries ~= bounds.entries, "0 to 4 entries")
+        let graph = PeerStateGraph(SuccessorGenerator(bounds, transition)) {
             shouldContinue(Progress())
         }
         let states = graph.states.count
@@ -146,11 +146,11 @@ package enum Explorer {
             peerStates: states, stateClasses: states, messages: messages, messageClasses: messages)
         guard graph.isComplete else { return report }
         let minimization = StateMinimization(graph)
-        var search = Search(TransitionRelation(Automaton(minimization), bounds))
-        report.end = search.run(while: shouldContinue)
+        var search = BreadthFirstSearch(TransitionRelation(PeerAutomaton(minimization), bounds))
+        report.conclusion = search.run(while: shouldContinue)
         report.progress = search.progress
-        report.stateClasses = minimization.stateClasses
-        report.messageClasses = minimization.messageClasses
+        report.stateClasses = minimization.stateClassCount
+        report.messageClasses = minimization.messageClassCount
         return report
     }
 }
@@ -160,7 +160,7 @@ extension Explorer.Bounds: CustomStringConvertible {
         let options: [(isOn: Bool, text: String)] = [
             (wipes > 0, "a lost disk"), (entries > 0, "entries up to \(entries)"),
             (takesSnapshots, "snapshots"), (isProbing, "probing"),
-            (transfersLeadership, "handing over"), (startsFresh, "with empty disks"),
+            (transfersLeadership, "handing over"), (startsWithEmptyDisks, "with empty disks"),
             (replacement != nil, "a \(replacement?.rawValue ?? "") is replaced"),
             (isThorough, "all dates"),
         ]

@@ -13,31 +13,33 @@
 struct MessageSubsumption {
     /// The value in `representatives` that marks a message that can be dropped, because it can
     /// never have an effect.
-    static let nothing = -1
+    static let dropped = -1
 
     /// The message to keep in place of each message, indexed first by the receiver's state class
     /// and then by the message class.
-    private(set) var kept: [[Int]]
+    private(set) var representatives: [[Int]]
 
-    init(_ automaton: Automaton) {
+    init(_ automaton: PeerAutomaton) {
         let successors = automaton.moves.map { Set($0.map(\.edge.target)).sorted() }
-        kept = automaton.moves.indices.map { state in
+        representatives = automaton.moves.indices.map { state in
             let moves = automaton.moves[state] + automaton.replies[state]
             let effects = Dictionary(grouping: moves, by: \.trigger).mapValues { $0.map(\.edge) }
-            return Self.group(for: state, automaton, dropping: []) { effects[$0] ?? [] }
+            return Self.groupMessages(for: state, automaton, dropping: []) { effects[$0] ?? [] }
         }
         // Split each group whose messages have different effects in a successor state, and repeat
         // until no group changes.
         var isStable = false
         while !isStable {
             isStable = true
-            for state in kept.indices.reversed() {
-                let rows = ([state] + successors[state]).map { kept[$0] }
-                let noEffect = rows.map { _ in Self.nothing }
-                kept[state] = Self.group(for: state, automaton, dropping: noEffect) { message in
+            for state in representatives.indices.reversed() {
+                let rows = ([state] + successors[state]).map { representatives[$0] }
+                let noEffect = rows.map { _ in Self.dropped }
+                representatives[state] = Self.groupMessages(
+                    for: state, automaton, dropping: noEffect
+                ) { message in
                     rows.map { $0[message] }
                 }
-                if kept[state] != rows[0] { isStable = false }
+                if representatives[state] != rows[0] { isStable = false }
             }
         }
     }
@@ -47,13 +49,13 @@ struct MessageSubsumption {
     ///
     /// A message whose effect equals `noEffect` maps to `dropped`. A message to any other peer maps
     /// to itself.
-    private static func group<Effect: Hashable>(
-        for state: Int, _ automaton: Automaton, dropping noEffect: Effect,
+    private static func groupMessages<Effect: Hashable>(
+        for state: Int, _ automaton: PeerAutomaton, dropping noEffect: Effect,
         by effect: (Int) -> Effect
     ) -> [Int] {
-        var firstWithEffect = [noEffect: nothing]
-        return automaton.receiver.enumerated().map { message, receiver in
-            guard receiver == automaton.views[state].owner else { return message }
+        var firstWithEffect = [noEffect: dropped]
+        return automaton.receivers.enumerated().map { message, receivers in
+            guard receivers == automaton.views[state].peerIndex else { return message }
             let effect = effect(message)
             if let known = firstWithEffect[effect] { return known }
             firstWithEffect[effect] = message

@@ -9,7 +9,7 @@ struct PeerState: Hashable {
     ///
     /// After a crash, the peer restarts from this value, and not from what its node claims to have
     /// saved.
-    var disk: Disk
+    var disk: PeerDisk
 
     /// A vote that the peer has cast but no longer remembers, for example because it lost its disk.
     ///
@@ -24,8 +24,8 @@ struct PeerState: Hashable {
     ///
     /// Two states with different views are never merged.
     struct View: Hashable {
-        let owner, term, commitIndex: Int
-        let leads: Bool
+        let peerIndex, term, commitIndex: Int
+        let isLeader: Bool
 
         /// The identity of this peer in the check that each term has only one leader.
         ///
@@ -40,17 +40,17 @@ struct PeerState: Hashable {
 
     var view: View {
         View(
-            owner: node.id.index, term: Int(node.durable.term.number),
-            commitIndex: Int(node.commitIndex.number), leads: node.isLeader,
+            peerIndex: node.id.index, term: Int(node.durable.term.number),
+            commitIndex: Int(node.commitIndex.number), isLeader: node.isLeader,
             voterIndex: node.id.index + (node.hasRecord ? incarnation : 0),
-            entryTerms: node.isLeader ? node.terms : node.committedTerms)
+            entryTerms: node.isLeader ? node.entryTerms : node.committedTerms)
     }
 }
 
 /// The data that a peer has saved, which survives a crash.
 ///
 /// The explorer treats every write as atomic.
-struct Disk: Hashable {
+struct PeerDisk: Hashable {
     var state = DurableState.empty
     var snapshot: Snapshot?
     var log = Log()
@@ -91,15 +91,15 @@ struct InFlightMessage: Hashable {
 }
 
 /// An event that the explorer can apply to a peer.
-enum Action: Hashable {
+enum PeerAction: Hashable {
     /// The peer's clock advances, possibly past one or more deadlines.
-    case clock
+    case clockAdvance
     /// The peer crashes, and restarts from the data on its disk.
     case crash
     /// The peer crashes, and restarts with an empty disk.
     case wipe
     /// The peer learns that a datagram to the given peer was refused.
-    case refusal(by: NodeID)
+    case connectionRefused(by: NodeID)
     /// A client proposes a command, which the peer appends to its log if it is the leader.
     case proposal
     /// The peer's state machine delivers a snapshot that ends at the last committed entry.
@@ -107,14 +107,14 @@ enum Action: Hashable {
     /// The peer is asked to transfer its leadership to the given peer.
     case transfer(to: NodeID)
     /// The peer is asked to write a membership record, which it can do only if it is the leader.
-    case write
+    case writeRecord
     /// The peer receives a message from another peer.
     case receive(InFlightMessage)
 }
 
 /// One possible result of applying an action to a peer, which consists of the peer's new state, the
 /// messages that it sends, what it logs, and the rules that it breaks.
-struct Outcome {
+struct StepOutcome {
     var state: PeerState
     var messages: [InFlightMessage] = []
     var observations: [Observation] = []
@@ -132,12 +132,12 @@ extension NodeID {
 extension RaftNode {
     /// The term of every entry from index 1 onwards, including the entries that the snapshot has
     /// replaced.
-    fileprivate var terms: [Int] {
+    fileprivate var entryTerms: [Int] {
         (snapshot?.data.prefix(Int(log.base.index.number)) ?? []).map { Int($0) }
             + log.entries.map { Int($0.term.number) }
     }
 
-    fileprivate var committedTerms: [Int] { Array(terms.prefix(Int(commitIndex.number))) }
+    fileprivate var committedTerms: [Int] { Array(entryTerms.prefix(Int(commitIndex.number))) }
 
     /// A snapshot that ends at the commit index, and whose data is the term of each committed
     /// entry.

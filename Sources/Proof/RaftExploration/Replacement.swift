@@ -13,7 +13,7 @@ extension Explorer {
 
 extension Explorer.Replacement {
     /// Returns the id of the disk that a peer has after it has lost `incarnation` disks.
-    static func disk(of id: NodeID, incarnation: Int) -> UInt64 {
+    static func diskID(of id: NodeID, incarnation: Int) -> UInt64 {
         id.number + 100 * UInt64(incarnation)
     }
 
@@ -28,7 +28,7 @@ extension Explorer.Replacement {
     ///
     /// The explorer makes these requests at every moment, so only the node's own rules prevent a
     /// record from being written too early.
-    func records(after record: MembershipRecord, last: NodeID) -> [MembershipRecord] {
+    func recordsToWrite(after record: MembershipRecord, lastPeer: NodeID) -> [MembershipRecord] {
         guard record.phase == .settled else {
             return [record, record.settled(keepingNew: true), record.settled(keepingNew: false)]
         }
@@ -37,15 +37,15 @@ extension Explorer.Replacement {
         switch self {
         case .peer:
             joint.replaceMembers(
-                keeping: Array(record.ids.dropFirst()), adding: [Self.member(last)])
-        case .disk: joint.replaceDisk(of: last, by: Self.disk(of: last, incarnation: 1))
+                keeping: Array(record.ids.dropFirst()), adding: [Self.member(lastPeer)])
+        case .disk: joint.replaceDisk(of: lastPeer, by: Self.diskID(of: lastPeer, incarnation: 1))
         }
         return [record, joint]
     }
 
     private static func member(_ id: NodeID) -> MembershipRecord.Member {
         .init(
-            id, disk: disk(of: id, incarnation: 0), address: "",
+            id, disk: diskID(of: id, incarnation: 0), address: "",
             priority: Membership.defaultPriority)
     }
 }

@@ -13,31 +13,31 @@ import Raft
 /// and for nobody in another. The two states have the same view, so they start in the same class. A
 /// vote request from peer 3 can be granted only in the second state, so the class is split.
 struct StateMinimization {
-    let stateIndex: StateIndex
+    let graph: PeerStateGraph
 
     /// The class of each peer state, indexed by the state's number in the graph.
-    private(set) var states: [Int]
+    private(set) var classOfState: [Int]
 
     /// The class of each message, indexed by the message's number in the graph.
-    private(set) var messages: [Int]
+    private(set) var classOfMessage: [Int]
 
-    private(set) var stateClasses = 0
-    private(set) var messageClasses = 0
+    private(set) var stateClassCount = 0
+    private(set) var messageClassCount = 0
 
-    init(_ stateIndex: StateIndex) {
-        self.stateIndex = stateIndex
-        var views = Interning<PeerState.View>()
-        states = stateIndex.states.map { views.number(of: $0.view) }
-        messages = stateIndex.messages.map(\.to.index)
+    init(_ graph: PeerStateGraph) {
+        self.graph = graph
+        var views = InternTable<PeerState.View>()
+        classOfState = graph.states.map { views.number(of: $0.view) }
+        classOfMessage = graph.messages.map(\.to.index)
         while refine() {}
     }
 
     func `class`(of state: PeerState) -> Int? {
-        stateIndex.knownStates.numbers[state].map { states[$0] }
+        graph.knownStates.numbers[state].map { classOfState[$0] }
     }
 
     func `class`(of message: InFlightMessage) -> Int? {
-        stateIndex.knownMessages.numbers[message].map { messages[$0] }
+        graph.knownMessages.numbers[message].map { classOfMessage[$0] }
     }
 
     /// Returns the possible results of an action in a state, expressed in classes of states and
@@ -45,12 +45,12 @@ struct StateMinimization {
     ///
     /// `column` selects the action, as in `PeerStateGraph.rows`. Results in which the peer stays in
     /// its class, sends nothing and breaks no rule are left out.
-    func edges(_ state: Int, _ column: Int) -> [StateIndex.Edge] {
-        let ownClass = states[state]
-        let edges = stateIndex.rows[state][column].map { edge in
-            StateIndex.Edge(
-                target: states[edge.target],
-                messages: Set(edge.messages.map { messages[$0] }).sorted(),
+    func edges(_ state: Int, _ column: Int) -> [PeerStateGraph.Edge] {
+        let ownClass = classOfState[state]
+        let edges = graph.rows[state][column].map { edge in
+            PeerStateGraph.Edge(
+                target: classOfState[edge.target],
+                messages: Set(edge.messages.map { classOfMessage[$0] }).sorted(),
                 violations: edge.violations)
         }
         return Set(edges)
@@ -61,32 +61,34 @@ struct StateMinimization {
     /// Splits every class whose members lead to different classes, and returns whether any class
     /// was split.
     private mutating func refine() -> Bool {
-        var rows = Interning<[StateIndex.Edge]>()
-        let columns = stateIndex.rows.indices.map { state in
-            stateIndex.rows[state].indices.map { rows.number(of: edges(state, $0)) }
+        var rows = InternTable<[PeerStateGraph.Edge]>()
+        let columns = graph.rows.indices.map { state in
+            graph.rows[state].indices.map { rows.number(of: edges(state, $0)) }
         }
-        let before = (stateClasses, messageClasses)
+        let before = (stateClassCount, messageClassCount)
         refineMessages(by: columns)
         refineStates(by: columns)
-        return before != (stateClasses, messageClasses)
+        return before != (stateClassCount, messageClassCount)
     }
 
     private mutating func refineStates(by columns: [[Int]]) {
-        var classes = Interning<[Int]>()
-        states = states.indices.map { classes.number(of: [states[$0]] + columns[$0]) }
-        stateClasses = classes.values.count
+        var classes = InternTable<[Int]>()
+        classOfState = classOfState.indices.map {
+            classes.number(of: [classOfState[$0]] + columns[$0])
+        }
+        stateClassCount = classes.values.count
     }
 
     private mutating func refineMessages(by columns: [[Int]]) {
-        var classes = Interning<[Int]>()
-        var signatures = messages.map { [$0] }
+        var classes = InternTable<[Int]>()
+        var signatures = classOfMessage.map { [$0] }
         for (state, row) in columns.enumerated() {
-            let inbox = stateIndex.inboxes[stateIndex.states[state].node.id.index]
+            let inbox = graph.inboxes[graph.states[state].node.id.index]
             for (message, column) in zip(inbox, row.suffix(inbox.count)) {
                 signatures[message].append(column)
             }
         }
-        messages = signatures.map { classes.number(of: $0) }
-        messageClasses = classes.values.count
+        classOfMessage = signatures.map { classes.number(of: $0) }
+        messageClassCount = classes.values.count
     }
 }

@@ -5,8 +5,8 @@
 /// can never make the search skip a state.
 struct StateTable {
     private let peers: Int
-    private let stride: Int
-    private let template: Cluster
+    private let wordsPerState: Int
+    private let template: ClusterState
     private var words: [UInt64] = []
     private var parents: [UInt32] = []
 
@@ -16,10 +16,10 @@ struct StateTable {
     /// The table grows so that at most half of the slots are in use.
     private var slots: [UInt32] = Array(repeating: 0, count: 1 << 12)
 
-    init(like cluster: Cluster) {
+    init(like cluster: ClusterState) {
         template = cluster
-        peers = cluster.states.count
-        stride = (peers + 1) / 2 + 2 + cluster.messages.count
+        peers = cluster.peerStates.count
+        wordsPerState = (peers + 1) / 2 + 2 + cluster.messages.count
     }
 
     var count: Int { parents.count }
@@ -27,7 +27,7 @@ struct StateTable {
     func parent(of number: Int) -> Int { Int(parents[number]) }
 
     /// Adds a cluster state to the table, and returns `false` if the state was already there.
-    mutating func insert(_ cluster: Cluster, parent: Int) -> Bool {
+    mutating func insert(_ cluster: ClusterState, parent: Int) -> Bool {
         let packed = pack(cluster)
         let slot = slot(for: packed[...])
         guard slots[slot] == 0 else { return false }
@@ -38,24 +38,24 @@ struct StateTable {
         return true
     }
 
-    subscript(number: Int) -> Cluster {
+    subscript(number: Int) -> ClusterState {
         var cluster = template
-        let first = number * stride
+        let first = number * wordsPerState
         for peer in 0..<peers {
-            cluster.states[peer] = Int(words[first + peer / 2] >> (peer % 2 * 32) & 0xFFFF_FFFF)
+            cluster.peerStates[peer] = Int(words[first + peer / 2] >> (peer % 2 * 32) & 0xFFFF_FFFF)
         }
         let rest = first + (peers + 1) / 2
         cluster.crashes = Int(words[rest] >> 56 & 15)
         cluster.wipes = Int(words[rest] >> 60)
         cluster.leaders = words[rest] & (1 << 56 - 1)
         cluster.committed = words[rest + 1]
-        cluster.messages = Array(words[(rest + 2)..<(first + stride)])
+        cluster.messages = Array(words[(rest + 2)..<(first + wordsPerState)])
         return cluster
     }
 
-    private func pack(_ cluster: Cluster) -> [UInt64] {
-        var packed = Array(repeating: UInt64(0), count: stride)
-        for (peer, state) in cluster.states.enumerated() {
+    private func pack(_ cluster: ClusterState) -> [UInt64] {
+        var packed = Array(repeating: UInt64(0), count: wordsPerState)
+        for (peer, state) in cluster.peerStates.enumerated() {
             packed[peer / 2] |= UInt64(UInt32(state)) << UInt64(peer % 2 * 32)
         }
         let rest = (peers + 1) / 2
@@ -65,15 +65,15 @@ struct StateTable {
         return packed
     }
 
-    private func packed(_ number: Int) -> ArraySlice<UInt64> {
-        words[(number * stride)..<((number + 1) * stride)]
+    private func packedState(_ number: Int) -> ArraySlice<UInt64> {
+        words[(number * wordsPerState)..<((number + 1) * wordsPerState)]
     }
 
     /// Returns the slot that refers to the given packed state, or the free slot where that state
     /// would be inserted.
     private func slot(for state: ArraySlice<UInt64>) -> Int {
         var slot = Int(hash(state)) & (slots.count - 1)
-        while slots[slot] != 0, packed(Int(slots[slot]) - 1) != state {
+        while slots[slot] != 0, packedState(Int(slots[slot]) - 1) != state {
             slot = (slot + 1) & (slots.count - 1)
         }
         return slot
@@ -90,6 +90,6 @@ struct StateTable {
 
     private mutating func grow() {
         slots = Array(repeating: 0, count: slots.count * 2)
-        for number in parents.indices { slots[slot(for: packed(number))] = UInt32(number + 1) }
+        for number in parents.indices { slots[slot(for: packedState(number))] = UInt32(number + 1) }
     }
 }

@@ -21,26 +21,28 @@ struct SuccessorGenerator {
     }
 
     /// The state of each peer when it starts for the first time.
-    var newPeers: [PeerState] {
-        membership.members.map { startAnew($0, isEmpty: bounds.startsFresh, incarnation: 0) }
+    var initialPeerStates: [PeerState] {
+        membership.members.map {
+            startOnNewDisk($0, isEmpty: bounds.startsWithEmptyDisks, incarnation: 0)
+        }
     }
 
     private var lastPeer: NodeID { NodeID(UInt64(bounds.peers)) }
 
     /// Returns the actions that can happen to a peer without the arrival of a message, such as a
     /// timeout or a crash.
-    func actions(of id: NodeID) -> [Action] {
+    func spontaneousActions(of id: NodeID) -> [PeerAction] {
         let others = membership.members.filter { $0 != id }
         let isEligibleForWipe = bounds.replacement == nil || id == lastPeer
         let mayBeWiped = bounds.wipes > 0 && isEligibleForWipe
-        let choices: [(isOn: Bool, actions: [Action])] = [
+        let choices: [(isOn: Bool, actions: [PeerAction])] = [
             (bounds.crashes > 0, [.crash]), (mayBeWiped, [.wipe]),
             (bounds.entries > 0, [.proposal]),
-            (bounds.takesSnapshots, [.snapshot]), (bounds.replacement != nil, [.write]),
-            (bounds.isProbing, others.map { .refusal(by: $0) }),
+            (bounds.takesSnapshots, [.snapshot]), (bounds.replacement != nil, [.writeRecord]),
+            (bounds.isProbing, others.map { .connectionRefused(by: $0) }),
             (bounds.transfersLeadership, others.map { .transfer(to: $0) }),
         ]
-        return [.clock] + choices.filter(\.isOn).flatMap(\.actions)
+        return [.clockAdvance] + choices.filter(\.isOn).flatMap(\.actions)
     }
 
     /// Returns every outcome that an action can have on a peer, except those that change nothing or
@@ -48,31 +50,33 @@ struct SuccessorGenerator {
     ///
     /// `variants` holds the peer's node with every relevant combination of times (see
     /// `TimeAbstraction`).
-    func outcomes(of action: Action, to state: PeerState, datedAs variants: [RaftNode]) -> [Outcome]
+    func outcomes(of action: PeerAction, to state: PeerState, timedAs variants: [RaftNode])
+        -> [StepOutcome]
     {
-        func steps(_ input: Input, answering request: InFlightMessage? = nil) -> [Outcome] {
-            variants.compactMap { step(state, $0, input, answering: request) }
+        func steps(_ input: NodeInput, answering request: InFlightMessage? = nil) -> [StepOutcome] {
+            variants.compactMap { runStep(state, $0, input, answering: request) }
         }
         switch action {
-        case .clock: return steps(.event(.clockAdvanced))
+        case .clockAdvance: return steps(.event(.clockAdvanced))
         case .crash: return [restart(state)]
         case .wipe: return [wipe(state)]
-        case .refusal(let peer): return steps(.event(.connectionRefused(by: peer)))
-        case .proposal: return hasRoom(in: state.node) ? steps(.event(.proposed(command: []))) : []
+        case .connectionRefused(let peer): return steps(.event(.connectionRefused(by: peer)))
+        case .proposal:
+            return hasRoomForEntry(in: state.node) ? steps(.event(.proposed(command: []))) : []
         case .snapshot: return steps(.event(.snapshotTaken(state.node.snapshotOfTerms)))
         case .transfer(let peer): return steps(.event(.transferRequested(to: peer)))
-        case .write:
+        case .writeRecord:
             guard let record = state.node.record, let replacement = bounds.replacement else {
                 return []
             }
-            return replacement.records(after: record, last: lastPeer).flatMap {
-                steps(.order(.write($0)))
+            return replacement.recordsToWrite(after: record, lastPeer: lastPeer).flatMap {
+                steps(.reconfiguration(.write($0)))
             }
         case .receive(let message):
             switch message.content {
-            case .record(let record): return steps(.order(.adopt(record)))
+            case .record(let record): return steps(.reconfiguration(.adopt(record)))
             case .rpc(let rpc, let membershipHeader):
-                return timeAbstraction.sequences(of: message, to: state).flatMap {
+                return timeAbstraction.sequenceNumbers(for: message, to: state).flatMap {
                     let event = Event.received(rpc, from: message.from, sequence: $0)
                     return steps(.event(event, membershipHeader), answering: message)
                 }
@@ -82,19 +86,19 @@ struct SuccessorGenerator {
 
     /// An input to a `RaftNode`, which is either an ordinary event or a request that concerns the
     /// membership.
-    private enum Input {
+    private enum NodeInput {
         case event(Event, MembershipHeader? = nil)
-        case order(Reconfiguration)
+        case reconfiguration(Reconfiguration)
     }
 
     /// Passes an input to the matching entry point of the algorithm that is being explored.
-    private func give(_ input: Input, to node: inout RaftNode) -> Output {
+    private func deliver(_ input: NodeInput, to node: inout RaftNode) -> Output {
         let now = TimeAbstraction.now
         return switch input {
         case .event(.received(let message, let peer, let sequence), let membershipHeader?):
             transition.receive(&node, message, peer, membershipHeader, sequence, now)
         case .event(let event, _): transition.handle(&node, event, now)
-        case .order(let request): transition.reconfigure(&node, request, now)
+        case .reconfiguration(let request): transition.reconfigure(&node, request, now)
         }
     }
 
@@ -103,17 +107,17 @@ struct SuccessorGenerator {
     ///
     /// `timedNode` is the node of `state` with one combination of times filled in. The result is
     /// `nil` if the step changes nothing, or if it leads to a term beyond the bounds.
-    private func step(
-        _ state: PeerState, _ timedNode: RaftNode, _ input: Input,
+    private func runStep(
+        _ state: PeerState, _ timedNode: RaftNode, _ input: NodeInput,
         answering request: InFlightMessage?
-    ) -> Outcome? {
+    ) -> StepOutcome? {
         var node = timedNode
         var disk = state.disk
         var observations: [Observation] = []
         var envelopes: [Envelope] = []
         var inputs = [input]
         while !inputs.isEmpty {
-            let output = give(inputs.removeFirst(), to: &node)
+            let output = deliver(inputs.removeFirst(), to: &node)
             observations += output.observations
             envelopes += output.requests
             envelopes +=
@@ -123,11 +127,11 @@ struct SuccessorGenerator {
                 }.replies
             if inputs.isEmpty, !node.isRecordSaved, let record = node.record {
                 disk.record = record
-                inputs.append(.order(.saved(record)))
+                inputs.append(.reconfiguration(.saved(record)))
             }
             // Like the real server, make a new leader begin its term with an entry of its own,
             // unless all logs are empty.
-            if inputs.isEmpty, node.lacksOwnEntry, hasRoom(in: node) {
+            if inputs.isEmpty, node.lacksOwnEntry, hasRoomForEntry(in: node) {
                 inputs.append(.event(.proposed(command: [])))
             }
         }
@@ -139,9 +143,10 @@ struct SuccessorGenerator {
         }
         invariants.check(node)
         for envelope in envelopes { invariants.check(envelope, from: node) }
-        var outcome = Outcome(
+        var outcome = StepOutcome(
             state: PeerState(
-                node: timeAbstraction.undated(node), disk: disk, incarnation: state.incarnation),
+                node: timeAbstraction.erasingTimes(of: node), disk: disk,
+                incarnation: state.incarnation),
             messages: envelopes.map {
                 InFlightMessage(
                     $0.message, from: node, to: $0.to,
@@ -150,47 +155,48 @@ struct SuccessorGenerator {
             observations: observations, violations: invariants.broken)
         // Real peers also forward records to each other. The writer's own message can arrive at any
         // time, so it stands in for the forwarded copies.
-        if case .order(.write) = input, let record = node.record {
+        if case .reconfiguration(.write) = input, let record = node.record {
             outcome.messages += membership.members.filter { $0 != node.id }.map {
                 InFlightMessage(from: node.id, to: $0, content: .record(record), incarnation: 0)
             }
         }
-        keepVote(of: state, &outcome)
+        checkTermAndVote(since: state, &outcome)
         return outcome
     }
 
-    private func hasRoom(in node: RaftNode) -> Bool {
+    private func hasRoomForEntry(in node: RaftNode) -> Bool {
         node.log.last.index.number < UInt64(bounds.entries)
     }
 
     /// Returns the state of a peer that has just started from the given disk.
-    private func start(_ id: NodeID, _ disk: Disk, incarnation: Int) -> PeerState {
+    private func start(_ id: NodeID, _ disk: PeerDisk, incarnation: Int) -> PeerState {
         var generator = Explorer.ConstantGenerator()
         let now = TimeAbstraction.now
         let node =
             disk.record == nil
             ? transition.start(id, membership, timing, disk.state, disk.log, disk.snapshot, now)
             : RaftNode(
-                id, disk: Explorer.Replacement.disk(of: id, incarnation: incarnation),
+                id, disk: Explorer.Replacement.diskID(of: id, incarnation: incarnation),
                 file: membership, record: disk.record, timing: timing, limits: Limits.replication,
                 restoring: disk.state, log: disk.log, snapshot: disk.snapshot, at: now,
                 using: &generator)
-        return PeerState(node: timeAbstraction.undated(node), disk: disk, incarnation: incarnation)
+        return PeerState(
+            node: timeAbstraction.erasingTimes(of: node), disk: disk, incarnation: incarnation)
     }
 
     /// Returns the state of a peer that has just started on a new disk.
     ///
     /// If a membership change is being explored, the peer has already saved the first membership
     /// record, and knows the ids of the other peers' original disks.
-    private func startAnew(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
+    private func startOnNewDisk(_ id: NodeID, isEmpty: Bool, incarnation: Int) -> PeerState {
         let voter = DurableState(term: .zero, vote: nil, votingRights: .unlimited)
         guard let record = bounds.replacement?.firstRecord(among: membership.members) else {
-            return start(id, Disk(state: isEmpty ? .empty : voter), incarnation: incarnation)
+            return start(id, PeerDisk(state: isEmpty ? .empty : voter), incarnation: incarnation)
         }
-        var state = start(id, Disk(state: voter, record: record), incarnation: incarnation)
+        var state = start(id, PeerDisk(state: voter, record: record), incarnation: incarnation)
         for peer in membership.members where peer != id {
-            let diskID = Explorer.Replacement.disk(of: peer, incarnation: 0)
-            _ = give(.order(.diskObserved(peer, disk: diskID)), to: &state.node)
+            let diskID = Explorer.Replacement.diskID(of: peer, incarnation: 0)
+            _ = deliver(.reconfiguration(.diskObserved(peer, disk: diskID)), to: &state.node)
         }
         return state
     }
@@ -198,11 +204,11 @@ struct SuccessorGenerator {
     /// Crashes a peer and restarts it from its disk.
     ///
     /// The outcome includes the messages that other peers can receive despite the crash.
-    private func restart(_ state: PeerState) -> Outcome {
-        var outcome = Outcome(
+    private func restart(_ state: PeerState) -> StepOutcome {
+        var outcome = StepOutcome(
             state: start(state.node.id, state.disk, incarnation: state.incarnation),
-            messages: lastWill(of: state) + unsavedCandidacy(of: state))
-        keepVote(of: state, &outcome)
+            messages: lastWill(of: state) + unsavedVoteRequests(of: state))
+        checkTermAndVote(since: state, &outcome)
         return outcome
     }
 
@@ -211,11 +217,11 @@ struct SuccessorGenerator {
     /// If the peer had voted for another peer, the explorer remembers that vote in order to detect
     /// a second vote in the same term. A vote for itself does not matter, because the peer's
     /// candidacy ends with its process.
-    private func wipe(_ state: PeerState) -> Outcome {
+    private func wipe(_ state: PeerState) -> StepOutcome {
         let incarnation = min(state.incarnation + 1, bounds.wipes)
-        var outcome = Outcome(
-            state: startAnew(state.node.id, isEmpty: true, incarnation: incarnation),
-            messages: lastWill(of: state) + unsavedCandidacy(of: state))
+        var outcome = StepOutcome(
+            state: startOnNewDisk(state.node.id, isEmpty: true, incarnation: incarnation),
+            messages: lastWill(of: state) + unsavedVoteRequests(of: state))
         // With a membership record, a vote belongs to a disk, so the new disk is not bound by the
         // old disk's vote.
         guard bounds.replacement == nil else { return outcome }
@@ -252,7 +258,7 @@ struct SuccessorGenerator {
     ///
     /// This can happen to a follower at any time, whether or not a leader has asked it to take
     /// over, so both kinds of request are included.
-    private func unsavedCandidacy(of state: PeerState) -> [InFlightMessage] {
+    private func unsavedVoteRequests(of state: PeerState) -> [InFlightMessage] {
         let node = state.node
         guard !node.isLeader, node.mayStartElection,
             node.durable.term.number < UInt64(bounds.terms)
@@ -275,7 +281,7 @@ struct SuccessorGenerator {
     /// from reaching the disk. After a crash, the vote exists only in `forgottenVote`. If peer 2
     /// then votes for peer 3 in term 1, that step looks harmless by itself, and only the remembered
     /// vote reveals the violation.
-    private func keepVote(of old: PeerState, _ outcome: inout Outcome) {
+    private func checkTermAndVote(since old: PeerState, _ outcome: inout StepOutcome) {
         let before = old.node.durable
         let after = outcome.state.node.durable
         if after.term < before.term {

@@ -19,20 +19,20 @@ struct TimeAbstraction {
 
     /// The bit to flip in a sequence number so that the number appears to come from another run of
     /// the peer.
-    private static let otherIncarnation: UInt64 = 1 << 52
+    private static let otherIncarnationBit: UInt64 = 1 << 52
 
     /// A deadline that has not expired yet, and that is near enough to be valid for any of the
     /// node's timers.
-    private static let ahead = now + .milliseconds(1)
+    private static let nearFuture = now + .milliseconds(1)
 
     /// The ages to try for a follower's last contact with its leader, in ascending order.
     ///
     /// There is one age from each interval that the node can distinguish.
-    private let lastContact: [Duration]
+    private let leaderContactAges: [Duration]
 
     /// The ages to try for a leader's last contact with a follower, with one age from each interval
     /// that the node can distinguish.
-    private let contact: [Duration]
+    private let followerContactAges: [Duration]
 
     /// Whether to let similar timers expire independently, instead of all at the same time.
     private let isThorough: Bool
@@ -40,16 +40,17 @@ struct TimeAbstraction {
     init(_ timing: Timing, isThorough: Bool) {
         self.isThorough = isThorough
         let minTimeout = timing.electionTimeout.lowerBound
-        lastContact = timing.isProbing ? [.zero, minTimeout / 2, minTimeout] : [.zero, minTimeout]
-        contact = [.zero, minTimeout, timing.electionTimeout.upperBound]
+        leaderContactAges =
+            timing.isProbing ? [.zero, minTimeout / 2, minTimeout] : [.zero, minTimeout]
+        followerContactAges = [.zero, minTimeout, timing.electionTimeout.upperBound]
     }
 
     /// Returns a copy of the node in which every stored time is the same constant, so that nodes
     /// that differ only in their times are equal.
-    func undated(_ node: RaftNode) -> RaftNode { node.mappingInstants { _, _ in Self.now } }
+    func erasingTimes(of node: RaftNode) -> RaftNode { node.mappingInstants { _, _ in Self.now } }
 
     /// Returns one copy of the node for each combination of times that the node can distinguish.
-    func datings(of node: RaftNode) -> [RaftNode] {
+    func timedVariants(of node: RaftNode) -> [RaftNode] {
         var uses: [InstantUse] = []
         _ = node.mappingInstants { use, instant in
             uses.append(use)
@@ -57,9 +58,11 @@ struct TimeAbstraction {
         }
         // For each instant, find the instant whose time it shares, which is usually itself.
         let sourceIndices = uses.indices.map { index in
-            isCommon(uses[index]) ? uses.firstIndex(of: uses[index]) ?? index : index
+            sharesOneTime(uses[index]) ? uses.firstIndex(of: uses[index]) ?? index : index
         }
-        let choices = uses.indices.map { sourceIndices[$0] == $0 ? dates(uses[$0]) : [.zero] }
+        let choices = uses.indices.map {
+            sourceIndices[$0] == $0 ? timesToTry(for: uses[$0]) : [.zero]
+        }
         return combinations(choices).map { dates in
             var remaining = sourceIndices[...]
             return node.mappingInstants { _, instant in
@@ -74,7 +77,7 @@ struct TimeAbstraction {
     /// Two kinds of instant can share a time without hiding any behaviour. The instants that decide
     /// when a follower starts an election matter only as one combined deadline. Retransmissions can
     /// all be sent whenever one of them is due, because none of them has to arrive.
-    private func isCommon(_ use: InstantUse) -> Bool {
+    private func sharesOneTime(_ use: InstantUse) -> Bool {
         switch use {
         case .electionStart, .resend: !isThorough
         case .deadline, .lastContact, .contact, .request: false
@@ -90,24 +93,24 @@ struct TimeAbstraction {
     ///
     /// If the peer has lost its disk since it sent the request, the number always comes from
     /// another run.
-    func sequences(of message: InFlightMessage, to state: PeerState) -> [UInt64] {
+    func sequenceNumbers(for message: InFlightMessage, to state: PeerState) -> [UInt64] {
         let node = state.node
         guard case .rpc(let rpc, _) = message.content, rpc.isReply else {
             return [node.sequence(at: Self.now)]
         }
-        let otherIncarnation = node.sequence(at: Self.now) ^ Self.otherIncarnation
-        guard message.incarnation == state.incarnation else { return [otherIncarnation] }
-        let ages = node.isLeader ? contact : lastContact
+        let otherIncarnationBit = node.sequence(at: Self.now) ^ Self.otherIncarnationBit
+        guard message.incarnation == state.incarnation else { return [otherIncarnationBit] }
+        let ages = node.isLeader ? followerContactAges : leaderContactAges
         return ages.map { node.sequence(at: Self.now - $0) } + [
-            node.sequence(at: .zero), node.sequence(at: Self.ahead), otherIncarnation,
+            node.sequence(at: .zero), node.sequence(at: Self.nearFuture), otherIncarnationBit,
         ]
     }
 
-    private func dates(_ use: InstantUse) -> [Instant] {
+    private func timesToTry(for use: InstantUse) -> [Instant] {
         switch use {
-        case .deadline, .electionStart, .resend: [Self.now, Self.ahead]
-        case .lastContact: lastContact.map { Self.now - $0 }
-        case .contact: contact.map { Self.now - $0 }
+        case .deadline, .electionStart, .resend: [Self.now, Self.nearFuture]
+        case .lastContact: leaderContactAges.map { Self.now - $0 }
+        case .contact: followerContactAges.map { Self.now - $0 }
         case .request: [Self.now]
         }
     }

@@ -8,7 +8,9 @@ struct ExplorerBugTests {
     private func story(
         of bug: Explorer.Transition, _ bounds: Explorer.Bounds = Explorer.Bounds(peers: 2, terms: 1)
     ) -> [String] {
-        guard case .violation(let story) = Explorer.explore(bounds, of: bug).end else { return [] }
+        guard case .violation(let story) = Explorer.explore(bounds, of: bug).conclusion else {
+            return []
+        }
         return story.lines + story.violations
     }
 

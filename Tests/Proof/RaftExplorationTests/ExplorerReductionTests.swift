@@ -23,44 +23,44 @@ struct ExplorerReductionTests {
         let common = Exploration(bounds)
         let thorough = Exploration(allDates)
         #expect(common.search.progress.states == thorough.search.progress.states)
-        #expect(common.minimization.stateClasses == thorough.minimization.stateClasses)
+        #expect(common.minimization.stateClassCount == thorough.minimization.stateClassCount)
     }
 
     @Test("a term's leader is remembered until no other peer can still win that term")
     func formerLeader() throws {
         let relation = Exploration(Explorer.Bounds(peers: 2, terms: 2)).search.relation
         let automaton = relation.automaton
-        func state(of peer: Int, _ term: Int, leads: Bool) throws -> Int {
+        func state(of peer: Int, _ term: Int, leads isLeader: Bool) throws -> Int {
             try #require(
                 automaton.views.firstIndex {
-                    $0.owner == peer && $0.term == term && $0.leads == leads
+                    $0.peerIndex == peer && $0.term == term && $0.isLeader == isLeader
                 })
         }
-        var cluster = relation.initial
-        cluster.states = [
+        var cluster = relation.initialState
+        cluster.peerStates = [
             try state(of: 0, 1, leads: true), try state(of: 1, 1, leads: false),
         ]
-        relation.remember(&cluster)
-        cluster.states[0] = try state(of: 0, 2, leads: false)
-        relation.remember(&cluster)
+        relation.recordLeadersAndCommits(in: &cluster)
+        cluster.peerStates[0] = try state(of: 0, 2, leads: false)
+        relation.recordLeadersAndCommits(in: &cluster)
         #expect(cluster.leader(of: 1) == 0, "the other one is in that term")
-        cluster.states[1] = try state(of: 1, 2, leads: false)
-        relation.remember(&cluster)
+        cluster.peerStates[1] = try state(of: 1, 2, leads: false)
+        relation.recordLeadersAndCommits(in: &cluster)
         #expect(cluster.leader(of: 1) == nil)
     }
 }
 
 /// What the explorer finds within some bounds, step by step.
 private struct Exploration {
-    let stateIndex: StateIndex
+    let stateIndex: PeerStateGraph
     let minimization: StateMinimization
-    private(set) var search: Search
+    private(set) var search: BreadthFirstSearch
 
     init(_ bounds: Explorer.Bounds) {
         let generator = SuccessorGenerator(bounds, .shipped)
-        stateIndex = StateIndex(generator) { true }
+        stateIndex = PeerStateGraph(generator) { true }
         minimization = StateMinimization(stateIndex)
-        search = Search(TransitionRelation(Automaton(minimization), bounds))
+        search = BreadthFirstSearch(TransitionRelation(PeerAutomaton(minimization), bounds))
         let outcome = search.run { _ in true }
         #expect(outcome == .exhausted)
     }
@@ -70,7 +70,7 @@ private struct Exploration {
         Set(
             (0..<search.table.count).map { number in
                 let cluster = search.table[number]
-                return cluster.states + [cluster.crashes]
+                return cluster.peerStates + [cluster.crashes]
             })
     }
 }
@@ -86,11 +86,11 @@ private struct PlainSearch {
         func has(_ message: Int) -> Bool { messages >> UInt128(message) & 1 == 1 }
     }
 
-    private let stateIndex: StateIndex
+    private let stateIndex: PeerStateGraph
     private var worlds: [World]
     private var known: Set<World>
 
-    init(_ stateIndex: StateIndex, crashes: Int) {
+    init(_ stateIndex: PeerStateGraph, crashes: Int) {
         self.stateIndex = stateIndex
         worlds = [World(states: [0, 1])]
         known = Set(worlds)
@@ -105,7 +105,7 @@ private struct PlainSearch {
     private func successors(of world: World) -> [World] {
         (0..<2).flatMap { peer -> [World] in
             let state = world.states[peer]
-            let actions = stateIndex.generator.actions(
+            let actions = stateIndex.generator.spontaneousActions(
                 of: stateIndex.generator.membership.members[peer])
             return stateIndex.rows[state].indices.flatMap { column -> [World] in
                 let index = column - actions.count
@@ -126,7 +126,8 @@ private struct PlainSearch {
         Set(
             worlds.map { world in
                 [
-                    minimization.states[world.states.x], minimization.states[world.states.y],
+                    minimization.classOfState[world.states.x],
+                    minimization.classOfState[world.states.y],
                     world.crashes,
                 ]
             })

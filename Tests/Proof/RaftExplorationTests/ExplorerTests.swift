@@ -7,14 +7,14 @@ struct ExplorerTests {
     @Test("an exhaustive search of three peers and one term finds no violation", .long)
     func smallBounds() {
         let report = Explorer.explore(Explorer.Bounds(peers: 3, terms: 1))
-        #expect(report.end == .exhausted)
-        #expect(report.progress.waiting == 0)
+        #expect(report.conclusion == .exhausted)
+        #expect(report.progress.unexpandedStates == 0)
     }
 
     @Test("the table keeps states apart even if there are more than 65,536 classes")
     func manyClasses() {
-        let one = Cluster(states: [65_536, 0, 70_000], messageClasses: 1)
-        let other = Cluster(states: [0, 1, 70_000], messageClasses: 1)
+        let one = ClusterState(peerStates: [65_536, 0, 70_000], messageClasses: 1)
+        let other = ClusterState(peerStates: [0, 1, 70_000], messageClasses: 1)
         var table = StateTable(like: one)
         let areNew = [table.insert(one, parent: 0), table.insert(other, parent: 0)]
         #expect(areNew == [true, true])
@@ -31,20 +31,20 @@ struct ExplorerTests {
     @Test("two peers with empty disks elect one leader at most, whenever one of them crashes")
     func freshPeers() {
         let report = Explorer.explore(
-            Explorer.Bounds(peers: 2, terms: 1, crashes: 1, startsFresh: true))
-        #expect(report.end == .exhausted)
+            Explorer.Bounds(peers: 2, terms: 1, crashes: 1, startsWithEmptyDisks: true))
+        #expect(report.conclusion == .exhausted)
     }
 
     @Test("a dead leader's order never creates a second leader, whenever it arrives", .long)
     func will() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 2, crashes: 1))
-        #expect(report.end == .exhausted)
+        #expect(report.conclusion == .exhausted)
     }
 
     @Test("a peer never votes twice in a term, whenever it loses its disk", .long)
     func lostDisk() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1, wipes: 1))
-        #expect(report.end == .exhausted)
+        #expect(report.conclusion == .exhausted)
     }
 
     @Test("a reply from before a peer lost its disk never has the number of a later request")
@@ -53,7 +53,7 @@ struct ExplorerTests {
             Explorer.Bounds(peers: 2, terms: 1, wipes: 1, isProbing: true), .shipped)
         let peer = NodeID(1)
         let other = NodeID(2)
-        var state = generator.newPeers[0]
+        var state = generator.initialPeerStates[0]
         let reply = InFlightMessage(
             from: other, to: peer,
             content: .rpc(
@@ -61,10 +61,10 @@ struct ExplorerTests {
                     Probe.Reply(term: .zero, isLeader: false, isEmpty: true, lastLog: .zero)), nil),
             incarnation: state.incarnation)
         let now = state.node.sequence(at: TimeAbstraction.now)
-        #expect(generator.timeAbstraction.sequences(of: reply, to: state).contains(now))
-        let lost = try #require(generator.outcomes(of: .wipe, to: state, datedAs: []).first)
+        #expect(generator.timeAbstraction.sequenceNumbers(for: reply, to: state).contains(now))
+        let lost = try #require(generator.outcomes(of: .wipe, to: state, timedAs: []).first)
         state = lost.state
-        let numbers = generator.timeAbstraction.sequences(of: reply, to: state)
+        let numbers = generator.timeAbstraction.sequenceNumbers(for: reply, to: state)
         #expect(!numbers.isEmpty)
         #expect(!numbers.contains(now))
     }
@@ -72,14 +72,14 @@ struct ExplorerTests {
     @Test("a cluster of one elects itself")
     func single() {
         let report = Explorer.explore(Explorer.Bounds(peers: 1, terms: 2))
-        #expect(report.end == .exhausted)
+        #expect(report.conclusion == .exhausted)
         #expect(report.progress.states == 2)
     }
 
     @Test("the explorer stops on request")
     func stopped() {
         let report = Explorer.explore(Explorer.Bounds(peers: 2, terms: 1)) { $0.states == 0 }
-        #expect(report.end == .stopped)
+        #expect(report.conclusion == .stopped)
     }
 
     @Test("the same bounds give the same numbers")

@@ -7,9 +7,9 @@ import Testing
 struct ReplacementTests {
     private func violations(of transition: Explorer.Transition) -> [String]? {
         let bounds = Explorer.Bounds(peers: 2, terms: 2, replacement: .peer)
-        let end = Explorer.explore(bounds, of: transition).end
-        if case .violation(let story) = end { return story.violations }
-        return end == .exhausted ? [] : nil
+        let conclusion = Explorer.explore(bounds, of: transition).conclusion
+        if case .violation(let story) = conclusion { return story.violations }
+        return conclusion == .exhausted ? [] : nil
     }
 
     @Test("no term has two leaders while one peer replaces another")

@@ -2,20 +2,21 @@
 ///
 /// States are numbered in the order of their discovery, so the table of known states also serves as
 /// the queue.
-struct Search {
+struct BreadthFirstSearch {
     let relation: TransitionRelation
     private(set) var table: StateTable
-    private var transitions = 0, depth = 0, next = 0
+    private var transitions = 0, depth = 0, nextToExpand = 0
 
     init(_ relation: TransitionRelation) {
         self.relation = relation
-        table = StateTable(like: relation.initial)
-        _ = table.insert(relation.initial, parent: 0)
+        table = StateTable(like: relation.initialState)
+        _ = table.insert(relation.initialState, parent: 0)
     }
 
     var progress: Explorer.Progress {
         .init(
-            states: table.count, transitions: transitions, depth: depth, waiting: table.count - next
+            states: table.count, transitions: transitions, depth: depth,
+            unexpandedStates: table.count - nextToExpand
         )
     }
 
@@ -29,28 +30,30 @@ struct Search {
 
     /// Expands one state after another until none is left, a step breaks a safety rule, or
     /// `shouldContinue` returns `false`.
-    mutating func run(while shouldContinue: (Explorer.Progress) -> Bool) -> Explorer.End {
+    mutating func run(while shouldContinue: (Explorer.Progress) -> Bool) -> Explorer.Conclusion {
         var levelEnd = table.count
-        while next < table.count {
-            if next == levelEnd {
+        while nextToExpand < table.count {
+            if nextToExpand == levelEnd {
                 depth += 1
                 levelEnd = table.count
             }
-            if next & 0xFFF == 0, !shouldContinue(progress) { return .stopped }
-            if !leave(next) { return .violation(Explorer.Counterexample(to: next, in: self)) }
-            next += 1
+            if nextToExpand & 0xFFF == 0, !shouldContinue(progress) { return .stopped }
+            if !expand(nextToExpand) {
+                return .violation(Explorer.Counterexample(to: nextToExpand, in: self))
+            }
+            nextToExpand += 1
         }
         return .exhausted
     }
 
     /// Adds all successors of a state to the table, and returns `false` as soon as a transition
     /// breaks a safety rule.
-    private mutating func leave(_ number: Int) -> Bool {
+    private mutating func expand(_ number: Int) -> Bool {
         let cluster = table[number]
-        for (peer, move) in relation.moves(in: cluster) {
+        for (peer, move) in relation.enabledMoves(in: cluster) {
             transitions += 1
             guard relation.violations(of: move, of: peer, in: cluster).isEmpty else { return false }
-            _ = table.insert(relation.after(move, of: peer, in: cluster), parent: number)
+            _ = table.insert(relation.successor(after: move, of: peer, in: cluster), parent: number)
         }
         return true
     }

@@ -6,7 +6,7 @@ import Raft
 /// Each state is tried with every message that any peer can ever send to it. This is an
 /// over-approximation, because some of those combinations never occur in a real cluster, but no
 /// real combination is missing.
-struct StateIndex {
+struct PeerStateGraph {
     /// One possible result of an action, given as the next state, the messages that are sent, and
     /// the rules that are broken.
     ///
@@ -27,8 +27,8 @@ struct StateIndex {
     }
 
     let generator: SuccessorGenerator
-    private(set) var knownStates = Interning<PeerState>()
-    private(set) var knownMessages = Interning<InFlightMessage>()
+    private(set) var knownStates = InternTable<PeerState>()
+    private(set) var knownMessages = InternTable<InFlightMessage>()
 
     /// For each peer, the numbers of all messages that are addressed to it, in the order of their
     /// discovery.
@@ -49,8 +49,8 @@ struct StateIndex {
     init(_ generator: SuccessorGenerator, while shouldContinue: () -> Bool) {
         self.generator = generator
         inboxes = generator.membership.members.map { _ in [] }
-        for peer in generator.newPeers { _ = number(of: peer) }
-        complete(while: shouldContinue)
+        for peer in generator.initialPeerStates { _ = number(of: peer) }
+        tryAllActions(while: shouldContinue)
     }
 
     var states: [PeerState] { knownStates.values }
@@ -58,12 +58,12 @@ struct StateIndex {
     var messages: [InFlightMessage] { knownMessages.values }
 
     /// Tries every action in every state, and repeats this until no new state or message appears.
-    private mutating func complete(while shouldContinue: () -> Bool) {
+    private mutating func tryAllActions(while shouldContinue: () -> Bool) {
         while !isComplete {
             isComplete = true
             var state = 0
             while state < states.count {
-                if complete(state) { isComplete = false }
+                if tryNewActions(inState: state) { isComplete = false }
                 guard shouldContinue() else {
                     isComplete = false
                     return
@@ -75,26 +75,26 @@ struct StateIndex {
 
     /// Tries the actions and messages that have not yet been tried in the given state, and returns
     /// whether there were any.
-    private mutating func complete(_ number: Int) -> Bool {
+    private mutating func tryNewActions(inState number: Int) -> Bool {
         let state = states[number]
-        let actions = generator.actions(of: state.node.id)
+        let actions = generator.spontaneousActions(of: state.node.id)
         let inbox = inboxes[state.node.id.index]
         let triedCount = rows[number].count
         guard triedCount < actions.count + inbox.count else { return false }
-        let variants = generator.timeAbstraction.datings(of: state.node)
+        let variants = generator.timeAbstraction.timedVariants(of: state.node)
         for column in triedCount..<(actions.count + inbox.count) {
             let action =
                 column < actions.count
                 ? actions[column] : .receive(messages[inbox[column - actions.count]])
-            let outcomes = generator.outcomes(of: action, to: state, datedAs: variants)
-            rows[number].append(edges(outcomes))
+            let outcomes = generator.outcomes(of: action, to: state, timedAs: variants)
+            rows[number].append(makeEdges(from: outcomes))
         }
         return true
     }
 
     /// Converts outcomes into sorted edges without duplicates, and numbers any states and messages
     /// that are new.
-    private mutating func edges(_ outcomes: [Outcome]) -> [Edge] {
+    private mutating func makeEdges(from outcomes: [StepOutcome]) -> [Edge] {
         let edges = outcomes.map { outcome in
             Edge(
                 target: number(of: outcome.state),
@@ -122,7 +122,7 @@ struct StateIndex {
 
 /// A table that assigns consecutive numbers to distinct values, in the order in which the values
 /// first appear.
-struct Interning<Value: Hashable> {
+struct InternTable<Value: Hashable> {
     /// The distinct values, each at the index that equals its number.
     private(set) var values: [Value] = []
 

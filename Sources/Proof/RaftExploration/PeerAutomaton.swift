@@ -5,7 +5,7 @@ import Raft
 /// Each integer stands for a class of equivalent states or messages (see `StateMinimization`). The
 /// search of the whole cluster only looks up transitions in these tables, and never runs a
 /// `RaftNode`.
-struct Automaton {
+struct PeerAutomaton {
     /// A transition of one peer in the automaton, with the event that causes it and its result.
     struct Move {
         /// The message that the peer receives in this transition, given as the number of its
@@ -20,7 +20,7 @@ struct Automaton {
         /// disks.
         let isWipe: Bool
         /// The peer's next state, the messages that the peer sends, and the rules that it breaks.
-        let edge: StateIndex.Edge
+        let edge: PeerStateGraph.Edge
     }
 
     let minimization: StateMinimization
@@ -30,7 +30,7 @@ struct Automaton {
     private(set) var views: [PeerState.View] = []
 
     /// For each class of equivalent messages, the index of the peer that receives them.
-    private(set) var receiver: [Int]
+    private(set) var receivers: [Int]
 
     /// For each class of equivalent peer states, the transitions that the search must try one at a
     /// time.
@@ -47,20 +47,20 @@ struct Automaton {
 
     init(_ minimization: StateMinimization) {
         self.minimization = minimization
-        receiver = Array(repeating: 0, count: minimization.messageClasses)
-        for (number, message) in minimization.stateIndex.messages.enumerated() {
-            receiver[minimization.messages[number]] = message.to.index
+        receivers = Array(repeating: 0, count: minimization.messageClassCount)
+        for (number, message) in minimization.graph.messages.enumerated() {
+            receivers[minimization.classOfMessage[number]] = message.to.index
         }
         // Classes are numbered in the order in which their first states appear, and the first state
         // of each class represents the class.
-        for (state, stateClass) in minimization.states.enumerated() where stateClass == views.count
-        {
-            let all = steps(of: state)
+        for (state, stateClass) in minimization.classOfState.enumerated()
+        where stateClass == views.count {
+            let all = allMoves(from: state)
             let isReply = { (move: Move) in
                 move.edge.target == stateClass && move.edge.violations.isEmpty && !move.isCrash
                     && !move.isWipe
             }
-            views.append(minimization.stateIndex.states[state].view)
+            views.append(minimization.graph.states[state].view)
             moves.append(all.filter { !isReply($0) })
             replies.append(all.filter(isReply))
         }
@@ -68,15 +68,15 @@ struct Automaton {
 
     /// Returns every transition from the given peer state, expressed in classes of states and
     /// messages.
-    private func steps(of state: Int) -> [Move] {
-        let stateIndex = minimization.stateIndex
-        let id = stateIndex.states[state].node.id
-        let actions = stateIndex.generator.actions(of: id)
-        let inbox = stateIndex.inboxes[id.index]
+    private func allMoves(from state: Int) -> [Move] {
+        let graph = minimization.graph
+        let id = graph.states[state].node.id
+        let actions = graph.generator.spontaneousActions(of: id)
+        let inbox = graph.inboxes[id.index]
         var triggers: Set<Int> = []
-        return stateIndex.rows[state].indices.flatMap { column -> [Move] in
+        return graph.rows[state].indices.flatMap { column -> [Move] in
             let inboxIndex = column - actions.count
-            let trigger = inboxIndex < 0 ? nil : minimization.messages[inbox[inboxIndex]]
+            let trigger = inboxIndex < 0 ? nil : minimization.classOfMessage[inbox[inboxIndex]]
             // All messages of a class have the same effect, so only the first one is needed.
             if let trigger, !triggers.insert(trigger).inserted { return [] }
             return minimization.edges(state, column).map { edge in

@@ -1,12 +1,12 @@
 /// One state of the whole cluster, which consists of each peer's state, the messages in the
 /// network, and as much of the past as the safety checks need.
-struct Cluster: Equatable {
+struct ClusterState: Equatable {
     /// The largest number of committed entries that a cluster state keeps track of.
-    static let mostEntries = 4
+    static let maxEntries = 4
 
     /// The state of each peer, given as the number of its equivalence class (see
     /// `StateMinimization`).
-    var states: [Int]
+    var peerStates: [Int]
 
     /// The messages that have been sent and can still have an effect, with one bit for each message
     /// class.
@@ -32,21 +32,23 @@ struct Cluster: Equatable {
     /// The number of times that a peer has lost its disk on the way to this state.
     var wipes = 0
 
-    init(states: [Int], messageClasses: Int) {
-        self.states = states
+    init(peerStates: [Int], messageClasses: Int) {
+        self.peerStates = peerStates
         messages = Array(repeating: 0, count: (messageClasses + 63) / 64)
     }
 
-    func has(_ message: Int) -> Bool { messages[message >> 6] >> UInt64(message & 63) & 1 == 1 }
+    func containsMessage(_ message: Int) -> Bool {
+        messages[message >> 6] >> UInt64(message & 63) & 1 == 1
+    }
 
     /// Adds a message to the network, and returns `false` if the message was already there.
-    mutating func add(_ message: Int) -> Bool {
-        guard !has(message) else { return false }
+    mutating func insertMessage(_ message: Int) -> Bool {
+        guard !containsMessage(message) else { return false }
         messages[message >> 6] |= 1 << UInt64(message & 63)
         return true
     }
 
-    mutating func remove(_ message: Int) {
+    mutating func removeMessage(_ message: Int) {
         messages[message >> 6] &= ~(1 << UInt64(message & 63))
     }
 
