@@ -38,7 +38,7 @@ package struct DaemonOptions: Sendable {
     package var exitPolicy = ExitPolicy.restart
 
     /// Whether the health check runs only on the leader, or on every peer that may lead.
-    package var checkScope = CheckScope.leader
+    package var checkScope = HealthCheckScope.leader
 
     /// A shell command to run on every change of leader.
     package var onChange: String?

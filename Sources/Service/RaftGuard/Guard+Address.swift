@@ -26,23 +26,25 @@ extension Guard {
     ///
     /// The value is `nil` if the machine does not hold them.
     var addressDeadline: Instant? {
-        address.map { addressLimit.orEarlier($0.nextRenewal).orEarlier($0.announcements.first) }
+        heldAddress.map {
+            addressRemovalTime.orEarlier($0.nextRenewal).orEarlier($0.announcements.first)
+        }
     }
 
     /// When the floating addresses must be removed, even if some of the service's processes are
     /// still running.
-    private var addressLimit: Instant {
-        ((run?.leaseUntil ?? .zero) - GuardPlan.margin).orEarlier(exitLimit)
+    private var addressRemovalTime: Instant {
+        ((run?.leaseUntil ?? .zero) - GuardPlan.killMargin).orEarlier(exitDeadline)
     }
 
     /// Adds the floating addresses to this machine, and schedules their first renewal.
     mutating func acquireAddress(at now: Instant, _ actions: inout [GuardAction]) {
-        address = HeldAddress(lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
+        heldAddress = HeldAddress(lastRenewal: now, nextRenewal: now + GuardPlan.renewalInterval)
         actions.append(.holdAddress)
     }
 
     mutating func releaseAddress(_ actions: inout [GuardAction]) {
-        guard address.take() != nil else { return }
+        guard heldAddress.take() != nil else { return }
         actions += [.releaseAddress, .report(.address(isHeld: false))]
     }
 
@@ -50,67 +52,72 @@ extension Guard {
     ///
     /// Newly added addresses are announced, and a service that was waiting for them is started.
     mutating func handleAddressHeld(isNew: Bool, at now: Instant, _ actions: inout [GuardAction]) {
-        guard let held = address, let run else { return }
+        guard let held = heldAddress, let run else { return }
         if isNew || !held.isConfirmed || held.refusedSince != nil { restartAnnouncements(at: now) }
-        address?.isConfirmed = true
-        address?.refusedSince = nil
-        keepAddress(at: now, &actions)
-        if address != nil { actions.append(.report(.address(isHeld: true))) }
+        heldAddress?.isConfirmed = true
+        heldAddress?.refusedSince = nil
+        maintainAddress(at: now, &actions)
+        if heldAddress != nil { actions.append(.report(.address(isHeld: true))) }
         guard !held.isConfirmed else { return }
         // Adding the addresses may have taken so long that the lease is now about to expire.
-        switch (phase, now < termination(of: run)) {
-        case (.starting, true): launch(run.term, at: now, &actions)
-        case (.starting, false): cancel(run, CommandEnd(nil, because: .lease), &actions)
+        switch (phase, now < stopSignalTime(of: run)) {
+        case (.starting, true): launchService(run.term, at: now, &actions)
+        case (.starting, false): cancelStart(run, CommandEnd(nil, because: .lease), &actions)
         case (.running, true): actions.append(.report(.started(run.term, process: run.process)))
         case (.running, false), (.idle, _), (.terminating, _), (.killing, _), (.cleaning, _): break
         }
     }
 
     mutating func restartAnnouncements(at now: Instant) {
-        address?.announcements = GuardPlan.announcements.map { now + .milliseconds($0) }
+        heldAddress?.announcements = GuardPlan.initialAnnouncementDelays.map {
+            now + .milliseconds($0)
+        }
     }
 
     /// Brings the next renewal forward, because an address was removed or its network has changed.
-    mutating func hastenRenewal() {
-        if let held = address { address?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetry }
+    mutating func scheduleEarlyRenewal() {
+        if let held = heldAddress {
+            heldAddress?.nextRenewal = held.lastRenewal + GuardPlan.renewalRetryInterval
+        }
     }
 
     /// Stops the service, or cancels its start, because the kernel has refused a floating address.
     ///
     /// A refused renewal is first retried for a short time, because a network manager briefly
     /// removes the network while it reloads.
-    mutating func loseAddress(
+    mutating func handleAddressRefusal(
         because reason: String, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        let since = address?.refusedSince ?? now
-        if address?.isConfirmed == true, now < since + plan.networkLossTimeout {
-            address?.refusedSince = since
-            address?.nextRenewal = now + GuardPlan.renewalRetry
+        let since = heldAddress?.refusedSince ?? now
+        if heldAddress?.isConfirmed == true, now < since + plan.networkLossTimeout {
+            heldAddress?.refusedSince = since
+            heldAddress?.nextRenewal = now + GuardPlan.renewalRetryInterval
             return
         }
         switch phase {
         case .starting(let run):
             let cause = "was not started: \(reason)"
-            cancel(run, CommandEnd(nil, because: .address, cause: cause), &actions)
+            cancelStart(run, CommandEnd(nil, because: .address, cause: cause), &actions)
         case .running(var run, let checks):
-            run.cause = "was ended: \(reason)"
+            run.endCause = "was ended: \(reason)"
             releaseAddress(&actions)
-            terminate(
+            beginGracefulStop(
                 run, checks, because: .address, killAt: now + plan.plannedGrace, at: now, &actions)
         case .idle, .terminating, .killing, .cleaning: releaseAddress(&actions)
         }
     }
 
-    private mutating func cancel(_ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction]) {
+    private mutating func cancelStart(_ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction])
+    {
         phase = .idle
         releaseAddress(&actions)
         actions.append(.report(.ended(run.term, end)))
     }
 
     /// Renews, announces or removes the floating addresses if it is time to do so.
-    mutating func keepAddress(at now: Instant, _ actions: inout [GuardAction]) {
-        guard var held = address else { return }
-        guard now < addressLimit else { return releaseAddress(&actions) }
+    mutating func maintainAddress(at now: Instant, _ actions: inout [GuardAction]) {
+        guard var held = heldAddress else { return }
+        guard now < addressRemovalTime else { return releaseAddress(&actions) }
         if held.announcements.contains(where: { $0 <= now }) {
             held.announcements.removeAll { $0 <= now }
             if held.announcements.isEmpty {
@@ -123,6 +130,6 @@ extension Guard {
             held.nextRenewal = now + GuardPlan.renewalInterval
             actions.append(.holdAddress)
         }
-        address = held
+        heldAddress = held
     }
 }

@@ -9,12 +9,12 @@ extension Guard {
     var phaseDeadline: Instant? {
         switch phase {
         case .idle, .starting: nil
-        case .running(let run, _) where run.isStandby: run.nextLook
+        case .running(let run, _) where run.isStandby: run.nextSuspensionCheck
         case .running(let run, let checks):
-            min(termination(of: run), checks?.deadline ?? .distantFuture)
-        case .terminating(let run, _, let killAt): min(killAt, lastInstant(of: run))
+            min(stopSignalTime(of: run), checks?.deadline ?? .distantFuture)
+        case .terminating(let run, _, let killAt): min(killAt, latestKillTime(of: run))
         case .killing(_, _, let next, _): next
-        case .cleaning(let run, _, let limit): min(limit, cleanupLimit(of: run))
+        case .cleaning(let run, _, let limit): min(limit, cleanupDeadline(of: run))
         }
     }
 
@@ -31,61 +31,62 @@ extension Guard {
     /// If the guard sent SIGTERM only at 1,000 ms, the service could still be writing on peer 1
     /// after it has started on peer 2. With `--cleanup`, both signals are sent 50 ms earlier, and
     /// the cleanup is killed if it is still running at 990 ms.
-    func termination(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
+    func stopSignalTime(of run: Run) -> Instant { run.leaseUntil - plan.noticeBeforeEnd }
 
     /// Returns the latest time to kill the service so that it is gone before its lease expires.
     ///
     /// This time applies even if the service was granted longer to stop.
-    private func lastInstant(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
+    private func latestKillTime(of run: Run) -> Instant { run.leaseUntil - plan.killBeforeEnd }
 
     /// Returns when the cleanup must have finished, which is shortly before the lease expires or,
     /// if `raftd` is gone, before the guard exits.
-    private func cleanupLimit(of run: Run) -> Instant {
-        min(run.leaseUntil, exitLimit ?? .distantFuture) - GuardPlan.margin
+    private func cleanupDeadline(of run: Run) -> Instant {
+        min(run.leaseUntil, exitDeadline ?? .distantFuture) - GuardPlan.killMargin
     }
 
     /// Runs the cleanup that a previous guard process did not finish, or retries a cleanup that has
     /// failed.
     ///
     /// No lease limits this cleanup, because the peer may no longer be the leader.
-    mutating func cleanUp(
-        after term: Term, isRepeat: Bool, at now: Instant, _ actions: inout [GuardAction]
+    mutating func startCleanupWithoutLease(
+        after term: Term, isRetry: Bool, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard !isBusy else { return }
-        let limit = now + GuardPlan.longestCleanup
+        let limit = now + GuardPlan.cleanupTimeout
         let end = CommandEnd(nil, because: .ordered)
-        phase = .cleaning(Run(term: term, leaseUntil: limit, isRepeat: isRepeat), end, limit: limit)
+        phase = .cleaning(
+            Run(term: term, leaseUntil: limit, isCleanupRetry: isRetry), end, limit: limit)
         actions.append(.spawn(.cleanup, term))
     }
 
     /// Begins a run of the service, unless its lease is about to expire.
     ///
     /// The lease is checked here because `raftd` may have been delayed after it sent the order.
-    mutating func start(
+    mutating func startRun(
         _ term: Term, _ leaseUntil: Instant, at now: Instant, _ actions: inout [GuardAction]
     ) {
         guard !isBusy else { return }
         let run = Run(term: term, leaseUntil: leaseUntil)
-        guard now < termination(of: run) else {
+        guard now < stopSignalTime(of: run) else {
             return actions.append(.report(.ended(term, CommandEnd(nil, because: .lease))))
         }
         phase = .starting(run)
         if plan.holdsAddress {
             acquireAddress(at: now, &actions)
         } else {
-            launch(term, at: now, &actions)
+            launchService(term, at: now, &actions)
         }
     }
 
     /// Starts the command or the systemd units, once the run has its lease and any floating
     /// addresses.
-    mutating func launch(_ term: Term, at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func launchService(_ term: Term, at now: Instant, _ actions: inout [GuardAction]) {
         switch plan.service {
         case .command: return actions.append(.spawn(.command, term))
         case .units:
             units.hasHealthCheck = plan.check != nil
             actions += units.start(in: term, at: now).map(GuardAction.unit)
-        case .nothing: change { $0.exit = .status(0) }
+        case .nothing: updateRun { $0.exit = .status(0) }
         }
         handleTaskStart(.command, startedAs: 0, at: now, &actions)
     }
@@ -94,17 +95,17 @@ extension Guard {
     ///
     /// If the service is already stopping because its lease was running out, the extension is
     /// ignored, because the service may be halfway through its shutdown.
-    mutating func extend(_ until: Instant) {
+    mutating func extendLease(_ until: Instant) {
         if case .terminating(_, because: .lease, _) = phase { return }
-        change { $0.leaseUntil = max($0.leaseUntil, until) }
+        updateRun { $0.leaseUntil = max($0.leaseUntil, until) }
     }
 
     /// Asks the service to stop, and arranges to kill it at `limit` at the latest.
-    mutating func stop(by limit: Instant, at now: Instant, _ actions: inout [GuardAction]) {
-        change { $0.stopBy = min($0.stopBy ?? limit, limit) }
+    mutating func stopService(by limit: Instant, at now: Instant, _ actions: inout [GuardAction]) {
+        updateRun { $0.stopBy = min($0.stopBy ?? limit, limit) }
         switch phase {
         case .running(let run, let checks):
-            terminate(run, checks, because: .ordered, killAt: limit, at: now, &actions)
+            beginGracefulStop(run, checks, because: .ordered, killAt: limit, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
             phase = .terminating(run, because: reason, killAt: min(killAt, limit))
         case .idle, .starting, .killing, .cleaning: break
@@ -114,7 +115,7 @@ extension Guard {
     /// Modifies the current run without changing the phase.
     ///
     /// This has no effect while the guard is idle.
-    mutating func change(_ body: (inout Run) -> Void) {
+    mutating func updateRun(_ body: (inout Run) -> Void) {
         switch phase {
         case .idle: break
         case .starting(var run):
@@ -138,8 +139,9 @@ extension Guard {
     /// Asks the service to stop, and schedules a kill for `killAt` in case it does not.
     ///
     /// A running health check is killed immediately, because it would only delay the stop.
-    mutating func terminate(
-        _ run: Run, _ checks: CheckSchedule?, because reason: CommandEnd.Reason, killAt: Instant,
+    mutating func beginGracefulStop(
+        _ run: Run, _ checks: HealthCheckSchedule?, because reason: CommandEnd.Reason,
+        killAt: Instant,
         at now: Instant, _ actions: inout [GuardAction]
     ) {
         phase = .terminating(run, because: reason, killAt: killAt)
@@ -147,15 +149,15 @@ extension Guard {
         case .command: actions.append(plan.stopsMainFirst ? .terminateMain : .terminateAll)
         case .units:
             actions += units.stop().map(GuardAction.unit)
-            if !run.cause.isEmpty { actions.append(.report(.deactivating)) }
-        case .nothing: return kill(run, because: reason, at: now, &actions)
+            if !run.endCause.isEmpty { actions.append(.report(.deactivating)) }
+        case .nothing: return beginKilling(run, because: reason, at: now, &actions)
         }
         if checks?.isRunning == true { actions.append(.kill(.check)) }
     }
 
     /// Kills all processes of the service, and enters the phase that repeats the kill until none is
     /// left.
-    mutating func kill(
+    mutating func beginKilling(
         _ run: Run, because reason: CommandEnd.Reason, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
@@ -168,41 +170,43 @@ extension Guard {
     /// Kills a cleanup that has run out of time.
     ///
     /// The end of the run is reported only after all of the cleanup's processes have exited.
-    private mutating func giveUpCleanup(
+    private mutating func killOverdueCleanup(
         _ run: Run, _ end: CommandEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
         var run = run
-        run.isCleanedUp = true
+        run.skipsCleanup = true
         recordCleanupOutcome(of: run, failure: .tookTooLong, &actions)
-        kill(run, because: end.reason, at: now, &actions)
+        beginKilling(run, because: end.reason, at: now, &actions)
     }
 
     /// Kills the service without first asking it to stop, because `raftd` has died.
-    mutating func killUnlessEnded(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func killServiceIfRunning(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .starting(let run), .running(let run, _):
-            kill(run, because: .ordered, at: now, &actions)
-        case .terminating(let run, let reason, _): kill(run, because: reason, at: now, &actions)
+            beginKilling(run, because: .ordered, at: now, &actions)
+        case .terminating(let run, let reason, _):
+            beginKilling(run, because: reason, at: now, &actions)
         case .idle, .killing, .cleaning: break
         }
     }
 
     /// Enforces the deadlines of the current phase, by stopping or killing the service or its
     /// cleanup.
-    mutating func advance(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func advancePhase(at now: Instant, _ actions: inout [GuardAction]) {
         switch phase {
         case .idle, .starting: break
-        case .running(let run, let checks): advance(run, checks, at: now, &actions)
+        case .running(let run, let checks): advanceRunningService(run, checks, at: now, &actions)
         case .terminating(let run, let reason, let killAt):
-            if now >= min(killAt, lastInstant(of: run)) {
-                kill(run, because: reason, at: now, &actions)
+            if now >= min(killAt, latestKillTime(of: run)) {
+                beginKilling(run, because: reason, at: now, &actions)
             }
         case .killing(let run, let reason, let next, let interval) where now >= next:
             let longest = GuardPlan.killIntervals.upperBound
             // A unit that is allowed to finish its `ExecStop=` never reaches the longest interval,
             // so it is not reported as lingering. A hand-over therefore waits for the unit as long
             // as the lease holds.
-            let nextInterval = min(interval * 2, units.isSparing ? longest / 2 : longest)
+            let nextInterval = min(
+                interval * 2, units.areOnlySparedUnitsLeft ? longest / 2 : longest)
             phase = .killing(
                 run, because: reason, nextKill: now + nextInterval, interval: nextInterval)
             actions.append(.killAll)
@@ -211,24 +215,26 @@ extension Guard {
             if interval < longest, nextInterval == longest {
                 actions.append(.report(.lingers(run.term)))
             }
-        case .cleaning(let run, let end, let limit) where now >= min(limit, cleanupLimit(of: run)):
-            giveUpCleanup(run, end, at: now, &actions)
+        case .cleaning(let run, let end, let limit)
+        where now >= min(limit, cleanupDeadline(of: run)):
+            killOverdueCleanup(run, end, at: now, &actions)
         case .killing, .cleaning: break
         }
     }
 
     /// Stops the running service if its lease is about to expire, and otherwise starts or times out
     /// its health check.
-    private mutating func advance(
-        _ run: Run, _ checks: CheckSchedule?, at now: Instant, _ actions: inout [GuardAction]
+    private mutating func advanceRunningService(
+        _ run: Run, _ checks: HealthCheckSchedule?, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard now < termination(of: run) else {
-            let killTime = lastInstant(of: run)
-            return terminate(run, checks, because: .lease, killAt: killTime, at: now, &actions)
+        guard now < stopSignalTime(of: run) else {
+            let killTime = latestKillTime(of: run)
+            return beginGracefulStop(
+                run, checks, because: .lease, killAt: killTime, at: now, &actions)
         }
         var run = run
-        if now >= run.nextLook {
-            run.nextLook = now + GuardPlan.suspensionCheckInterval
+        if now >= run.nextSuspensionCheck {
+            run.nextSuspensionCheck = now + GuardPlan.suspensionCheckInterval
             phase = .running(run, checks)
             actions.append(.findSuspendedProcess)
         }

@@ -11,7 +11,7 @@ extension Guard {
     /// No check runs while the guard is waiting for all of its children to exit, or after `raftd`
     /// is gone.
     private var mayCheckMachine: Bool {
-        if case .killing = phase { false } else { daemon == .alive }
+        if case .killing = phase { false } else { daemonState == .alive }
     }
 
     var machineCheckDeadline: Instant? { mayCheckMachine ? machineChecks?.deadline : nil }
@@ -19,21 +19,22 @@ extension Guard {
     /// Turns the health checks of the machine on or off, and kills a check that is still running.
     mutating func setMachineChecks(_ isOn: Bool, at now: Instant, _ actions: inout [GuardAction]) {
         if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
-        machineChecks = isOn ? plan.check.map { CheckSchedule(ofMachine: $0, from: now) } : nil
+        machineChecks =
+            isOn ? plan.check.map { HealthCheckSchedule(ofMachine: $0, from: now) } : nil
         if units.isPaused { restartChecks(at: now) }
     }
 
     mutating func handleMachineCheckEnd(
         _ failure: TaskFailure?, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard let result = machineChecks?.finish(failure, at: now) else { return }
+        guard let result = machineChecks?.recordCheckEnd(failure, at: now) else { return }
         actions.append(.report(.checked(result)))
     }
 
     mutating func advanceMachineChecks(at now: Instant, _ actions: inout [GuardAction]) {
         guard mayCheckMachine else {
             if machineChecks?.isRunning == true { actions.append(.kill(.check)) }
-            machineChecks?.discard(at: now)
+            machineChecks?.discardRunningCheck(at: now)
             return
         }
         switch machineChecks?.advance(at: now) {

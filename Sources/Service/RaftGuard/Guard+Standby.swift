@@ -4,12 +4,12 @@ internal import Raft
 /// waits until its peer leads.
 extension Guard {
     /// A retry of a failed cleanup, which runs while the command is on standby.
-    struct Repeat: Hashable {
+    struct CleanupRetry: Hashable {
         let term: Term
         /// When to kill the cleanup.
         ///
         /// The value is `nil` once it has been killed.
-        var limit: Instant?
+        var killAt: Instant?
     }
 
     /// The current run of the service, or `nil` while the guard is idle.
@@ -27,58 +27,58 @@ extension Guard {
     /// This stays true while the standby is being stopped.
     var isStandingBy: Bool { run?.isStandby == true }
 
-    mutating func standBy(run number: UInt64, _ actions: inout [GuardAction]) {
+    mutating func startStandby(run number: UInt64, _ actions: inout [GuardAction]) {
         guard !isBusy else { return }
         var run = Run(term: .zero, leaseUntil: .distantFuture)
         // A standby has not acquired any of the leader's resources, so it needs no cleanup.
         run.isStandby = true
-        run.isCleanedUp = true
+        run.skipsCleanup = true
         phase = .starting(run)
         actions.append(.spawnStandby(run: number))
     }
 
     /// Puts the standby command under a lease, and confirms this to `raftd` unless the lease is
     /// about to expire.
-    mutating func lead(
+    mutating func promoteStandby(
         _ term: Term, _ leaseUntil: Instant, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard case .running(var run, _) = phase, run.isStandby, besideStandby == nil else {
+        guard case .running(var run, _) = phase, run.isStandby, cleanupDuringStandby == nil else {
             return
         }
         run.term = term
         run.leaseUntil = leaseUntil
         run.isStandby = false
-        run.isCleanedUp = false
-        phase = .running(run, plan.check.map { CheckSchedule($0, from: now) })
+        run.skipsCleanup = false
+        phase = .running(run, plan.check.map { HealthCheckSchedule($0, from: now) })
         restartChecks(at: now)
         guard now < leaseUntil - plan.noticeBeforeEnd else { return }
         guard !plan.holdsAddress else { return acquireAddress(at: now, &actions) }
         actions.append(.report(.started(term, process: run.process)))
     }
 
-    mutating func repeatBesideStandby(
+    mutating func retryCleanupDuringStandby(
         after term: Term, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard besideStandby == nil else { return }
-        besideStandby = Repeat(term: term, limit: now + GuardPlan.longestCleanup)
+        guard cleanupDuringStandby == nil else { return }
+        cleanupDuringStandby = CleanupRetry(term: term, killAt: now + GuardPlan.cleanupTimeout)
         actions.append(.spawn(.cleanup, term))
     }
 
     /// Kills the cleanup that is being retried during a standby, if it has run out of time.
-    mutating func limitRepeat(at now: Instant, _ actions: inout [GuardAction]) {
-        guard let limit = besideStandby?.limit, now >= limit else { return }
-        besideStandby?.limit = nil
+    mutating func killOverdueCleanupRetry(at now: Instant, _ actions: inout [GuardAction]) {
+        guard let killAt = cleanupDuringStandby?.killAt, now >= killAt else { return }
+        cleanupDuringStandby?.killAt = nil
         actions.append(.kill(.cleanup))
     }
 
     /// Reports the outcome of a cleanup that was retried during a standby.
     ///
     /// `failure` is `nil` if the cleanup succeeded.
-    mutating func endRepeat(_ failure: TaskFailure?, _ actions: inout [GuardAction]) {
-        guard let ended = besideStandby.take() else { return }
-        let failure = ended.limit == nil ? .tookTooLong : failure
-        uncleanedTerm = failure == nil ? nil : ended.term
+    mutating func finishCleanupRetry(_ failure: TaskFailure?, _ actions: inout [GuardAction]) {
+        guard let ended = cleanupDuringStandby.take() else { return }
+        let failure = ended.killAt == nil ? .tookTooLong : failure
+        failedCleanupTerm = failure == nil ? nil : ended.term
         if let failure { actions.append(.report(.cleanupFailed(failure))) }
-        actions.append(.report(.repeated(hasSucceeded: failure == nil)))
+        actions.append(.report(.cleanupRetryEnded(hasSucceeded: failure == nil)))
     }
 }

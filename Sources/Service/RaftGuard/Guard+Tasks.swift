@@ -16,13 +16,13 @@ extension Guard {
             .report(isActivating ? .activating(run.term) : .started(run.term, process: process)))
         let needsOwnChecks = !run.isStandby && machineChecks == nil
         let check = needsOwnChecks ? plan.check : nil
-        phase = .running(run, check.map { CheckSchedule($0, from: now) })
+        phase = .running(run, check.map { HealthCheckSchedule($0, from: now) })
         if check != nil { restartChecks(at: now) }
-        change { run in
-            run.nextLook = now + GuardPlan.suspensionCheckInterval
+        updateRun { run in
+            run.nextSuspensionCheck = now + GuardPlan.suspensionCheckInterval
             run.process = process
         }
-        if let stopBy = run.stopBy { stop(by: stopBy, at: now, &actions) }
+        if let stopBy = run.stopBy { stopService(by: stopBy, at: now, &actions) }
     }
 
     /// Handles a process that could not be started, which counts as a failure of its task.
@@ -37,10 +37,11 @@ extension Guard {
             actions.append(.report(.cannotStart(run.term, errno: errno)))
         case (.check, .running(let run, var checks?)):
             let failure = TaskFailure.couldNotStart(errno: errno)
-            applyCheckResult(checks.finish(failure, at: now), checks, of: run, at: now, &actions)
+            applyCheckResult(
+                checks.recordCheckEnd(failure, at: now), checks, of: run, at: now, &actions)
         case (.cleanup, .cleaning(let run, let end, _)):
             recordCleanupOutcome(of: run, failure: .couldNotStart(errno: errno), &actions)
-            finish(run, end, &actions)
+            finishRun(run, end, &actions)
         case (.command, _), (.check, _), (.cleanup, _): break
         }
     }
@@ -54,10 +55,11 @@ extension Guard {
         case (.command, _): handleCommandExit(end, at: now, &actions)
         case (.check, .running(let run, var checks?)):
             applyCheckResult(
-                checks.finish(TaskFailure(end), at: now), checks, of: run, at: now, &actions)
+                checks.recordCheckEnd(TaskFailure(end), at: now), checks, of: run, at: now, &actions
+            )
         case (.cleanup, .cleaning(let run, let commandEnd, _)):
             recordCleanupOutcome(of: run, failure: TaskFailure(end), &actions)
-            finish(run, commandEnd, &actions)
+            finishRun(run, commandEnd, &actions)
         case (.check, _), (.cleanup, _): break
         }
     }
@@ -71,9 +73,9 @@ extension Guard {
     private mutating func handleCommandExit(
         _ end: ProcessEnd, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        change { $0.exit = end }
+        updateRun { $0.exit = end }
         switch phase {
-        case .running(let run, _): kill(run, because: .itself, at: now, &actions)
+        case .running(let run, _): beginKilling(run, because: .itself, at: now, &actions)
         case .terminating: if plan.stopsMainFirst { actions.append(.terminateAll) }
         case .idle, .starting, .killing, .cleaning: break
         }
@@ -85,15 +87,15 @@ extension Guard {
     /// active.
     mutating func restartChecks(at now: Instant) {
         let isPaused = units.isPaused
-        machineChecks?.restart(isSuspended: isPaused, at: now)
+        machineChecks?.restart(isDisabled: isPaused, at: now)
         guard case .running(let run, var checks?) = phase else { return }
         let isWaitingForUnits = plan.service == .units && !units.areActive
-        checks.restart(isSuspended: isPaused || isWaitingForUnits, at: now)
+        checks.restart(isDisabled: isPaused || isWaitingForUnits, at: now)
         if keepsGrace { checks.keepGrace() }
         phase = .running(run, checks)
     }
 
-    mutating func keepGrace(_ isOn: Bool) {
+    mutating func setKeepsGrace(_ isOn: Bool) {
         keepsGrace = isOn
         guard isOn, case .running(let run, var checks?) = phase else { return }
         checks.keepGrace()
@@ -104,9 +106,9 @@ extension Guard {
     ///
     /// If `process` is `nil`, the report says that the command is running again.
     mutating func reportSuspension(of process: UInt32?, _ actions: inout [GuardAction]) {
-        guard case .running(let run, _) = phase, run.stopped != process else { return }
-        change { $0.stopped = process }
-        actions.append(.report(.stopped(process: process)))
+        guard case .running(let run, _) = phase, run.suspendedProcess != process else { return }
+        updateRun { $0.suspendedProcess = process }
+        actions.append(.report(.suspended(process: process)))
     }
 
     /// Reports a health check's result to `raftd`, and stops the service if the check has failed
@@ -114,13 +116,13 @@ extension Guard {
     ///
     /// `checks` is the schedule that has already recorded the result.
     mutating func applyCheckResult(
-        _ result: CheckResult?, _ checks: CheckSchedule, of run: Run, at now: Instant,
+        _ result: HealthCheckResult?, _ checks: HealthCheckSchedule, of run: Run, at now: Instant,
         _ actions: inout [GuardAction]
     ) {
         if let result { actions.append(.report(.checked(result))) }
         phase = .running(run, checks)
-        guard checks.hasFailed else { return }
-        terminate(run, checks, because: .check, killAt: now + plan.grace, at: now, &actions)
+        guard checks.hasReachedFailureLimit else { return }
+        beginGracefulStop(run, checks, because: .check, killAt: now + plan.grace, at: now, &actions)
     }
 
     /// Removes the floating addresses and starts the cleanup, once all processes of an ending
@@ -142,9 +144,10 @@ extension Guard {
         }
         releaseAddress(&actions)
         let end = CommandEnd(
-            run.exit, because: reason, leavingOthers: run.hasLeftOthers, cause: run.cause)
-        guard plan.hasCleanup, !run.isCleanedUp else { return finish(run, end, &actions) }
-        phase = .cleaning(run, end, limit: now + GuardPlan.longestCleanup)
+            run.exit, because: reason, leavingOthers: run.hasLeftProcessesRunning,
+            cause: run.endCause)
+        guard plan.hasCleanup, !run.skipsCleanup else { return finishRun(run, end, &actions) }
+        phase = .cleaning(run, end, limit: now + GuardPlan.cleanupTimeout)
         actions += [.report(.cleaning(run.term)), .spawn(.cleanup, run.term)]
     }
 
@@ -154,17 +157,18 @@ extension Guard {
     mutating func recordCleanupOutcome(
         of run: Run, failure: TaskFailure?, _ actions: inout [GuardAction]
     ) {
-        uncleanedTerm = failure == nil ? nil : run.term
+        failedCleanupTerm = failure == nil ? nil : run.term
         if let failure { actions.append(.report(.cleanupFailed(failure))) }
     }
 
     /// Returns to the idle phase, and reports to `raftd` that the run has ended.
-    private mutating func finish(
+    private mutating func finishRun(
         _ run: Run, _ end: CommandEnd, _ actions: inout [GuardAction]
     ) {
         phase = .idle
-        guard !run.isRepeat else {
-            return actions.append(.report(.repeated(hasSucceeded: uncleanedTerm == nil)))
+        guard !run.isCleanupRetry else {
+            return actions.append(
+                .report(.cleanupRetryEnded(hasSucceeded: failedCleanupTerm == nil)))
         }
         // A guard that is not ready yet was cleaning up after the previous guard. Its `ready`
         // report also tells `raftd` that the previous guard's service has ended.

@@ -5,7 +5,7 @@ internal import Raft
 extension Guard {
     /// Performs the actions that are due for the systemd units, and gives up on a start that
     /// systemd has not accepted in time.
-    mutating func keepUnits(at now: Instant, _ actions: inout [GuardAction]) {
+    mutating func advanceUnits(at now: Instant, _ actions: inout [GuardAction]) {
         if units.isStartOverdue(at: now) {
             handleUnitEvent(.refused("systemd does not answer"), at: now, &actions)
         }
@@ -19,9 +19,9 @@ extension Guard {
     ///
     /// The unit is still doing its work during that time, so nothing may prompt the next leader to
     /// start early. Once the lease has expired, the other peers no longer need the last will.
-    var sparedUnitLimit: Instant? {
+    var sparedUnitDeadline: Instant? {
         guard units.hasSparedUnit, let run else { return nil }
-        return run.leaseUntil.orEarlier(exitLimit)
+        return run.leaseUntil.orEarlier(exitDeadline)
     }
 
     /// Passes an event from systemd to the `UnitController`, and reacts to the resulting change in
@@ -44,15 +44,15 @@ extension Guard {
             // The other units get their full time to stop, because each one is a service in its own
             // right.
             run.exit = end.exit
-            run.cause = end.cause
-            terminate(
+            run.endCause = end.cause
+            beginGracefulStop(
                 run, checks, because: end.reason, killAt: now + plan.plannedGrace, at: now, &actions
             )
         case (.gone?, .terminating(var run, let reason, _)):
             run.exit = run.exit ?? .status(0)
-            kill(run, because: reason, at: now, &actions)
+            beginKilling(run, because: reason, at: now, &actions)
         case (.gone?, _):
-            change { $0.exit = $0.exit ?? .signal(9) }
+            updateRun { $0.exit = $0.exit ?? .signal(9) }
             actions.append(.killAll)
         case (nil, _), (.active?, _), (.activating?, _), (.ended?, _): break
         }

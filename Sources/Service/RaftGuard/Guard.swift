@@ -29,27 +29,27 @@ package import Raft
 package struct Guard: Hashable, Sendable {
     let plan: GuardPlan
     var phase = Phase.idle
-    var daemon = Daemon.alive
+    var daemonState = DaemonState.alive
     private var lastWill = LastWill()
     /// Whether the guard has reported to `raftd` that it is ready to start the service.
     private(set) var isReady = false
     /// The term of the last run, if the cleanup after that run has failed.
-    var uncleanedTerm: Term?
+    var failedCleanupTerm: Term?
     /// The cleanup that is being retried while the command is on standby, if any.
-    var besideStandby: Repeat?
+    var cleanupDuringStandby: CleanupRetry?
     /// The state of the floating addresses.
     ///
     /// The value is `nil` unless this machine holds them or is adding them.
-    var address: HeldAddress?
+    var heldAddress: HeldAddress?
     /// The schedule of the health checks that run whether or not this peer leads (`--check-on
     /// all`).
     ///
     /// While it is set, a run of the service has no checks of its own.
-    var machineChecks: CheckSchedule?
+    var machineChecks: HealthCheckSchedule?
     /// Whether the health check's grace period lasts its full length even after a pass, as set by
     /// ``GuardOrder/keepGrace(_:)``.
     var keepsGrace = false
-    var units = UnitKeeper()
+    var units = UnitController()
     /// The deadline for sending the last will a second time, which the guard does if the service
     /// ends only after the first sending has begun.
     ///
@@ -57,7 +57,7 @@ package struct Guard: Hashable, Sendable {
     /// second sending is pending.
     private var resendWillUntil: Instant?
     /// Whether the guard has already retried a failed cleanup on its own, after `raftd` was gone.
-    private var hasMadeLastAttempt = false
+    private var hasMadeFinalCleanupAttempt = false
 
     /// The stage that the service has reached between its start and the end of its cleanup.
     enum Phase: Hashable {
@@ -69,7 +69,7 @@ package struct Guard: Hashable, Sendable {
         /// The service is running.
         ///
         /// The schedule is `nil` if this run has no health checks of its own.
-        case running(Run, CheckSchedule?)
+        case running(Run, HealthCheckSchedule?)
         /// The service has been asked to stop, and will be killed if it is still running at
         /// `killAt`.
         case terminating(Run, because: CommandEnd.Reason, killAt: Instant)
@@ -99,24 +99,24 @@ package struct Guard: Hashable, Sendable {
         /// A description of the problem with a unit or a floating address that ended the run.
         ///
         /// It is empty if there was no such problem.
-        var cause = ""
+        var endCause = ""
         /// Whether the main process exited successfully but left other processes running.
-        var hasLeftOthers = false
+        var hasLeftProcessesRunning = false
         /// When to check next whether a signal such as SIGSTOP has suspended a process of the
         /// command.
-        var nextLook = Instant.zero
+        var nextSuspensionCheck = Instant.zero
         /// The id of the process that was last found suspended, or `nil` if none was.
-        var stopped: UInt32?
+        var suspendedProcess: UInt32?
         /// Whether no cleanup follows this run, because it is a standby or because its cleanup has
         /// already timed out.
-        var isCleanedUp = false
+        var skipsCleanup = false
         /// Whether this run consists only of the retry of a failed cleanup.
-        var isRepeat = false
+        var isCleanupRetry = false
     }
 
     /// Whether `raftd` is alive and, if it is gone, how far the guard has got with sending its last
     /// will.
-    enum Daemon: Hashable {
+    enum DaemonState: Hashable {
         /// `raftd` is running, and the guard obeys its orders.
         case alive
         /// `raftd` has died or is quitting, and the guard is waiting for the service to end before
@@ -137,10 +137,10 @@ package struct Guard: Hashable, Sendable {
 
     /// Whether a failed cleanup is being retried, or the processes of such a retry are being
     /// killed.
-    package var isRepeating: Bool {
-        guard besideStandby == nil else { return true }
+    package var isRetryingCleanup: Bool {
+        guard cleanupDuringStandby == nil else { return true }
         return switch phase {
-        case .cleaning(let run, _, _), .killing(let run, _, _, _): run.isRepeat
+        case .cleaning(let run, _, _), .killing(let run, _, _, _): run.isCleanupRetry
         case .idle, .starting, .running, .terminating: false
         }
     }
@@ -149,14 +149,15 @@ package struct Guard: Hashable, Sendable {
     ///
     /// A standby or the retry of a cleanup may still be running, because the next leader does not
     /// wait for either.
-    private var hasCommandEnded: Bool { !isBusy || isRepeating || isStandingBy }
+    private var hasCommandEnded: Bool { !isBusy || isRetryingCleanup || isStandingBy }
 
     /// When the guard next needs the input ``GuardInput/clockAdvanced``.
     ///
     /// The value is `nil` if the guard is only waiting for other inputs.
     package var deadline: Instant? {
         [
-            phaseDeadline, daemonDeadline, besideStandby?.limit, addressDeadline, units.deadline,
+            phaseDeadline, lastWillDeadline, cleanupDuringStandby?.killAt, addressDeadline,
+            units.deadline,
             machineCheckDeadline,
         ]
         .compactMap { $0 }.min()
@@ -167,17 +168,17 @@ package struct Guard: Hashable, Sendable {
     package mutating func handle(_ input: GuardInput, at now: Instant) -> [GuardAction] {
         var actions: [GuardAction] = []
         switch input {
-        case .begun(let term):
-            if let term { cleanUp(after: term, isRepeat: false, at: now, &actions) }
+        case .guardStarted(let term):
+            if let term { startCleanupWithoutLease(after: term, isRetry: false, at: now, &actions) }
         case .clockAdvanced: break
-        case .order(let order): obey(order, at: now, &actions)
-        case .daemonDied: loseDaemon(at: now, &actions)
+        case .order(let order): handleOrder(order, at: now, &actions)
+        case .daemonDied: handleDaemonDeath(at: now, &actions)
         case .spawned(let task, let process):
             handleTaskStart(task, startedAs: process, at: now, &actions)
-        case .spawnFailed(.cleanup, let errno) where besideStandby != nil:
-            endRepeat(.couldNotStart(errno: errno), &actions)
-        case .taskEnded(.cleanup, let end, _) where besideStandby != nil:
-            endRepeat(TaskFailure(end), &actions)
+        case .spawnFailed(.cleanup, let errno) where cleanupDuringStandby != nil:
+            finishCleanupRetry(.couldNotStart(errno: errno), &actions)
+        case .taskEnded(.cleanup, let end, _) where cleanupDuringStandby != nil:
+            finishCleanupRetry(TaskFailure(end), &actions)
         case .spawnFailed(.check, let errno) where machineChecks != nil:
             handleMachineCheckEnd(.couldNotStart(errno: errno), at: now, &actions)
         case .taskEnded(.check, let end, _) where machineChecks != nil:
@@ -185,35 +186,37 @@ package struct Guard: Hashable, Sendable {
         case .spawnFailed(let task, let errno):
             handleSpawnFailure(task, failedWith: errno, at: now, &actions)
         case .taskEnded(let task, let end, let leavingOthers):
-            if leavingOthers { change { $0.hasLeftOthers = true } }
+            if leavingOthers { updateRun { $0.hasLeftProcessesRunning = true } }
             handleTaskEnd(task, endedWith: end, at: now, &actions)
         case .descendantsGone: handleDescendantsGone(at: now, &actions)
         case .killRefused(let process, let errno):
             actions.append(.report(.cannotEnd(process: process, errno: errno)))
         case .suspensionChecked(let stopped): reportSuspension(of: stopped, &actions)
         case .addressHeld(let isNew): handleAddressHeld(isNew: isNew, at: now, &actions)
-        case .addressRefused(let reason): loseAddress(because: reason, at: now, &actions)
-        case .addressDisturbed: hastenRenewal()
+        case .addressRefused(let reason): handleAddressRefusal(because: reason, at: now, &actions)
+        case .addressNeedsRenewal: scheduleEarlyRenewal()
         case .unit(let event): handleUnitEvent(event, at: now, &actions)
         }
-        advance(at: now, &actions)
-        keepUnits(at: now, &actions)
-        keepAddress(at: now, &actions)
+        advancePhase(at: now, &actions)
+        advanceUnits(at: now, &actions)
+        maintainAddress(at: now, &actions)
         advanceMachineChecks(at: now, &actions)
-        limitRepeat(at: now, &actions)
+        killOverdueCleanupRetry(at: now, &actions)
         reportReadiness(&actions)
-        makeLastAttempt(at: now, &actions)
+        makeFinalCleanupAttempt(at: now, &actions)
         sendLastWillAndExit(at: now, &actions)
         return actions
     }
 
     /// Retries a failed cleanup once before the guard exits, because `raftd` is gone and cannot
     /// order a retry.
-    private mutating func makeLastAttempt(at now: Instant, _ actions: inout [GuardAction]) {
-        guard let term = uncleanedTerm, !isBusy, !hasMadeLastAttempt else { return }
-        guard let exitTime = exitLimit, now + GuardPlan.cleanupTime < exitTime else { return }
-        hasMadeLastAttempt = true
-        cleanUp(after: term, isRepeat: true, at: now, &actions)
+    private mutating func makeFinalCleanupAttempt(at now: Instant, _ actions: inout [GuardAction]) {
+        guard let term = failedCleanupTerm, !isBusy, !hasMadeFinalCleanupAttempt else { return }
+        guard let exitTime = exitDeadline, now + GuardPlan.reservedCleanupTime < exitTime else {
+            return
+        }
+        hasMadeFinalCleanupAttempt = true
+        startCleanupWithoutLease(after: term, isRetry: true, at: now, &actions)
     }
 
     /// Tells `raftd` that the guard can start the service, as soon as any cleanup after the
@@ -224,61 +227,62 @@ package struct Guard: Hashable, Sendable {
         actions.append(.report(.ready))
     }
 
-    private mutating func obey(
+    private mutating func handleOrder(
         _ order: GuardOrder, at now: Instant, _ actions: inout [GuardAction]
     ) {
-        guard daemon == .alive else { return }
+        guard daemonState == .alive else { return }
         switch order {
-        case .start(let term, let until): start(term, until, at: now, &actions)
-        case .standBy(let run): standBy(run: run, &actions)
-        case .lead(let term, let until): lead(term, until, at: now, &actions)
-        case .extend(let until): extend(until)
-        case .stop(let limit): stop(by: limit, at: now, &actions)
+        case .start(let term, let until): startRun(term, until, at: now, &actions)
+        case .standBy(let run): startStandby(run: run, &actions)
+        case .lead(let term, let until): promoteStandby(term, until, at: now, &actions)
+        case .extend(let until): extendLease(until)
+        case .stop(let limit): stopService(by: limit, at: now, &actions)
         case .releaseAddress: releaseAddress(&actions)
         case .announceAddress: restartAnnouncements(at: now)
         case .cleanUp(let term) where isStandingBy:
-            repeatBesideStandby(after: term, at: now, &actions)
-        case .cleanUp(let term): cleanUp(after: term, isRepeat: true, at: now, &actions)
+            retryCleanupDuringStandby(after: term, at: now, &actions)
+        case .cleanUp(let term):
+            startCleanupWithoutLease(after: term, isRetry: true, at: now, &actions)
         case .checkMachine(let isOn): setMachineChecks(isOn, at: now, &actions)
-        case .keepGrace(let isOn): keepGrace(isOn)
+        case .keepGrace(let isOn): setKeepsGrace(isOn)
         case .pause(let isPaused):
-            units.pause(isPaused, at: now)
+            units.setPaused(isPaused, at: now)
             restartChecks(at: now)
         case .lastWill(let lastWill): self.lastWill = lastWill
         case .quit:
-            daemon = .gone(since: now)
+            daemonState = .gone(since: now)
             // A standby has no lease to limit its stop, so it gets the time that a service has when
             // its lease runs out.
-            let timeToStop = isStandingBy ? plan.notice : GuardPlan.longestStopAtQuit
-            stop(by: now + timeToStop, at: now, &actions)
+            let timeToStop = isStandingBy ? plan.stopTimeAtLeaseEnd : GuardPlan.stopTimeoutAtQuit
+            stopService(by: now + timeToStop, at: now, &actions)
         }
     }
 
     /// Kills the service after `raftd` has died, because the service has no lease without `raftd`.
-    private mutating func loseDaemon(at now: Instant, _ actions: inout [GuardAction]) {
-        if daemon == .alive { daemon = .gone(since: now) }
-        killUnlessEnded(at: now, &actions)
+    private mutating func handleDaemonDeath(at now: Instant, _ actions: inout [GuardAction]) {
+        if daemonState == .alive { daemonState = .gone(since: now) }
+        killServiceIfRunning(at: now, &actions)
     }
 
     /// The latest time at which the guard process exits after `raftd` is gone.
     ///
     /// The value is `nil` while `raftd` is alive.
-    var exitLimit: Instant? {
-        switch daemon {
+    var exitDeadline: Instant? {
+        switch daemonState {
         case .alive: nil
         case .gone(let since), .sendingLastWill(let since, _, _, _):
-            since + GuardPlan.longestAfterDeath
+            since + GuardPlan.longestLifeAfterDaemon
         }
     }
 
     /// When the guard next has to send a part of the last will or to exit.
     ///
     /// The value is `nil` while `raftd` is alive.
-    private var daemonDeadline: Instant? {
-        switch daemon {
+    private var lastWillDeadline: Instant? {
+        switch daemonState {
         case .alive: nil
-        case .gone(let since): sparedUnitLimit ?? since + plan.longestWillDelay
-        case .sendingLastWill(_, _, _, isDone: true): exitLimit
+        case .gone(let since): sparedUnitDeadline ?? since + plan.longestWillDelay
+        case .sendingLastWill(_, _, _, isDone: true): exitDeadline
         case .sendingLastWill(_, let startedAt, let sentUpTo, isDone: false):
             lastWill.nextDelay(after: sentUpTo).map { startedAt + $0 } ?? resendWillUntil
         }
@@ -294,35 +298,38 @@ package struct Guard: Hashable, Sendable {
     private mutating func sendLastWillAndExit(at now: Instant, _ actions: inout [GuardAction]) {
         // The last will was sent while the service was still running. Start over if the service has
         // ended since.
-        if let until = resendWillUntil, case .sendingLastWill(let since, _, _, _) = daemon,
+        if let until = resendWillUntil, case .sendingLastWill(let since, _, _, _) = daemonState,
             hasCommandEnded || now >= until
         {
             resendWillUntil = nil
-            if hasCommandEnded, uncleanedTerm == nil { daemon = .gone(since: since) }
+            if hasCommandEnded, failedCleanupTerm == nil { daemonState = .gone(since: since) }
         }
         // A unit that is finishing its `ExecStop=` holds the last will back. If the unit takes too
         // long, no last will is sent.
-        if case .gone(let since) = daemon, let limit = sparedUnitLimit {
+        if case .gone(let since) = daemonState, let limit = sparedUnitDeadline {
             guard now >= limit else { return }
-            daemon = .sendingLastWill(
+            daemonState = .sendingLastWill(
                 goneSince: since, startedAt: now, sentUpTo: .zero, isDone: true)
             actions.append(.closeSocket)
         }
-        if case .gone(let since) = daemon, hasCommandEnded || now >= since + plan.longestWillDelay {
+        if case .gone(let since) = daemonState,
+            hasCommandEnded || now >= since + plan.longestWillDelay
+        {
             // The negative value makes the messages with a delay of zero due.
-            daemon = .sendingLastWill(
+            daemonState = .sendingLastWill(
                 goneSince: since, startedAt: now, sentUpTo: .microseconds(-1), isDone: false)
             if !hasCommandEnded, let run {
-                resendWillUntil = min(run.leaseUntil, since + GuardPlan.longestAfterDeath)
+                resendWillUntil = min(run.leaseUntil, since + GuardPlan.longestLifeAfterDaemon)
             }
         }
-        guard case .sendingLastWill(let since, let startedAt, let sentUpTo, let wasDone) = daemon
+        guard
+            case .sendingLastWill(let since, let startedAt, let sentUpTo, let wasDone) = daemonState
         else {
             return
         }
         let elapsed = now - startedAt
         if !wasDone {
-            let due = lastWill.due(after: sentUpTo, upTo: elapsed)
+            let due = lastWill.dueMessages(after: sentUpTo, upTo: elapsed)
             for message in due {
                 guard let bytes = message.datagram(at: now, hasEnded: hasCommandEnded) else {
                     continue
@@ -330,13 +337,13 @@ package struct Guard: Hashable, Sendable {
                 actions.append(.send(bytes, to: message.address))
             }
             let isDone = lastWill.nextDelay(after: elapsed) == nil && resendWillUntil == nil
-            daemon = .sendingLastWill(
+            daemonState = .sendingLastWill(
                 goneSince: since, startedAt: startedAt, sentUpTo: elapsed, isDone: isDone)
             if isDone { actions.append(.closeSocket) }
         }
-        guard case .sendingLastWill(_, _, _, isDone: true) = daemon, let exitTime = exitLimit else {
-            return
-        }
+        guard case .sendingLastWill(_, _, _, isDone: true) = daemonState,
+            let exitTime = exitDeadline
+        else { return }
         if !isBusy || now >= exitTime { actions.append(.exit) }
     }
 }
@@ -344,7 +351,7 @@ package struct Guard: Hashable, Sendable {
 extension LastWill {
     /// Returns the messages that have a delay longer than `sentUpTo` and at most `elapsed`, in
     /// their original order.
-    fileprivate func due(after sentUpTo: Duration, upTo elapsed: Duration) -> [Message] {
+    fileprivate func dueMessages(after sentUpTo: Duration, upTo elapsed: Duration) -> [Message] {
         messages.filter { $0.delays.contains { $0 > sentUpTo && $0 <= elapsed } }
     }
 

@@ -6,7 +6,7 @@ package enum GuardInput: Hashable, Sendable {
     ///
     /// If it replaces a guard that failed, it first runs the cleanup for the given term. The term
     /// is `nil` if no cleanup is outstanding.
-    case begun(cleaningUpAfter: Term?)
+    case guardStarted(cleaningUpAfter: Term?)
 
     /// Time has passed.
     ///
@@ -57,7 +57,7 @@ package enum GuardInput: Hashable, Sendable {
 
     /// A floating address has disappeared, or its interface or network has changed since the last
     /// renewal.
-    case addressDisturbed
+    case addressNeedsRenewal
 
     /// Something has happened to the systemd units of the service.
     case unit(UnitEvent)

@@ -81,7 +81,7 @@ package enum GuardOrder: Hashable, Sendable {
     case quit
 }
 
-extension GuardOrder: GuardLine {
+extension GuardOrder: GuardMessage {
     /// The order encoded as a line of text, without the trailing line feed.
     package var line: String {
         switch self {
@@ -104,25 +104,25 @@ extension GuardOrder: GuardLine {
     /// Parses a line that has no trailing line feed, or returns `nil` if the line is not a valid
     /// order.
     package init?(line: Substring) {
-        var words = Words(line)
+        var words = WordScanner(line)
         guard let order = Self.read(&words), words.isAtEnd else { return nil }
         self = order
     }
 
-    private static func read(_ words: inout Words) -> GuardOrder? {
+    private static func read(_ words: inout WordScanner) -> GuardOrder? {
         switch words.next() {
         case "start":
-            guard let term = words.number(), let until = words.instant() else { return nil }
+            guard let term = words.readUInt64(), let until = words.readInstant() else { return nil }
             return .start(Term(term), leaseUntil: until)
-        case "stand-by": return words.number().map { .standBy(run: $0) }
+        case "stand-by": return words.readUInt64().map { .standBy(run: $0) }
         case "lead":
-            guard let term = words.number(), let until = words.instant() else { return nil }
+            guard let term = words.readUInt64(), let until = words.readInstant() else { return nil }
             return .lead(Term(term), leaseUntil: until)
-        case "extend": return words.instant().map { .extend(until: $0) }
-        case "stop": return words.instant().map { .stop(by: $0) }
+        case "extend": return words.readInstant().map { .extend(until: $0) }
+        case "stop": return words.readInstant().map { .stop(by: $0) }
         case "release-address": return .releaseAddress
         case "announce-address": return .announceAddress
-        case "clean-up": return words.number().map { .cleanUp(after: Term($0)) }
+        case "clean-up": return words.readUInt64().map { .cleanUp(after: Term($0)) }
         case "will": return LastWill(&words).map { .lastWill($0) }
         case "check-on": return .checkMachine(true)
         case "check-off": return .checkMachine(false)

@@ -11,7 +11,7 @@ internal import Raft
 /// later. The remaining time is reserved for the kill to take effect, and for the cleanup.
 package struct GuardPlan: Hashable, Sendable {
     /// The kind of service that the guard runs under the lease.
-    package enum Service: Hashable, Sendable, CaseIterable {
+    package enum ServiceKind: Hashable, Sendable, CaseIterable {
         /// A command that runs as a child process of the guard.
         case command
         /// One or more systemd units, which the guard starts and stops together as one service.
@@ -20,7 +20,7 @@ package struct GuardPlan: Hashable, Sendable {
         case nothing
     }
 
-    package let service: Service
+    package let service: ServiceKind
 
     /// Whether the guard adds floating addresses before the service starts, and removes them when
     /// it has ended.
@@ -30,7 +30,7 @@ package struct GuardPlan: Hashable, Sendable {
     package let hasCleanup: Bool
 
     /// The settings of the health check, or `nil` if there is no health check.
-    package let check: CheckPlan?
+    package let check: HealthCheckPlan?
 
     /// How long the service may take to stop after its health check has failed, before it is
     /// killed.
@@ -54,17 +54,17 @@ package struct GuardPlan: Hashable, Sendable {
     let electionTimeout: Duration
 
     /// The time between the stop signal and the kill when the lease runs out.
-    package let notice: Duration
+    package let stopTimeAtLeaseEnd: Duration
 
     package init(
-        hasCleanup: Bool = false, check: CheckPlan? = nil, grace: Duration = .seconds(10),
+        hasCleanup: Bool = false, check: HealthCheckPlan? = nil, grace: Duration = .seconds(10),
         plannedGrace: Duration? = nil, stopSignal: StopSignal = .terminate,
         stopsMainFirst: Bool = false,
-        service: Service = .command, holdsAddress: Bool = false,
+        service: ServiceKind = .command, holdsAddress: Bool = false,
         electionTimeout: Duration = .milliseconds(300)
     ) {
         self.electionTimeout = electionTimeout
-        notice = Timing.stopTime(at: electionTimeout)
+        stopTimeAtLeaseEnd = Timing.stopTime(at: electionTimeout)
         self.service = service
         self.holdsAddress = holdsAddress
         self.hasCleanup = hasCleanup
@@ -79,18 +79,20 @@ package struct GuardPlan: Hashable, Sendable {
 extension GuardPlan {
     /// How long before the lease expires the last kill is sent, because a kill takes time to have
     /// an effect.
-    static let margin = Duration.milliseconds(10)
+    static let killMargin = Duration.milliseconds(10)
 
     /// The time that is reserved for the cleanup at the end of an expiring lease.
-    static let cleanupTime = Duration.milliseconds(50)
+    static let reservedCleanupTime = Duration.milliseconds(50)
 
     /// How long a cleanup may run before it is killed, unless the lease runs out first.
-    package static let longestCleanup = Duration.seconds(10)
+    package static let cleanupTimeout = Duration.seconds(10)
 
     /// The longest time from killing the service until it has ended and its cleanup has finished.
     ///
     /// Only a process that the kernel is unable to end takes longer.
-    package var longestEnd: Duration { .seconds(1) + (hasCleanup ? Self.longestCleanup : .zero) }
+    package var longestTimeAfterKill: Duration {
+        .seconds(1) + (hasCleanup ? Self.cleanupTimeout : .zero)
+    }
 
     /// How long the guard waits for a killed service to exit before it sends the last will.
     ///
@@ -103,11 +105,11 @@ extension GuardPlan {
     static let willDelayWithCleanup = Duration.milliseconds(100)
 
     /// The longest time for which the guard process keeps running after `raftd` has died or quit.
-    package static let longestAfterDeath = Duration.milliseconds(900)
+    package static let longestLifeAfterDaemon = Duration.milliseconds(900)
 
     /// How long the service may take to stop when `raftd` quits, which is short enough for the
     /// service to end before the guard exits.
-    static let longestStopAtQuit = Duration.milliseconds(600)
+    static let stopTimeoutAtQuit = Duration.milliseconds(600)
 
     /// How often the guard checks whether a signal such as SIGSTOP has suspended the command.
     ///
@@ -133,21 +135,21 @@ extension GuardPlan {
     ///
     /// This is also the shortest time between two renewals, even if another program keeps removing
     /// the address.
-    static let renewalRetry = Duration.milliseconds(50)
+    static let renewalRetryInterval = Duration.milliseconds(50)
 
     /// How long the service may keep running while the network of its floating addresses is
     /// missing.
     ///
     /// This is about as long as a leader may keep running the service without hearing from its
     /// peers.
-    package var networkLossTimeout: Duration { electionTimeout - notice }
+    package var networkLossTimeout: Duration { electionTimeout - stopTimeAtLeaseEnd }
 
     /// How long `raftd` waits for the guard to renew the floating addresses before it replaces the
     /// guard.
     ///
     /// An address that expires while the guard is suspended is added again when the guard wakes up.
     /// So only a suspension that lasts longer than a lease counts as a failure.
-    var renewalLimit: Duration {
+    var renewalTimeout: Duration {
         max(.seconds(Self.addressLifetime), Self.renewalInterval + electionTimeout)
     }
 
@@ -155,20 +157,22 @@ extension GuardPlan {
     ///
     /// The announcement is repeated because it may get lost, and because a frozen former leader may
     /// still answer for the address for 3 s.
-    static let announcements = [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900]
+    static let initialAnnouncementDelays = [0, 50, 250, 1_000, 2_000, 3_000, 4_000, 4_900]
 
     /// How often the guard announces the floating addresses after the initial burst, because a
     /// router may trust a stale cache entry for hours.
     static let announcementInterval = Duration.seconds(10)
 
     /// How long before its lease expires the service is killed.
-    var killBeforeEnd: Duration { Self.margin + (hasCleanup ? Self.cleanupTime : .zero) }
+    var killBeforeEnd: Duration {
+        Self.killMargin + (hasCleanup ? Self.reservedCleanupTime : .zero)
+    }
 
     /// How long before its lease expires the service is asked to stop.
     ///
     /// An extension of the lease that arrives after that point has no effect, so `raftd` must not
     /// rely on it.
-    package var noticeBeforeEnd: Duration { killBeforeEnd + notice }
+    package var noticeBeforeEnd: Duration { killBeforeEnd + stopTimeAtLeaseEnd }
 
     /// The longest time for which the guard holds back the last will while it waits for the service
     /// to end.
@@ -178,7 +182,7 @@ extension GuardPlan {
 }
 
 /// The timing and the failure limit of the service's health check.
-package struct CheckPlan: Hashable, Sendable {
+package struct HealthCheckPlan: Hashable, Sendable {
     /// The interval between two checks.
     package let interval: Duration
 

@@ -54,19 +54,19 @@ package enum GuardReport: Hashable, Sendable {
     /// A signal such as SIGSTOP has suspended this process of the command.
     ///
     /// The process is `nil` if no process is suspended any longer.
-    case stopped(process: UInt32?)
+    case suspended(process: UInt32?)
 
     /// The health check has failed, or has begun to pass.
-    case checked(CheckResult)
+    case checked(HealthCheckResult)
 
     /// The cleanup has failed or timed out.
     case cleanupFailed(TaskFailure)
 
     /// The retry of a cleanup has finished, and none of its processes is left.
-    case repeated(hasSucceeded: Bool)
+    case cleanupRetryEnded(hasSucceeded: Bool)
 }
 
-extension GuardReport: GuardLine {
+extension GuardReport: GuardMessage {
     /// The report encoded as a line of text, without the trailing line feed.
     package var line: String {
         switch self {
@@ -76,75 +76,79 @@ extension GuardReport: GuardLine {
         case .address(let isHeld): isHeld ? "address-held" : "address-released"
         case .started(let term, let process): "started \(term) \(process)"
         case .cannotStart(let term, let number, let words):
-            "cannot-start \(term) \(number) \(word(words))"
+            "cannot-start \(term) \(number) \(encodedWord(words))"
         case .cleaning(let term): "cleaning \(term)"
-        case .ended(let term, let end): "ended \(term) \(words(for: end))"
-        case .crashed(let term, let end): "crashed \(term) \(words(for: end))"
+        case .ended(let term, let end): "ended \(term) \(encodedWords(for: end))"
+        case .crashed(let term, let end): "crashed \(term) \(encodedWords(for: end))"
         case .cannotEnd(let process, let number): "cannot-end \(process) \(number)"
-        case .lingers(let term, let words): "lingers \(term) \(word(words))"
-        case .stopped(let process): "stopped \(process.map { "\($0)" } ?? "none")"
+        case .lingers(let term, let words): "lingers \(term) \(encodedWord(words))"
+        case .suspended(let process): "stopped \(process.map { "\($0)" } ?? "none")"
         case .checked(.passing): "passing"
         case .checked(.failing(let count, let failure, let output)):
-            "failing \(count) \(word(failure)) \(word(output))"
-        case .cleanupFailed(let failure): "cleanup-failed \(word(failure))"
-        case .repeated(let hasSucceeded): hasSucceeded ? "repeat-succeeded" : "repeat-failed"
+            "failing \(count) \(encodedWord(failure)) \(encodedWord(output))"
+        case .cleanupFailed(let failure): "cleanup-failed \(encodedWord(failure))"
+        case .cleanupRetryEnded(let hasSucceeded):
+            hasSucceeded ? "repeat-succeeded" : "repeat-failed"
         }
     }
 
     /// Parses a line that has no trailing line feed, or returns `nil` if the line is not a valid
     /// report.
     package init?(line: Substring) {
-        var words = Words(line)
+        var words = WordScanner(line)
         guard let report = Self.read(&words), words.isAtEnd else { return nil }
         self = report
     }
 
-    private static func read(_ words: inout Words) -> GuardReport? {
+    private static func read(_ words: inout WordScanner) -> GuardReport? {
         switch words.next() {
         case "ready": return .ready
         case "deactivating": return .deactivating
-        case "activating": return words.number().map { .activating(Term($0)) }
+        case "activating": return words.readUInt64().map { .activating(Term($0)) }
         case "address-held": return .address(isHeld: true)
         case "address-released": return .address(isHeld: false)
         case "passing": return .checked(.passing)
-        case "repeat-succeeded": return .repeated(hasSucceeded: true)
-        case "repeat-failed": return .repeated(hasSucceeded: false)
+        case "repeat-succeeded": return .cleanupRetryEnded(hasSucceeded: true)
+        case "repeat-failed": return .cleanupRetryEnded(hasSucceeded: false)
         case "lingers":
-            guard let term = words.number(), let reason = words.text() else { return nil }
+            guard let term = words.readUInt64(), let reason = words.readText() else { return nil }
             return .lingers(Term(term), because: reason)
         case "stopped":
-            if words.peek == "none" { return words.next().map { _ in .stopped(process: nil) } }
-            return words.small().map { .stopped(process: $0) }
-        case "started": return words.termAndNumber().map { .started($0, process: $1) }
-        case "cleaning": return words.number().map { .cleaning(Term($0)) }
+            if words.peek == "none" { return words.next().map { _ in .suspended(process: nil) } }
+            return words.readUInt32().map { .suspended(process: $0) }
+        case "started": return words.readTermAndNumber().map { .started($0, process: $1) }
+        case "cleaning": return words.readUInt64().map { .cleaning(Term($0)) }
         case "cannot-start":
-            guard let (term, number) = words.termAndNumber(), let reason = words.text() else {
+            guard let (term, number) = words.readTermAndNumber(), let reason = words.readText()
+            else {
                 return nil
             }
             return .cannotStart(term, errno: number, because: reason)
         case "cannot-end":
-            guard let process = words.small(), let number = words.small() else { return nil }
+            guard let process = words.readUInt32(), let number = words.readUInt32() else {
+                return nil
+            }
             return .cannotEnd(process: process, errno: number)
-        case "ended": return words.termAndEnd().map { .ended($0, $1) }
-        case "crashed": return words.termAndEnd().map { .crashed($0, $1) }
+        case "ended": return words.readTermAndCommandEnd().map { .ended($0, $1) }
+        case "crashed": return words.readTermAndCommandEnd().map { .crashed($0, $1) }
         case "failing":
-            guard let count = words.small(), let failure = words.failure(),
-                let output = words.text()
+            guard let count = words.readUInt32(), let failure = words.readTaskFailure(),
+                let output = words.readText()
             else { return nil }
             return .checked(.failing(inARow: count, failure, output: output))
-        case "cleanup-failed": return words.failure().map { .cleanupFailed($0) }
+        case "cleanup-failed": return words.readTaskFailure().map { .cleanupFailed($0) }
         case _: return nil
         }
     }
 }
 
-private func words(for end: CommandEnd) -> String {
-    "\(end.reason.rawValue) \(word(end.exit))"
-        + (end.leavesOthers ? " leaving-others" : "")
-        + (end.cause.isEmpty ? "" : " \(word(end.cause))")
+private func encodedWords(for end: CommandEnd) -> String {
+    "\(end.reason.rawValue) \(encodedWord(end.exit))"
+        + (end.leftProcessesRunning ? " leaving-others" : "")
+        + (end.cause.isEmpty ? "" : " \(encodedWord(end.cause))")
 }
 
-private func word(_ end: ProcessEnd?) -> String {
+private func encodedWord(_ end: ProcessEnd?) -> String {
     switch end {
     case nil: "none"
     case .status(let status): "status:\(status)"
@@ -152,30 +156,30 @@ private func word(_ end: ProcessEnd?) -> String {
     }
 }
 
-private func word(_ failure: TaskFailure) -> String {
+private func encodedWord(_ failure: TaskFailure) -> String {
     switch failure {
-    case .ended(let end): word(end)
+    case .ended(let end): encodedWord(end)
     case .tookTooLong: "late"
     case .couldNotStart(let number): "errno:\(number)"
     }
 }
 
-private func word(_ text: String) -> String { Array(text.utf8).hexadecimal }
+private func encodedWord(_ text: String) -> String { Array(text.utf8).hexadecimal }
 
-extension Words {
-    fileprivate mutating func termAndNumber() -> (Term, UInt32)? {
-        guard let term = number(), let number = small() else { return nil }
+extension WordScanner {
+    fileprivate mutating func readTermAndNumber() -> (Term, UInt32)? {
+        guard let term = readUInt64(), let number = readUInt32() else { return nil }
         return (Term(term), number)
     }
 
-    fileprivate mutating func termAndEnd() -> (Term, CommandEnd)? {
-        guard let term = number(),
+    fileprivate mutating func readTermAndCommandEnd() -> (Term, CommandEnd)? {
+        guard let term = readUInt64(),
             let reason = next().flatMap({ CommandEnd.Reason(rawValue: String($0)) }),
-            let exit = end()
+            let exit = readProcessEnd()
         else { return nil }
         let leavesOthers = peek == "leaving-others"
         if leavesOthers { _ = next() }
-        guard let cause = isAtEnd ? "" : text() else { return nil }
+        guard let cause = isAtEnd ? "" : readText() else { return nil }
         let result = CommandEnd(exit, because: reason, leavingOthers: leavesOthers, cause: cause)
         return (Term(term), result)
     }
@@ -183,26 +187,26 @@ extension Words {
     /// Reads a word that says how a process ended, such as `status:1` or `signal:9`.
     ///
     /// The result is `.some(nil)` for the word `none`, and `nil` for a malformed word.
-    fileprivate mutating func end() -> ProcessEnd?? {
+    fileprivate mutating func readProcessEnd() -> ProcessEnd?? {
         if peek == "none" { return next().map { _ in nil } }
-        switch numbered() {
+        switch readLabelAndNumber() {
         case ("status", let number)?: return .status(number)
         case ("signal", let number)?: return .signal(number)
         case _: return nil
         }
     }
 
-    fileprivate mutating func failure() -> TaskFailure? {
+    fileprivate mutating func readTaskFailure() -> TaskFailure? {
         switch peek {
         case "late"?: return next().map { _ in .tookTooLong }
         case let word? where word.hasPrefix("errno:"):
-            return numbered().map { .couldNotStart(errno: $0.1) }
-        case _: return end()?.flatMap { TaskFailure($0) }
+            return readLabelAndNumber().map { .couldNotStart(errno: $0.1) }
+        case _: return readProcessEnd()?.flatMap { TaskFailure($0) }
         }
     }
 
     /// Reads a word that consists of a label and a number, such as `status:1`.
-    private mutating func numbered() -> (Substring, UInt32)? {
+    private mutating func readLabelAndNumber() -> (Substring, UInt32)? {
         let parts = next()?.split(separator: ":", omittingEmptySubsequences: false) ?? []
         guard parts.count == 2, let number = UInt32(parts[1]) else { return nil }
         return (parts[0], number)

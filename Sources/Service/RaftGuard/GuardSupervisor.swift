@@ -31,13 +31,13 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// blocked on a disk may exit much later.
         case killingLeftovers(nextKill: Instant, interval: Duration)
         /// There is nothing left to wait for, so `raftd` may exit.
-        case left
+        case finished
     }
 
     private let plan: GuardPlan
     private var phase: Phase
     /// The term of the last run of the service, if its cleanup has yet to run.
-    private var uncleanedTerm: Term?
+    private var pendingCleanupTerm: Term?
     /// The earliest time at which another guard may start, so that a guard that keeps dying
     /// immediately is not restarted in a tight loop.
     private var earliestRestartTime = Instant.zero
@@ -46,14 +46,14 @@ package struct GuardSupervisor: Hashable, Sendable {
     /// When `raftd` stops waiting for the guard during a shutdown.
     ///
     /// The value is `nil` unless `raftd` is shutting down.
-    private var leaveBy: Instant?
+    private var shutdownDeadline: Instant?
     /// The reason why the last attempt to start a guard failed.
     ///
     /// It is kept so that the same reason is reported only once. The value is `nil` if no attempt
     /// has failed since a guard was last ready.
-    private var problem: String?
+    private var lastStartError: String?
     /// Kills the systemd units that a failed guard has left running.
-    private var units = UnitKeeper()
+    private var units = UnitController()
 
     /// An event that `raftd` passes to ``GuardSupervisor/handle(_:at:)``.
     package enum Input: Hashable, Sendable {
@@ -74,12 +74,12 @@ package struct GuardSupervisor: Hashable, Sendable {
         case cannotStart(String)
         /// All processes that the failed guard started have exited, except for those that `raftd`
         /// is not allowed to kill.
-        case cleared
+        case leftoversGone
         /// Something has happened to the systemd units that a failed guard has left running.
         case unit(UnitEvent)
         /// `raftd` is shutting down, so the service, whose lease expires at `leaseUntil`, has to
         /// end too.
-        case leave(leaseUntil: Instant)
+        case shutDown(leaseUntil: Instant)
     }
 
     /// An action that the supervisor asks `raftd` to perform.
@@ -98,7 +98,7 @@ package struct GuardSupervisor: Hashable, Sendable {
         case killGuard
         /// Kill all remaining processes of the failed guard, and reply with ``Input/leftoversGone``
         /// if none is left.
-        case clear
+        case killLeftovers
         /// Remove the floating addresses, because the guard has failed to do so.
         case releaseAddress
         /// Perform an action on the systemd units in the guard's place.
@@ -108,15 +108,15 @@ package struct GuardSupervisor: Hashable, Sendable {
         /// Tell the server that the guard and the service are both gone.
         case reportGone
         /// Tell the server that no guard can be started, for the given reason.
-        case reportProblem(String)
+        case reportStartFailure(String)
     }
 
     /// How long `raftd` waits for the guard to quit during a shutdown, counted from the end of the
     /// lease.
-    static let longestQuit = Duration.seconds(2)
+    static let quitTimeout = Duration.seconds(2)
 
     /// How long `raftd` waits during a shutdown for the processes of a failed guard to exit.
-    static let longestClearing = Duration.seconds(1)
+    static let leftoversTimeout = Duration.seconds(1)
 
     /// The delay before the next attempt if a guard cannot be started or dies immediately.
     static let restartDelay = Duration.seconds(1)
@@ -132,7 +132,7 @@ package struct GuardSupervisor: Hashable, Sendable {
     }
 
     /// Whether the shutdown is complete, so that `raftd` may exit.
-    package var hasLeft: Bool { phase == .left }
+    package var hasShutDown: Bool { phase == .finished }
 
     /// When the supervisor next needs the input ``Input/clockAdvanced``.
     ///
@@ -143,64 +143,66 @@ package struct GuardSupervisor: Hashable, Sendable {
             case .absent(let until): until
             case .present(let watchdog): watchdog.deadline
             case .killingLeftovers(let next, _): next.orEarlier(units.deadline)
-            case .left: nil
+            case .finished: nil
             }
-        guard !hasLeft else { return nil }
-        return next?.orEarlier(leaveBy) ?? leaveBy
+        guard !hasShutDown else { return nil }
+        return next?.orEarlier(shutdownDeadline) ?? shutdownDeadline
     }
 
     /// Handles one input, and returns the actions to perform, in order.
     package mutating func handle(_ input: Input, at now: Instant) -> [Action] {
-        let actions = react(to: input, at: now)
+        let actions = respond(to: input, at: now)
         return actions + units.advance(at: now).map(Action.unit)
     }
 
     /// The action that removes the floating addresses, or an empty list if the service has none.
-    private var release: [Action] { plan.holdsAddress ? [.releaseAddress] : [] }
+    private var addressReleaseActions: [Action] { plan.holdsAddress ? [.releaseAddress] : [] }
 
-    private mutating func react(to input: Input, at now: Instant) -> [Action] {
+    private mutating func respond(to input: Input, at now: Instant) -> [Action] {
         switch input {
         case .unit(let event):
-            let wasSparing = units.isSparing
-            if units.handle(event, at: now) == .gone { return [.clear] }
-            return units.isSparing && !wasSparing ? [.reportDeactivating] : []
+            let wasSparing = units.areOnlySparedUnitsLeft
+            if units.handle(event, at: now) == .gone { return [.killLeftovers] }
+            return units.areOnlySparedUnitsLeft && !wasSparing ? [.reportDeactivating] : []
         case .clockAdvanced: return advance(at: now)
-        case .order(let order): return give(order, at: now)
+        case .order(let order): return forwardOrder(order, at: now)
         case .report(let report):
             recordReport(report, at: now)
             return []
         case .guardLost:
             guard case .present = phase else { return [] }
-            return clear(at: now)
+            return killGuardAndService(at: now)
         case .cannotStart(let reason):
-            phase = leaveBy == nil ? .absent(until: now + Self.restartDelay) : .left
-            defer { problem = reason }
-            return reason == problem ? [] : [.reportProblem(reason)]
-        case .cleared:
+            phase = shutdownDeadline == nil ? .absent(until: now + Self.restartDelay) : .finished
+            defer { lastStartError = reason }
+            return reason == lastStartError ? [] : [.reportStartFailure(reason)]
+        case .leftoversGone:
             guard case .killingLeftovers = phase, units.isIdle else { return [] }
             // The guard may have renewed the addresses while it was being killed.
-            guard leaveBy == nil else { return release + finish(at: now) }
+            guard shutdownDeadline == nil else {
+                return addressReleaseActions + finishShutdown(at: now)
+            }
             phase = .absent(until: max(now, earliestRestartTime))
             // The server must learn that this guard is gone before a new guard can accept an order.
-            return release + [.reportGone]
-        case .leave(let lease): return leave(lease, at: now)
+            return addressReleaseActions + [.reportGone]
+        case .shutDown(let lease): return beginShutdown(lease, at: now)
         }
     }
 
     private mutating func recordReport(_ report: GuardReport, at now: Instant) {
-        watch { $0.recordReport(report, at: now) }
+        updateWatchdog { $0.recordReport(report, at: now) }
         switch report {
         case .ready:
-            problem = nil
-            uncleanedTerm = nil
-        case .ended, .cannotStart: uncleanedTerm = nil
-        case .started, .cleaning, .cannotEnd, .lingers, .stopped, .checked, .cleanupFailed,
-            .repeated, .activating, .deactivating, .address, .crashed:
+            lastStartError = nil
+            pendingCleanupTerm = nil
+        case .ended, .cannotStart: pendingCleanupTerm = nil
+        case .started, .cleaning, .cannotEnd, .lingers, .suspended, .checked, .cleanupFailed,
+            .cleanupRetryEnded, .activating, .deactivating, .address, .crashed:
             break
         }
     }
 
-    private mutating func watch(_ body: (inout LeaseWatchdog) -> Void) {
+    private mutating func updateWatchdog(_ body: (inout LeaseWatchdog) -> Void) {
         guard case .present(var watchdog) = phase else { return }
         body(&watchdog)
         phase = .present(watchdog)
@@ -208,95 +210,96 @@ package struct GuardSupervisor: Hashable, Sendable {
 
     /// Passes an order on to the guard, unless no guard is running or the guard is not in a state
     /// to accept it.
-    private mutating func give(_ order: GuardOrder, at now: Instant) -> [Action] {
+    private mutating func forwardOrder(_ order: GuardOrder, at now: Instant) -> [Action] {
         if case .lastWill(let lastWill) = order { self.lastWill = lastWill }
         guard case .present(let watchdog) = phase else { return [] }
         // An order to start that was meant for a failed guard must not reach its replacement.
         if case .start(let term, _) = order {
             guard watchdog.isIdle else { return [] }
-            uncleanedTerm = plan.hasCleanup ? term : nil
+            pendingCleanupTerm = plan.hasCleanup ? term : nil
         }
         if case .lead(let term, _) = order {
             guard watchdog.isStandingBy else { return [] }
-            uncleanedTerm = plan.hasCleanup ? term : nil
+            pendingCleanupTerm = plan.hasCleanup ? term : nil
         }
         if case .standBy = order, !watchdog.isIdle { return [] }
         if case .cleanUp = order, !watchdog.isIdle, !watchdog.isStandingBy { return [] }
-        watch { $0.recordOrder(order, at: now) }
+        updateWatchdog { $0.recordOrder(order, at: now) }
         return [.sendOrder(order)]
     }
 
     private mutating func advance(at now: Instant) -> [Action] {
-        if let limit = leaveBy, now >= limit { return giveUp(at: now) }
+        if let limit = shutdownDeadline, now >= limit { return handleShutdownTimeout(at: now) }
         switch phase {
-        case .absent(let until) where now >= until: return replace(at: now)
+        case .absent(let until) where now >= until: return startReplacementGuard(at: now)
         case .present(var watchdog):
             let watchdogAction = watchdog.advance(at: now)
             phase = .present(watchdog)
             switch watchdogAction {
             case .nothing: return []
             case .killCommand:
-                return [.killCommand] + (plan.service == .units ? [.unit(.kill)] : []) + release
-            case .replaceGuard: return clear(at: now)
+                return [.killCommand] + (plan.service == .units ? [.unit(.kill)] : [])
+                    + addressReleaseActions
+            case .replaceGuard: return killGuardAndService(at: now)
             }
         case .killingLeftovers(let next, let interval) where now >= next:
             phase = .killingLeftovers(
                 nextKill: now + interval,
                 interval: min(interval * 2, Self.leftoverKillIntervals.upperBound))
-            return [.clear]
-        case .absent, .killingLeftovers, .left: return []
+            return [.killLeftovers]
+        case .absent, .killingLeftovers, .finished: return []
         }
     }
 
     /// Kills the guard, its processes and its units, and removes the floating addresses.
-    private mutating func clear(at now: Instant) -> [Action] {
+    private mutating func killGuardAndService(at now: Instant) -> [Action] {
         let interval = Self.leftoverKillIntervals.lowerBound
         phase = .killingLeftovers(nextKill: now + interval, interval: interval)
-        if leaveBy != nil { leaveBy = now + Self.longestClearing }
+        if shutdownDeadline != nil { shutdownDeadline = now + Self.leftoversTimeout }
         let kill = plan.service == .units ? units.kill(at: now).map(Action.unit) : []
-        return [.killGuard] + kill + release + [.clear]
+        return [.killGuard] + kill + addressReleaseActions + [.killLeftovers]
     }
 
-    private mutating func replace(at now: Instant) -> [Action] {
+    private mutating func startReplacementGuard(at now: Instant) -> [Action] {
         earliestRestartTime = now + Self.restartDelay
-        phase = .present(LeaseWatchdog(plan, at: now, isCleaningUp: uncleanedTerm != nil))
-        return [.start(cleaningUpAfter: uncleanedTerm)]
+        phase = .present(LeaseWatchdog(plan, at: now, isCleaningUp: pendingCleanupTerm != nil))
+        return [.start(cleaningUpAfter: pendingCleanupTerm)]
             + (lastWill.messages.isEmpty ? [] : [.sendOrder(.lastWill(lastWill))])
     }
 
     /// Completes the shutdown of `raftd`, unless the cleanup after the service has yet to run.
     ///
     /// In that case, one more guard is started to make a single attempt at the cleanup.
-    private mutating func finish(at now: Instant) -> [Action] {
-        guard uncleanedTerm != nil else {
-            phase = .left
+    private mutating func finishShutdown(at now: Instant) -> [Action] {
+        guard pendingCleanupTerm != nil else {
+            phase = .finished
             return []
         }
-        defer { uncleanedTerm = nil }
-        leaveBy = now + Self.longestQuit
-        return replace(at: now) + [.sendOrder(.quit)]
+        defer { pendingCleanupTerm = nil }
+        shutdownDeadline = now + Self.quitTimeout
+        return startReplacementGuard(at: now) + [.sendOrder(.quit)]
     }
 
-    private mutating func leave(_ leaseUntil: Instant, at now: Instant) -> [Action] {
+    private mutating func beginShutdown(_ leaseUntil: Instant, at now: Instant) -> [Action] {
         switch phase {
         case .present:
-            leaveBy = max(now, leaseUntil) + Self.longestQuit
+            shutdownDeadline = max(now, leaseUntil) + Self.quitTimeout
             return [.sendOrder(.quit)]
         case .killingLeftovers:
-            leaveBy = now + Self.longestClearing
+            shutdownDeadline = now + Self.leftoversTimeout
             return []
-        case .absent, .left: return finish(at: now)
+        case .absent, .finished: return finishShutdown(at: now)
         }
     }
 
     /// Stops waiting for the guard or its processes, because the shutdown of `raftd` has timed out.
     ///
     /// If the guard is still running, it is killed first.
-    private mutating func giveUp(at now: Instant) -> [Action] {
+    private mutating func handleShutdownTimeout(at now: Instant) -> [Action] {
         guard case .present = phase else {
-            phase = .left
+            phase = .finished
             return []
         }
-        return clear(at: now)
+        return killGuardAndService(at: now)
     }
 }

@@ -50,14 +50,14 @@ package struct LastWill: Hashable, Sendable {
 
         /// Whether the datagram may be sent only after the service and all of its processes have
         /// ended.
-        package let needsEnd: Bool
+        package let requiresServiceEnd: Bool
 
         package let bytes: [UInt8]
 
-        package init(_ bytes: [UInt8], validFrom: Instant = .zero, needsEnd: Bool) {
+        package init(_ bytes: [UInt8], validFrom: Instant = .zero, requiresServiceEnd: Bool) {
             self.bytes = bytes
             self.validFrom = validFrom
-            self.needsEnd = needsEnd
+            self.requiresServiceEnd = requiresServiceEnd
         }
     }
 }
@@ -68,7 +68,7 @@ extension LastWill.Message {
     /// `hasEnded` says whether the service has ended.
     func datagram(at now: Instant, hasEnded: Bool) -> [UInt8]? {
         let version = versions.first { version in
-            let isEndConditionMet = hasEnded || !version.needsEnd
+            let isEndConditionMet = hasEnded || !version.requiresServiceEnd
             return now >= version.validFrom && isEndConditionMet
         }
         return version?.bytes
@@ -80,7 +80,7 @@ extension LastWill {
     var words: [String] { messages.flatMap(\.words) }
 
     /// Parses all remaining words of a line as a last will, or returns `nil` if they are malformed.
-    init?(_ words: inout Words) {
+    init?(_ words: inout WordScanner) {
         var messages: [Message] = []
         while words.peek != nil {
             guard let message = Message(&words) else { return nil }
@@ -97,9 +97,9 @@ extension LastWill.Message {
             + versions.flatMap(\.words)
     }
 
-    fileprivate init?(_ words: inout Words) {
-        guard words.next() == "message", let address = words.bytes(),
-            let delays = words.next().flatMap(Self.delays)
+    fileprivate init?(_ words: inout WordScanner) {
+        guard words.next() == "message", let address = words.readBytes(),
+            let delays = words.next().flatMap(Self.parseDelays)
         else { return nil }
         var versions: [LastWill.Version] = []
         while words.peek == "version" {
@@ -109,7 +109,7 @@ extension LastWill.Message {
         self.init(to: address, after: delays, versions: versions)
     }
 
-    private static func delays(_ word: Substring) -> [Duration]? {
+    private static func parseDelays(_ word: Substring) -> [Duration]? {
         if word == "never" { return [] }
         let numbers = word.split(separator: ",").map { Int64($0) }
         guard numbers.allSatisfy({ $0 != nil }) else { return nil }
@@ -119,14 +119,17 @@ extension LastWill.Message {
 
 extension LastWill.Version {
     fileprivate var words: [String] {
-        ["version", "\(validFrom.microseconds)", needsEnd ? "ended" : "always", bytes.hexadecimal]
+        [
+            "version", "\(validFrom.microseconds)", requiresServiceEnd ? "ended" : "always",
+            bytes.hexadecimal,
+        ]
     }
 
-    fileprivate init?(_ words: inout Words) {
-        guard words.next() == "version", let validFrom = words.instant(),
+    fileprivate init?(_ words: inout WordScanner) {
+        guard words.next() == "version", let validFrom = words.readInstant(),
             let condition = words.next(), condition == "ended" || condition == "always",
-            let bytes = words.bytes()
+            let bytes = words.readBytes()
         else { return nil }
-        self.init(bytes, validFrom: validFrom, needsEnd: condition == "ended")
+        self.init(bytes, validFrom: validFrom, requiresServiceEnd: condition == "ended")
     }
 }

@@ -31,7 +31,7 @@ struct LeaseWatchdog: Hashable, Sendable {
         case cleaning(leaseUntil: Instant, limit: Instant)
         /// The service or its cleanup should have ended at `since`, and `raftd` last killed it at
         /// `lastKill`.
-        case overdue(since: Instant, leaseUntil: Instant, killed: Instant)
+        case overdue(since: Instant, leaseUntil: Instant, lastKill: Instant)
     }
 
     private var phase: Phase
@@ -39,11 +39,11 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// When the guard must next have renewed the floating addresses.
     ///
     /// The value is `nil` if the guard does not hold them.
-    private var addressUntil: Instant?
-    private let renewalLimit: Duration
+    private var renewalDeadline: Instant?
+    private let renewalTimeout: Duration
 
     /// What `raftd` has to do about a guard that may have missed a deadline.
-    enum Step: Hashable {
+    enum Action: Hashable {
         case nothing
         /// Kill the processes that the guard has started.
         case killCommand
@@ -64,11 +64,11 @@ struct LeaseWatchdog: Hashable, Sendable {
     ///
     /// A guard that takes longer is replaced. Otherwise a leader would keep extending the lease of
     /// a service that is not running.
-    static let longestStart = Duration.seconds(5)
+    static let startTimeout = Duration.seconds(5)
 
     /// How long `raftd` waits for the guard to report that an overdue service has ended, before it
     /// replaces the guard.
-    static let longestSilence = Duration.milliseconds(500)
+    static let silenceTimeout = Duration.milliseconds(500)
 
     /// How often `raftd` repeats the kill of the guard's processes once the lease has run out.
     ///
@@ -80,9 +80,9 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// If `isCleaningUp` is true, the guard gets extra time to run a cleanup before it must be
     /// ready.
     init(_ plan: GuardPlan, at now: Instant, isCleaningUp: Bool = false) {
-        renewalLimit = plan.renewalLimit
-        let cleanup = isCleaningUp ? GuardPlan.longestCleanup : .zero
-        phase = .starting(readyBy: now + cleanup + Self.longestStart)
+        renewalTimeout = plan.renewalTimeout
+        let cleanup = isCleaningUp ? GuardPlan.cleanupTimeout : .zero
+        phase = .starting(readyBy: now + cleanup + Self.startTimeout)
     }
 
     /// Whether `raftd` may order a start, because the guard is ready and the previous run of the
@@ -96,24 +96,24 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// Updates the deadlines for an order that `raftd` sends to the guard.
     mutating func recordOrder(_ order: GuardOrder, at now: Instant) {
         switch (order, phase) {
-        case (.standBy, .idle): phase = .standingBy(stopBy: nil, startBy: now + Self.longestStart)
+        case (.standBy, .idle): phase = .standingBy(stopBy: nil, startBy: now + Self.startTimeout)
         case (.stop(let limit), .standingBy(let stopBy, let startBy)):
             phase = .standingBy(stopBy: min(limit, stopBy ?? limit), startBy: startBy)
         case (.start(_, let until), .idle), (.lead(_, let until), .standingBy):
-            phase = .active(leaseUntil: until, stopBy: nil, startBy: now + Self.longestStart)
+            phase = .active(leaseUntil: until, stopBy: nil, startBy: now + Self.startTimeout)
         case (.extend(let until), .active(let lease, let stopBy, let startBy)):
             phase = .active(leaseUntil: max(lease, until), stopBy: stopBy, startBy: startBy)
         case (.extend(let until), .cleaning(let lease, let limit)):
             phase = .cleaning(leaseUntil: max(lease, until), limit: limit)
         case (.extend(let until), .overdue(let since, let lease, let killed))
         where now < lease - Self.margin:
-            phase = .overdue(since: since, leaseUntil: max(lease, until), killed: killed)
+            phase = .overdue(since: since, leaseUntil: max(lease, until), lastKill: killed)
         case (.stop(let limit), .active(let lease, let stopBy, let startBy)):
             phase = .active(
                 leaseUntil: lease, stopBy: min(limit, stopBy ?? limit), startBy: startBy)
         case (.cleanUp, .idle):
             // The retry of a cleanup has no lease, so only the cleanup's timeout limits it.
-            let limit = now + GuardPlan.longestCleanup + Self.deadlineTolerance
+            let limit = now + GuardPlan.cleanupTimeout + Self.deadlineTolerance
             phase = .cleaning(leaseUntil: limit + Self.margin, limit: limit)
         case (.start, _), (.extend, _), (.stop, _), (.cleanUp, _), (.lastWill, _), (.quit, _),
             (.standBy, _), (.lead, _), (.checkMachine, _), (.pause, _), (.releaseAddress, _),
@@ -126,18 +126,18 @@ struct LeaseWatchdog: Hashable, Sendable {
     mutating func recordReport(_ report: GuardReport, at now: Instant) {
         switch (report, phase) {
         case (.address(let isHeld), _):
-            addressUntil = isHeld ? now + renewalLimit : nil
-        case (.repeated, .standingBy): break
+            renewalDeadline = isHeld ? now + renewalTimeout : nil
+        case (.cleanupRetryEnded, .standingBy): break
         case (.started, .standingBy(let stopBy, _)):
             phase = .standingBy(stopBy: stopBy, startBy: nil)
-        case (.ended, _), (.cannotStart, _), (.ready, _), (.repeated, _): phase = .idle
+        case (.ended, _), (.cannotStart, _), (.ready, _), (.cleanupRetryEnded, _): phase = .idle
         case (.started, .active(let lease, let stopBy, _)),
             (.activating, .active(let lease, let stopBy, _)):
             phase = .active(leaseUntil: lease, stopBy: stopBy, startBy: nil)
         case (.cleaning, .active(let lease, _, _)), (.cleaning, .overdue(_, let lease, _)):
             phase = .cleaning(
-                leaseUntil: lease, limit: now + GuardPlan.longestCleanup + Self.deadlineTolerance)
-        case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.stopped, _),
+                leaseUntil: lease, limit: now + GuardPlan.cleanupTimeout + Self.deadlineTolerance)
+        case (.started, _), (.cleaning, _), (.cannotEnd, _), (.lingers, _), (.suspended, _),
             (.checked, _), (.cleanupFailed, _), (.activating, _), (.deactivating, _), (.crashed, _):
             break
         }
@@ -146,7 +146,7 @@ struct LeaseWatchdog: Hashable, Sendable {
     /// When `raftd` has to step in unless the guard sends a report first.
     ///
     /// The value is `nil` if the guard has no deadline to meet.
-    var deadline: Instant? { phaseDeadline?.orEarlier(addressUntil) ?? addressUntil }
+    var deadline: Instant? { phaseDeadline?.orEarlier(renewalDeadline) ?? renewalDeadline }
 
     private var phaseDeadline: Instant? {
         switch phase {
@@ -161,27 +161,27 @@ struct LeaseWatchdog: Hashable, Sendable {
         case .cleaning(let lease, let limit): min(lease - Self.margin, limit)
         case .overdue(let since, let lease, let killed):
             // While the lease lasts, one kill is enough, because the guard kills the service too.
-            min(since + Self.longestSilence, max(lease - Self.margin, killed + Self.killInterval))
+            min(since + Self.silenceTimeout, max(lease - Self.margin, killed + Self.killInterval))
         }
     }
 
     /// Checks whether the guard has missed a deadline, and returns what `raftd` has to do about it.
-    mutating func advance(at now: Instant) -> Step {
+    mutating func advance(at now: Instant) -> Action {
         guard let deadline, now >= deadline else { return .nothing }
         // A leader whose guard hangs would otherwise keep leading without its floating addresses.
-        if deadline == addressUntil { return .replaceGuard }
+        if deadline == renewalDeadline { return .replaceGuard }
         switch phase {
         case .idle: return .nothing
         case .starting: return .replaceGuard
         case .active(_, _, let startBy?) where startBy == deadline: return .replaceGuard
         case .standingBy(_, let startBy?) where startBy == deadline: return .replaceGuard
-        case .standingBy: phase = .overdue(since: now, leaseUntil: .distantFuture, killed: now)
+        case .standingBy: phase = .overdue(since: now, leaseUntil: .distantFuture, lastKill: now)
         case .active(let lease, _, _), .cleaning(let lease, _):
-            phase = .overdue(since: now, leaseUntil: lease, killed: now)
-        case .overdue(let since, _, _) where now >= since + Self.longestSilence:
+            phase = .overdue(since: now, leaseUntil: lease, lastKill: now)
+        case .overdue(let since, _, _) where now >= since + Self.silenceTimeout:
             return .replaceGuard
         case .overdue(let since, let lease, _):
-            phase = .overdue(since: since, leaseUntil: lease, killed: now)
+            phase = .overdue(since: since, leaseUntil: lease, lastKill: now)
         }
         return .killCommand
     }

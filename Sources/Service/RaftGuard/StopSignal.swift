@@ -14,7 +14,7 @@ package struct StopSignal: Hashable, Sendable {
     ]
 
     /// The signals that suspend or resume a process, and therefore cannot end it.
-    private static let endless = ["CONT", "STOP", "TSTP", "TTIN", "TTOU"]
+    private static let jobControlSignals = ["CONT", "STOP", "TSTP", "TTIN", "TTOU"]
 
     /// The numbers of the real-time signals, which have no fixed meaning.
     ///
@@ -34,7 +34,7 @@ package struct StopSignal: Hashable, Sendable {
         guard let number = number ?? Self.realTimeNumber(name), number > 0 else { return nil }
         guard number <= Self.names.count || Self.realTime.contains(number) else { return nil }
         self.number = number
-        guard !Self.endless.contains(self.name) else { return nil }
+        guard !Self.jobControlSignals.contains(self.name) else { return nil }
     }
 
     private static func realTimeNumber(_ name: String) -> UInt32? {

@@ -27,7 +27,7 @@ package enum ProcessEnd: Hashable, Sendable {
 
     /// The exit status as a shell would report it, which is 128 plus the signal's number if a
     /// signal ended the process.
-    package var statusOfShell: UInt32 {
+    package var shellExitStatus: UInt32 {
         switch self {
         case .status(let status): status
         case .signal(let number): 128 + number
@@ -64,7 +64,7 @@ package struct CommandEnd: Hashable, Sendable {
 
     /// Whether the main process exited successfully but left other processes running, which the
     /// guard then ended.
-    package let leavesOthers: Bool
+    package let leftProcessesRunning: Bool
 
     /// A description of what happened to a unit or a floating address, such as `failed
     /// (core-dump)`.
@@ -78,16 +78,16 @@ package struct CommandEnd: Hashable, Sendable {
         self.cause = cause
         self.exit = exit
         self.reason = reason
-        leavesOthers = leavingOthers
+        leftProcessesRunning = leavingOthers
     }
 
     /// Whether the command appears to have put itself into the background, where the guard cannot
     /// supervise it.
-    package var isInBackground: Bool { reason == .itself && leavesOthers }
+    package var isInBackground: Bool { reason == .itself && leftProcessesRunning }
 }
 
 /// The result of the service's most recent health check.
-package enum CheckResult: Hashable, Sendable {
+package enum HealthCheckResult: Hashable, Sendable {
     /// The last check passed.
     case passing
 

@@ -21,7 +21,7 @@ package enum UnitAction: Hashable, Sendable {
 
     /// Read the units' control groups, and reply with ``UnitEvent/changed`` if their contents have
     /// changed since systemd's last reply.
-    case inspect
+    case inspectControlGroups
 
     /// Send a request to systemd, without waiting for the reply.
     case sendRequest(UnitRequest)
@@ -39,7 +39,7 @@ package enum UnitRequest: Hashable, Sendable {
     case start
 
     /// Query the status of the units without changing anything.
-    case watch
+    case queryStatus
 
     /// Stop the units, and also reset their failed state if `resets` is true.
     case stop(resets: Bool)
@@ -48,7 +48,7 @@ package enum UnitRequest: Hashable, Sendable {
     case stopIgnoringOrder([String], resets: Bool)
 
     /// Query whether the units have stopped, and also reset their failed state if `resets` is true.
-    case awaitEnd(resets: Bool)
+    case queryStopProgress(resets: Bool)
 }
 
 /// A reply from systemd or the result of an action, which the caller passes to a
@@ -85,7 +85,7 @@ package struct UnitStatus: Hashable, Sendable {
     }
 
     /// A summary of the processes in a unit's control group.
-    package enum Processes: Hashable, Sendable {
+    package enum ProcessSummary: Hashable, Sendable {
         case empty
         /// The unit has `Type=forking`, and a process has detached itself from the start command.
         case daemon
@@ -144,7 +144,7 @@ package struct UnitStatus: Hashable, Sendable {
     /// What kind of processes are in the unit's control group.
     ///
     /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
-    package var processes: Processes?
+    package var processes: ProcessSummary?
 
     /// Whether the unit's control group has to be polled, because this status can change without a
     /// D-Bus signal from systemd.

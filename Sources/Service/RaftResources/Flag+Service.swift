@@ -47,7 +47,7 @@ extension Flag {
         "run in a shell to check whether the command works. If the status is not 0, the check has "
             + "failed, and the log shows its output", mayBeEmpty: true)
     package static let checkOn = Flag(
-        "--check-on", .choice(CheckScope.allCases.map(\.rawValue)),
+        "--check-on", .choice(HealthCheckScope.allCases.map(\.rawValue)),
         "which peers run the check. Use all for a server that runs on every machine: the check "
             + "tests its own machine, and the address goes to a peer that passes (default leader)")
     package static let checkInterval = Flag(

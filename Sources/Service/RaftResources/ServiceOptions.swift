@@ -32,8 +32,8 @@ package struct ServiceOptions: Hashable, Sendable {
 
     /// The shell command that runs whenever the leader changes, or `nil` if there is none.
     package let onChange: String?
-    package let checkPlan: CheckPlan
-    package let checkScope: CheckScope
+    package let checkPlan: HealthCheckPlan
+    package let checkScope: HealthCheckScope
 
     /// How long the service may take to stop after its health check has failed.
     package let grace: Duration
@@ -70,7 +70,7 @@ package struct ServiceOptions: Hashable, Sendable {
     ///
     /// - Throws: `UsageError`, which describes the first invalid or conflicting flag.
     package init(_ arguments: ParsedArguments) throws(UsageError) {
-        let defaults = (plan: GuardPlan(), check: CheckPlan())
+        let defaults = (plan: GuardPlan(), check: HealthCheckPlan())
         command = arguments.trailingArguments ?? []
         units = try arguments.distinct(.unit, "a service of systemd, such as nginx", UnitName.init)
         addresses = try arguments.distinct(
@@ -81,7 +81,7 @@ package struct ServiceOptions: Hashable, Sendable {
         cleanup = arguments.shellCommand(.cleanup)
         check = arguments.shellCommand(.checkCommand)
         onChange = arguments.shellCommand(.onChange)
-        checkPlan = try CheckPlan(
+        checkPlan = try HealthCheckPlan(
             interval: arguments.time(.checkInterval, atLeast: .seconds(1))
                 ?? defaults.check.interval,
             timeout: arguments.time(.checkTimeout, atLeast: .seconds(1)) ?? defaults.check.timeout,

@@ -103,7 +103,7 @@ struct CommandCheckerTests {
 
 @Suite("How the simulator verifies health checks")
 struct HealthCheckerTests {
-    private let plan = CheckPlan(
+    private let plan = HealthCheckPlan(
         interval: .seconds(1), timeout: .seconds(1), failures: 2, grace: .zero)
 
     /// A checker with a running command and a running health check.

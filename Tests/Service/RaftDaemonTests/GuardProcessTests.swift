@@ -35,7 +35,7 @@ struct GuardProcessTests {
         let guardian = try GuardProcess(
             options, channel: theirs, socket: FileDescriptor(owning: dup(socket.descriptor)))
         try guardian.runLoop(cleaningUpAfter: nil)
-        var lines = GuardLines<GuardReport>()
+        var lines = GuardMessageReader<GuardReport>()
         guard case .bytes(let bytes) = try ours.read(maximumBytes: 65_536) else {
             throw Unexpected()
         }
@@ -107,7 +107,7 @@ struct GuardProcessTests {
             ) { options in
                 // It passes until the command has begun.
                 options.check = "test -s \(directory.path)/pid || exit 0; printf 503; exit 22"
-                options.checkPlan = CheckPlan(
+                options.checkPlan = HealthCheckPlan(
                     interval: .milliseconds(50), timeout: .seconds(20), failures: 1, grace: .zero)
             }
             let failing = GuardReport.checked(
@@ -189,7 +189,7 @@ struct GuardProcessTests {
             let peer = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
             let message = LastWill.Message(
                 to: Array("\(peer.localAddress)".utf8), after: [.zero],
-                versions: [.init([7], needsEnd: false)])
+                versions: [.init([7], requiresServiceEnd: false)])
             var pair = try Channel()
             let ours = pair.takeFirst()
             for order in [

@@ -13,7 +13,7 @@ struct GuardTasksTests {
     func arguments() {
         var options = GuardOptions(
             command: ["./svc", "--guard", ""], cleanup: "rm -f a", check: "test -e a",
-            checkPlan: CheckPlan(
+            checkPlan: HealthCheckPlan(
                 interval: .seconds(1), timeout: .seconds(2), failures: 3, grace: .seconds(4)),
             grace: .seconds(5))
         options.pendingCleanupTerm = Term(6)

@@ -41,9 +41,9 @@ import Testing
     @Test func aDisturbedAddressIsRenewedAtOnceButNotInALoopNorAfterTheLease() {
         var story = holder(until: 300)
         story.passes(to: 100)
-        for _ in 1...3 { story.happens(.addressDisturbed) }
+        for _ in 1...3 { story.happens(.addressNeedsRenewal) }
         story.passes(to: 295)
-        story.happens(.addressDisturbed)
+        story.happens(.addressNeedsRenewal)
         #expect(story.deeds.filter { $0.action == .holdAddress }.map(\.at) == [0, 100, 150])
     }
 
@@ -66,7 +66,7 @@ import Testing
         #expect(story.ordered(.releaseAddress) == release)
         story.ordered(.stop(by: instant(2_000)))
         story.ordered(.announceAddress)
-        story.happens(.addressDisturbed)
+        story.happens(.addressNeedsRenewal)
         story.passes(to: 3_000)
         #expect(story.deeds.count { [.holdAddress, .announceAddress].contains($0.action) } == 2)
     }
@@ -111,7 +111,8 @@ import Testing
         #expect(supervisor.deadline == instant(2_000))
         #expect(
             supervisor.handle(.clockAdvanced, at: instant(2_000))
-                == [.killGuard, .releaseAddress, .clear])
-        #expect(supervisor.handle(.cleared, at: instant(2_000)) == [.releaseAddress, .reportGone])
+                == [.killGuard, .releaseAddress, .killLeftovers])
+        #expect(
+            supervisor.handle(.leftoversGone, at: instant(2_000)) == [.releaseAddress, .reportGone])
     }
 }

@@ -10,7 +10,7 @@ import Testing
     private var story = GuardStory()
 
     private mutating func start(_ kind: Kind, keepingGrace: Bool = false) {
-        let check = CheckPlan(grace: .seconds(20))
+        let check = HealthCheckPlan(grace: .seconds(20))
         let leaseEnd = instant(600_000)
         switch kind {
         case .command, .standby: story = GuardStory(GuardPlan(check: check))

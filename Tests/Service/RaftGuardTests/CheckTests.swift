@@ -6,7 +6,7 @@ import Testing
 @Suite("The command's health check")
 struct CheckTests {
     private let plan = GuardPlan(
-        check: CheckPlan(
+        check: HealthCheckPlan(
             interval: .milliseconds(100), timeout: .milliseconds(50), failures: 2,
             grace: .milliseconds(250)), grace: .milliseconds(300))
 

@@ -52,11 +52,12 @@ struct CleanupTests {
         story.passes(to: 9_991)
         #expect(story.killedOutright == [0, 9_990])
         #expect(story.ordered(.start(Term(8), leaseUntil: instant(20_000))) == [])
-        #expect(story.happens(.descendantsGone) == [.report(.repeated(hasSucceeded: false))])
+        #expect(
+            story.happens(.descendantsGone) == [.report(.cleanupRetryEnded(hasSucceeded: false))])
         story.ordered(.cleanUp(after: Term(7)))
         #expect(
             story.happens(.taskEnded(.cleanup, .status(0)))
-                == [.report(.repeated(hasSucceeded: true))])
+                == [.report(.cleanupRetryEnded(hasSucceeded: true))])
         #expect(!story.happens(.daemonDied).contains(.spawn(.cleanup, Term(7))))
     }
 

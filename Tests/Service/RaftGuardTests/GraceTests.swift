@@ -57,7 +57,7 @@ struct GraceTests {
         lease.passes(to: 241)
         #expect(lease.happens(.taskEnded(.command, .signal(15))) == [])
         #expect(lease.happens(.descendantsGone) == [end(.signal(15), .lease)])
-        let check = CheckPlan(interval: .milliseconds(50), failures: 1, grace: .zero)
+        let check = HealthCheckPlan(interval: .milliseconds(50), failures: 1, grace: .zero)
         var sick = GuardStory(GuardPlan(check: check, grace: .milliseconds(200)))
         sick.runs(until: 1_000)
         sick.passes(to: 50)
@@ -104,7 +104,7 @@ struct GraceTests {
 
     @Test("a stop order kills a running check, which would only delay the end")
     func check() {
-        var story = GuardStory(GuardPlan(check: CheckPlan(interval: .milliseconds(100))))
+        var story = GuardStory(GuardPlan(check: HealthCheckPlan(interval: .milliseconds(100))))
         story.runs(until: 1_000)
         story.passes(to: 100)
         #expect(story.ordered(.stop(by: instant(500))) == [.terminateAll, .kill(.check)])
@@ -134,12 +134,12 @@ struct GraceTests {
         #expect(story.happens(.suspensionChecked(suspendedProcess: nil)) == [])
         #expect(
             story.happens(.suspensionChecked(suspendedProcess: 813)) == [
-                .report(.stopped(process: 813))
+                .report(.suspended(process: 813))
             ])
         #expect(story.happens(.suspensionChecked(suspendedProcess: 813)) == [])
         #expect(
             story.happens(.suspensionChecked(suspendedProcess: nil)) == [
-                .report(.stopped(process: nil))
+                .report(.suspended(process: nil))
             ])
         story.passes(to: 1_999)
         #expect(story.happens(.clockAdvanced) == [])

@@ -20,7 +20,7 @@ struct GuardStory {
     /// A new guard, which must clean up after a lost guard if `term` is given.
     init(_ plan: GuardPlan = GuardPlan(), cleaningUpAfter term: Term? = nil) {
         subject = Guard(plan)
-        happens(.begun(cleaningUpAfter: term))
+        happens(.guardStarted(cleaningUpAfter: term))
     }
 
     /// Feeds an input to the guard and returns the immediate actions.
@@ -89,8 +89,8 @@ extension LastWill {
     /// It says "free" from `freeFrom` on if the command has ended, and "wait" otherwise.
     static func example(freeFrom: UInt64 = 0) -> LastWill {
         let versions = [
-            Version(Array("free".utf8), validFrom: instant(freeFrom), needsEnd: true),
-            Version(Array("wait".utf8), needsEnd: false),
+            Version(Array("free".utf8), validFrom: instant(freeFrom), requiresServiceEnd: true),
+            Version(Array("wait".utf8), requiresServiceEnd: false),
         ]
         return LastWill([
             Message(

@@ -10,8 +10,8 @@ struct LineTests {
             to: Array("127.0.0.1:7001".utf8), after: [.zero, .milliseconds(5)],
             versions: [
                 LastWill.Version(
-                    [0, 255, 16], validFrom: Instant(microseconds: 9), needsEnd: true),
-                LastWill.Version([], needsEnd: false),
+                    [0, 255, 16], validFrom: Instant(microseconds: 9), requiresServiceEnd: true),
+                LastWill.Version([], requiresServiceEnd: false),
             ]),
         LastWill.Message(to: [], after: [], versions: []),
     ])
@@ -28,8 +28,8 @@ struct LineTests {
             .ready, .started(Term(7), process: 812), .cannotStart(Term(7), errno: 2),
             .cannotStart(Term(7), errno: 2, because: "its interpreter /a b is missing"),
             .cannotEnd(process: 813, errno: 1), .cleaning(Term(7)), .lingers(Term(7)),
-            .lingers(Term(7), because: "process 8 (é) waits"), .stopped(process: 812),
-            .stopped(process: nil),
+            .lingers(Term(7), because: "process 8 (é) waits"), .suspended(process: 812),
+            .suspended(process: nil),
             .crashed(Term(7), CommandEnd(.signal(11), because: .itself, cause: "failed (signal)")),
             .checked(.passing),
             .checked(.failing(inARow: 3, .ended(.status(1)))),
@@ -38,7 +38,7 @@ struct LineTests {
             .checked(.failing(inARow: 2, .couldNotStart(errno: 11))),
             .cleanupFailed(.ended(.signal(9))), .cleanupFailed(.tookTooLong),
             .cleanupFailed(.couldNotStart(errno: 12)),
-            .repeated(hasSucceeded: true), .repeated(hasSucceeded: false),
+            .cleanupRetryEnded(hasSucceeded: true), .cleanupRetryEnded(hasSucceeded: false),
         ]
         + CommandEnd.Reason.allCases.map {
             .ended(Term(1), CommandEnd(.status(127), because: $0))
@@ -49,20 +49,20 @@ struct LineTests {
 
     @Test("every order is read back as it was written", arguments: orders)
     func order(_ order: GuardOrder) {
-        var lines = GuardLines<GuardOrder>()
+        var lines = GuardMessageReader<GuardOrder>()
         #expect(lines.decode(order.bytes) == [order])
     }
 
     @Test("every report is read back as it was written", arguments: reports)
     func report(_ report: GuardReport) {
-        var lines = GuardLines<GuardReport>()
+        var lines = GuardMessageReader<GuardReport>()
         #expect(lines.decode(report.bytes) == [report])
     }
 
     @Test("a stream decodes the same however it is split", arguments: 1...7)
     func cut(size: Int) {
         let bytes = Self.orders.flatMap(\.bytes)
-        var lines = GuardLines<GuardOrder>()
+        var lines = GuardMessageReader<GuardOrder>()
         var read: [GuardOrder] = []
         for start in stride(from: 0, to: bytes.count, by: size) {
             read += lines.decode(bytes[start..<min(start + size, bytes.count)])
@@ -73,7 +73,7 @@ struct LineTests {
     @Test("an unterminated line is not decoded")
     func unfinished() {
         for order in Self.orders {
-            var lines = GuardLines<GuardOrder>()
+            var lines = GuardMessageReader<GuardOrder>()
             #expect(lines.decode(order.bytes.dropLast()) == [])
         }
     }
@@ -88,7 +88,7 @@ struct LineTests {
             "will message x31 0 version 1 ended", "\u{0}\u{1}",
         ])
     func nonsense(line: String) {
-        var lines = GuardLines<GuardOrder>()
+        var lines = GuardMessageReader<GuardOrder>()
         #expect(lines.decode(Array("\(line)\nquit\n".utf8)) == [.quit])
     }
 
@@ -101,14 +101,14 @@ struct LineTests {
             "cannot-start 7 2", "lingers 7 8", "ended 7 itself status:0 others",
         ])
     func nonsensicalReport(line: String) {
-        var lines = GuardLines<GuardReport>()
+        var lines = GuardMessageReader<GuardReport>()
         #expect(lines.decode(Array("\(line)\nready\n".utf8)) == [.ready])
     }
 
     @Test("as in a shell, death by a signal gives the status 128 plus the signal number")
     func statusOfShell() {
-        #expect(ProcessEnd.status(126).statusOfShell == 126)
-        #expect(ProcessEnd.signal(9).statusOfShell == 137)
+        #expect(ProcessEnd.status(126).shellExitStatus == 126)
+        #expect(ProcessEnd.signal(9).shellExitStatus == 137)
     }
 }
 

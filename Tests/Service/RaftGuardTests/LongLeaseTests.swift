@@ -7,7 +7,7 @@ import Testing
 struct LongLeaseTests {
     private let withAddress = GuardPlan(holdsAddress: true, electionTimeout: .seconds(3))
 
-    private func running(check: CheckPlan? = nil, until: UInt64 = 3_000) -> GuardStory {
+    private func running(check: HealthCheckPlan? = nil, until: UInt64 = 3_000) -> GuardStory {
         var story = GuardStory(GuardPlan(check: check, electionTimeout: .seconds(3)))
         story.ordered(.lastWill(.example()))
         story.runs(until: until)
@@ -95,7 +95,7 @@ struct LongLeaseTests {
         "a check that times out does not count if the machine was paused",
         arguments: [1_300, 3_000] as [UInt64])
     func pausedCheck(until end: UInt64) {
-        var story = running(check: CheckPlan(failures: 1, grace: .zero), until: 60_000)
+        var story = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
         story.passes(to: 1_000)
         story.pauses(to: end)
         story.passes(to: max(end, 2_000))
@@ -105,7 +105,7 @@ struct LongLeaseTests {
 
     @Test("a short pause excuses a check whose timeout is even shorter")
     func shortTimeout() {
-        let check = CheckPlan(timeout: .milliseconds(100), failures: 1, grace: .zero)
+        let check = HealthCheckPlan(timeout: .milliseconds(100), failures: 1, grace: .zero)
         var story = running(check: check, until: 60_000)
         story.passes(to: 1_000)
         story.pauses(to: 1_150)
@@ -116,7 +116,7 @@ struct LongLeaseTests {
 
     @Test("pauses excuse five failed checks after each success")
     func stalls() {
-        var story = running(check: CheckPlan(failures: 1, grace: .zero), until: 60_000)
+        var story = running(check: HealthCheckPlan(failures: 1, grace: .zero), until: 60_000)
         for status: UInt32 in [1, 0, 1, 1, 1, 1, 1, 1] {
             story.passes(to: story.now + 1_000)
             story.pauses(to: story.now + 500)

@@ -6,7 +6,8 @@ import Testing
 @Suite struct MachineCheckTests {
     /// A guard that holds the address, while its first check runs.
     private func holder() -> GuardStory {
-        var story = GuardStory(GuardPlan(check: CheckPlan(), service: .nothing, holdsAddress: true))
+        var story = GuardStory(
+            GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true))
         #expect(story.ordered(.checkMachine(true)) == [.spawn(.check, .zero)])
         story.ordered(.start(Term(7), leaseUntil: instant(60_000)))
         story.happens(.addressHeld(isNew: true))
@@ -35,7 +36,7 @@ import Testing
     }
 
     @Test func noCheckOutlivesTheGuard() {
-        var story = GuardStory(GuardPlan(check: CheckPlan()))
+        var story = GuardStory(GuardPlan(check: HealthCheckPlan()))
         story.ordered(.checkMachine(true))
         #expect(story.happens(.daemonDied) == [.kill(.check), .closeSocket, .exit])
     }

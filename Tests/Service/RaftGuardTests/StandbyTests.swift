@@ -26,7 +26,7 @@ struct StandbyTests {
 
     @Test("a standby gets no check and no clean-up, and is looked at once a second")
     func unchecked() {
-        var story = standingBy(GuardPlan(hasCleanup: true, check: CheckPlan()))
+        var story = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
         let count = story.deeds.count
         story.passes(to: 3_000)
         #expect(
@@ -41,7 +41,7 @@ struct StandbyTests {
 
     @Test("after the order to lead, the command has its check, its lease and its clean-up")
     func leads() {
-        var story = standingBy(GuardPlan(hasCleanup: true, check: CheckPlan()))
+        var story = standingBy(GuardPlan(hasCleanup: true, check: HealthCheckPlan()))
         story.passes(to: 500)
         #expect(
             story.ordered(.lead(Term(7), leaseUntil: instant(2_000)))
@@ -100,12 +100,13 @@ struct StandbyTests {
         #expect(story.time(of: .kill(.cleanup)) == 10_000)
         #expect(
             story.happens(.taskEnded(.cleanup, .signal(9))) == [
-                .report(.cleanupFailed(.tookTooLong)), .report(.repeated(hasSucceeded: false)),
+                .report(.cleanupFailed(.tookTooLong)),
+                .report(.cleanupRetryEnded(hasSucceeded: false)),
             ])
         #expect(story.ordered(.cleanUp(after: Term(6))) == [cleanup])
         #expect(
             story.happens(.taskEnded(.cleanup, .status(0)))
-                == [.report(.repeated(hasSucceeded: true))])
+                == [.report(.cleanupRetryEnded(hasSucceeded: true))])
         #expect(story.killedOutright == [])
     }
 

@@ -7,7 +7,9 @@ import Testing
 struct SupervisorTests {
     private let start = GuardOrder.start(Term(7), leaseUntil: instant(300))
     private let will = GuardOrder.lastWill(
-        LastWill([.init(to: [49], after: [.zero], versions: [.init([7], needsEnd: false)])]))
+        LastWill([
+            .init(to: [49], after: [.zero], versions: [.init([7], requiresServiceEnd: false)])
+        ]))
 
     private typealias Input = GuardSupervisor.Input
 
@@ -29,8 +31,8 @@ struct SupervisorTests {
         "a lost guard is reported, then replaced, and the new guard gets the will first")
     func replaced() {
         var supervisor = supervisor(start, will)
-        #expect(supervisor.handle(.guardLost, at: instant(5)) == [.killGuard, .clear])
-        #expect(supervisor.handle(.cleared, at: instant(5)) == [.reportGone])
+        #expect(supervisor.handle(.guardLost, at: instant(5)) == [.killGuard, .killLeftovers])
+        #expect(supervisor.handle(.leftoversGone, at: instant(5)) == [.reportGone])
         #expect(supervisor.deadline == instant(5))
         #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .sendOrder(will)])
         #expect(supervisor.handle(.report(.ready), at: instant(6)) == [])
@@ -42,7 +44,7 @@ struct SupervisorTests {
         var supervisor = supervisor(start)
         _ = supervisor.handle(.guardLost, at: instant(5))
         #expect(supervisor.handle(.order(will), at: instant(5)) == [])
-        _ = supervisor.handle(.cleared, at: instant(5))
+        _ = supervisor.handle(.leftoversGone, at: instant(5))
         #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next, .sendOrder(will)])
     }
 
@@ -52,7 +54,7 @@ struct SupervisorTests {
             var supervisor = supervisor(start, hasCleanup: true)
             for report in reports { _ = supervisor.handle(.report(report), at: instant(2)) }
             _ = supervisor.handle(.guardLost, at: instant(5))
-            _ = supervisor.handle(.cleared, at: instant(5))
+            _ = supervisor.handle(.leftoversGone, at: instant(5))
             return supervisor.handle(.clockAdvanced, at: instant(5))
         }
         let cleaning = GuardSupervisor.Action.start(cleaningUpAfter: Term(7))
@@ -68,24 +70,25 @@ struct SupervisorTests {
     func cleansUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)
         _ = supervisor.handle(.guardLost, at: instant(5))
-        _ = supervisor.handle(.leave(leaseUntil: instant(300)), at: instant(5))
+        _ = supervisor.handle(.shutDown(leaseUntil: instant(300)), at: instant(5))
         #expect(
-            supervisor.handle(.cleared, at: instant(6))
+            supervisor.handle(.leftoversGone, at: instant(6))
                 == [.start(cleaningUpAfter: Term(7)), .sendOrder(.quit)])
-        #expect(!supervisor.hasLeft)
-        #expect(supervisor.handle(.clockAdvanced, at: instant(2_006)) == [.killGuard, .clear])
-        #expect(supervisor.handle(.cleared, at: instant(2_007)) == [])
-        #expect(supervisor.hasLeft)
+        #expect(!supervisor.hasShutDown)
+        #expect(
+            supervisor.handle(.clockAdvanced, at: instant(2_006)) == [.killGuard, .killLeftovers])
+        #expect(supervisor.handle(.leftoversGone, at: instant(2_007)) == [])
+        #expect(supervisor.hasShutDown)
     }
 
     @Test("shutdown does not wait for the clean-up if no guard can be started")
     func cannotCleanUpOnTheWayOut() {
         var supervisor = supervisor(start, hasCleanup: true)
         _ = supervisor.handle(.guardLost, at: instant(5))
-        _ = supervisor.handle(.leave(leaseUntil: instant(300)), at: instant(5))
-        _ = supervisor.handle(.cleared, at: instant(6))
+        _ = supervisor.handle(.shutDown(leaseUntil: instant(300)), at: instant(5))
+        _ = supervisor.handle(.leftoversGone, at: instant(6))
         _ = supervisor.handle(.cannotStart("clone: no room"), at: instant(6))
-        #expect(supervisor.hasLeft)
+        #expect(supervisor.hasShutDown)
     }
 
     @Test("a replacement guard that dies within a second is not replaced at once")
@@ -93,7 +96,7 @@ struct SupervisorTests {
         var supervisor = supervisor()
         for time: UInt64 in [5, 6] {
             _ = supervisor.handle(.guardLost, at: instant(time))
-            _ = supervisor.handle(.cleared, at: instant(time))
+            _ = supervisor.handle(.leftoversGone, at: instant(time))
             #expect(supervisor.deadline == instant(time == 5 ? 5 : 1_005))
             _ = supervisor.handle(.clockAdvanced, at: instant(5))
         }
@@ -103,10 +106,10 @@ struct SupervisorTests {
         "a lost guard's processes are killed repeatedly, and no new guard starts meanwhile")
     func clearing() {
         var supervisor = supervisor(start)
-        #expect(supervisor.handle(.guardLost, at: instant(0)) == [.killGuard, .clear])
+        #expect(supervisor.handle(.guardLost, at: instant(0)) == [.killGuard, .killLeftovers])
         for time: UInt64 in [1, 2, 4, 8, 16, 32, 64, 128, 228, 328] {
             #expect(supervisor.deadline == instant(time))
-            #expect(supervisor.handle(.clockAdvanced, at: instant(time)) == [.clear])
+            #expect(supervisor.handle(.clockAdvanced, at: instant(time)) == [.killLeftovers])
         }
     }
 
@@ -115,7 +118,7 @@ struct SupervisorTests {
         var supervisor = supervisor(start)
         _ = supervisor.handle(.guardLost, at: instant(5))
         #expect(supervisor.handle(.order(start), at: instant(5)) == [])
-        _ = supervisor.handle(.cleared, at: instant(5))
+        _ = supervisor.handle(.leftoversGone, at: instant(5))
         #expect(supervisor.handle(.order(start), at: instant(5)) == [])
         #expect(supervisor.handle(.clockAdvanced, at: instant(5)) == [next])
         #expect(supervisor.handle(.order(start), at: instant(5)) == [])
@@ -129,24 +132,26 @@ struct SupervisorTests {
         #expect(supervisor.handle(.order(start), at: instant(2)) == [])
         #expect(supervisor.deadline == instant(10_101))
         #expect(supervisor.handle(.clockAdvanced, at: instant(10_101)) == [.killCommand])
-        #expect(supervisor.handle(.clockAdvanced, at: instant(10_601)) == [.killGuard, .clear])
+        #expect(
+            supervisor.handle(.clockAdvanced, at: instant(10_601)) == [.killGuard, .killLeftovers])
     }
 
     @Test("a hung guard is replaced like a lost one")
     func standsStill() {
         var supervisor = supervisor(start)
         #expect(supervisor.handle(.clockAdvanced, at: instant(295)) == [.killCommand])
-        #expect(supervisor.handle(.clockAdvanced, at: instant(795)) == [.killGuard, .clear])
+        #expect(
+            supervisor.handle(.clockAdvanced, at: instant(795)) == [.killGuard, .killLeftovers])
     }
 
     @Test("a failed guard start is retried every second and reported once per reason")
     func cannotStart() {
         var supervisor = supervisor()
         _ = supervisor.handle(.guardLost, at: instant(0))
-        _ = supervisor.handle(.cleared, at: instant(0))
+        _ = supervisor.handle(.leftoversGone, at: instant(0))
         let reasons = ["clone: again", "clone: again", "clone: memory"]
         let told: [[GuardSupervisor.Action]] = [
-            [.reportProblem("clone: again")], [], [.reportProblem("clone: memory")],
+            [.reportStartFailure("clone: again")], [], [.reportStartFailure("clone: memory")],
         ]
         for (second, (reason, said)) in zip(reasons, told).enumerated() {
             let now = instant(UInt64(second) * 1_000)
@@ -155,26 +160,26 @@ struct SupervisorTests {
             #expect(supervisor.handle(.cannotStart(reason), at: now) == said)
         }
         // A successful start resets the reported reason.
-        for input in [.clockAdvanced, .report(.ready), .guardLost, .cleared] as [Input] {
+        for input in [.clockAdvanced, .report(.ready), .guardLost, .leftoversGone] as [Input] {
             _ = supervisor.handle(input, at: instant(3_000))
         }
         #expect(supervisor.handle(.clockAdvanced, at: instant(4_000)) == [next])
         #expect(
             supervisor.handle(.cannotStart("clone: memory"), at: instant(4_000))
-                == [.reportProblem("clone: memory")])
+                == [.reportStartFailure("clone: memory")])
     }
 
     @Test("at shutdown, the guard is told to quit and is not killed before it exits")
     func quits() {
         var supervisor = supervisor()
         #expect(
-            supervisor.handle(.leave(leaseUntil: instant(0)), at: instant(10)) == [
+            supervisor.handle(.shutDown(leaseUntil: instant(0)), at: instant(10)) == [
                 .sendOrder(.quit)
             ])
-        #expect(!supervisor.hasLeft)
-        #expect(supervisor.handle(.guardLost, at: instant(12)) == [.killGuard, .clear])
-        #expect(supervisor.handle(.cleared, at: instant(12)) == [])
-        #expect(supervisor.hasLeft)
+        #expect(!supervisor.hasShutDown)
+        #expect(supervisor.handle(.guardLost, at: instant(12)) == [.killGuard, .killLeftovers])
+        #expect(supervisor.handle(.leftoversGone, at: instant(12)) == [])
+        #expect(supervisor.hasShutDown)
         #expect(supervisor.deadline == nil)
     }
 
@@ -183,21 +188,22 @@ struct SupervisorTests {
     )
     func doesNotQuit() {
         var supervisor = supervisor()
-        _ = supervisor.handle(.leave(leaseUntil: instant(300)), at: instant(10))
+        _ = supervisor.handle(.shutDown(leaseUntil: instant(300)), at: instant(10))
         #expect(supervisor.handle(.clockAdvanced, at: instant(2_299)) == [])
-        #expect(supervisor.handle(.clockAdvanced, at: instant(2_300)) == [.killGuard, .clear])
-        #expect(supervisor.handle(.clockAdvanced, at: instant(3_299)) == [.clear])
-        #expect(!supervisor.hasLeft)
+        #expect(
+            supervisor.handle(.clockAdvanced, at: instant(2_300)) == [.killGuard, .killLeftovers])
+        #expect(supervisor.handle(.clockAdvanced, at: instant(3_299)) == [.killLeftovers])
+        #expect(!supervisor.hasShutDown)
         #expect(supervisor.handle(.clockAdvanced, at: instant(3_300)) == [])
-        #expect(supervisor.hasLeft)
+        #expect(supervisor.hasShutDown)
     }
 
     @Test("without a guard there is nothing to wait for")
     func leavesAlone() {
         var supervisor = supervisor()
         _ = supervisor.handle(.guardLost, at: instant(0))
-        _ = supervisor.handle(.cleared, at: instant(0))
-        #expect(supervisor.handle(.leave(leaseUntil: instant(300)), at: instant(1)) == [])
-        #expect(supervisor.hasLeft)
+        _ = supervisor.handle(.leftoversGone, at: instant(0))
+        #expect(supervisor.handle(.shutDown(leaseUntil: instant(300)), at: instant(1)) == [])
+        #expect(supervisor.hasShutDown)
     }
 }

@@ -24,7 +24,9 @@ import Testing
         story.deeds.count { if case .report(.crashed) = $0.action { true } else { false } }
     }
 
-    private func active(_ processes: UnitStatus.Processes, isForking: Bool = true) -> UnitStatus {
+    private func active(_ processes: UnitStatus.ProcessSummary, isForking: Bool = true)
+        -> UnitStatus
+    {
         var status = UnitStatus("app.service", .active)
         status.processes = processes
         status.isForking = isForking
@@ -38,11 +40,13 @@ import Testing
     }
 
     @Test mutating func anEmptyControlGroupIsAnExitOnlyAfterALastingProcess() {
-        let cases: [(UnitStatus.Processes, isForking: Bool, lifetime: UInt64, isExit: Bool)] = [
-            (.daemon, true, 10, true), (.other, true, 5_000, true), (.other, true, 3_500, false),
-            (.empty, true, 100_000, false), (.other, false, 5_000, false),
-            (.other, false, 11_000, true),
-        ]
+        let cases: [(UnitStatus.ProcessSummary, isForking: Bool, lifetime: UInt64, isExit: Bool)] =
+            [
+                (.daemon, true, 10, true), (.other, true, 5_000, true),
+                (.other, true, 3_500, false),
+                (.empty, true, 100_000, false), (.other, false, 5_000, false),
+                (.other, false, 11_000, true),
+            ]
         for (processes, isForking, lifetime, isExit) in cases {
             self = Self()
             answer(active(processes, isForking: isForking))
@@ -54,7 +58,7 @@ import Testing
 
     @Test(arguments: [(500, false), (11_000, true)] as [(UInt64, Bool)])
     mutating func aHealthCheckDecidesAboutAShortLivedProcess(lifetime: UInt64, isExit: Bool) {
-        story = GuardStory(GuardPlan(check: CheckPlan(), service: .units))
+        story = GuardStory(GuardPlan(check: HealthCheckPlan(), service: .units))
         story.ordered(.start(Term(7), leaseUntil: instant(900_000)))
         answer(active(.daemon))
         wait(lifetime)
@@ -113,9 +117,9 @@ import Testing
         status.needsInspection = true
         story.happens(.unit(.replied([status])))
         story.passes(to: 1_200)
-        let inspections = story.deeds.filter { $0.action == .unit(.inspect) }
+        let inspections = story.deeds.filter { $0.action == .unit(.inspectControlGroups) }
         #expect(inspections.map(\.at) == [20, 60, 140, 300, 620, 1_120])
-        #expect(story.time(of: .unit(.sendRequest(.watch))) == nil)
+        #expect(story.time(of: .unit(.sendRequest(.queryStatus))) == nil)
     }
 
     @Test mutating func crashesInARowEndTheServiceAndEachIsCountedOnce() {

@@ -45,7 +45,8 @@ import Testing
             self = Self()
             story.ordered(.stop(by: instant(90_000)))
             answer(status)
-            let expected: UnitRequest = isRepeated ? .stop(resets: true) : .awaitEnd(resets: true)
+            let expected: UnitRequest =
+                isRepeated ? .stop(resets: true) : .queryStopProgress(resets: true)
             #expect(requests == [.start, .stop(resets: true), expected], "\(status)")
         }
     }
@@ -67,7 +68,7 @@ import Testing
         answer(database, app)
         answer(stopping("db.service"), stopping())
         answer(database, app)
-        #expect(requests.dropFirst(2).allSatisfy { $0 == .awaitEnd(resets: true) })
+        #expect(requests.dropFirst(2).allSatisfy { $0 == .queryStopProgress(resets: true) })
         answer(database, app)
         #expect(requests.last == .stopIgnoringOrder(["app.service"], resets: true))
         for _ in 1...2 { answer(database, UnitStatus("app.service", .inactive)) }
@@ -81,10 +82,10 @@ import Testing
             ([], false),
         ]
         for (running, isDeadlocked) in cases {
-            var jobs = running.map { JobQueue.Job(unit: $0, type: "stop", isRunning: true) }
-            jobs.append(JobQueue.Job(unit: "app.service", type: "stop", isRunning: false))
-            jobs.append(JobQueue.Job(unit: "splash.service", type: "start", isRunning: true))
-            let queue = JobQueue(jobs, ownUnit: "own.service")
+            var jobs = running.map { SystemdJobQueue.Job(unit: $0, type: "stop", isRunning: true) }
+            jobs.append(SystemdJobQueue.Job(unit: "app.service", type: "stop", isRunning: false))
+            jobs.append(SystemdJobQueue.Job(unit: "splash.service", type: "start", isRunning: true))
+            let queue = SystemdJobQueue(jobs, ownUnit: "own.service")
             #expect(queue.isStopDeadlocked(of: "app.service") == isDeadlocked, "\(running)")
             #expect(!queue.isStopDeadlocked(of: "other.service"))
         }

@@ -33,7 +33,7 @@ import Testing
 
     private mutating func startsWithCheck() {
         story = GuardStory(
-            GuardPlan(check: CheckPlan(), plannedGrace: .seconds(500), service: .units))
+            GuardPlan(check: HealthCheckPlan(), plannedGrace: .seconds(500), service: .units))
         story.ordered(.start(Term(7), leaseUntil: instant(600_000)))
     }
 
@@ -87,7 +87,7 @@ import Testing
         #expect(
             story.ordered(.start(Term(8), leaseUntil: instant(700_000))) == [
                 .unit(.openGate(Term(8))), .report(.activating(Term(8))),
-                .unit(.sendRequest(.watch)),
+                .unit(.sendRequest(.queryStatus)),
             ])
     }
 

@@ -73,7 +73,7 @@ struct WillTests {
                 LastWill([
                     LastWill.Message(
                         to: Array("9".utf8), after: [.zero],
-                        versions: [LastWill.Version(Array("new".utf8), needsEnd: false)])
+                        versions: [LastWill.Version(Array("new".utf8), requiresServiceEnd: false)])
                 ])))
         story.happens(.daemonDied)
         story.passes(to: 2_000)

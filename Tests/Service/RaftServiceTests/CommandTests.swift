@@ -210,7 +210,7 @@ struct CommandTests {
 
     @Test("a command is reported as unchecked until it has passed its health check")
     func unchecked() {
-        let check = CheckPlan(
+        let check = HealthCheckPlan(
             interval: .seconds(1), timeout: .seconds(1), failures: 3, grace: .seconds(9))
         var rig = Rig(
             command: CommandSettings(

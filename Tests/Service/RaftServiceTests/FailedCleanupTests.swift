@@ -9,8 +9,8 @@ import Testing
 @Suite("A clean-up that has failed")
 struct FailedCleanupTests {
     private let failure = ServiceInput.guardReport(.cleanupFailed(.tookTooLong))
-    private let failed = ServiceInput.guardReport(.repeated(hasSucceeded: false))
-    private let succeeded = ServiceInput.guardReport(.repeated(hasSucceeded: true))
+    private let failed = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: false))
+    private let succeeded = ServiceInput.guardReport(.cleanupRetryEnded(hasSucceeded: true))
     private let repetition = GuardOrder.cleanUp(after: Term(5))
 
     /// A former leader whose clean-up has just missed the end of its lease.

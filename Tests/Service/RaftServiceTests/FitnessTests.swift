@@ -9,7 +9,7 @@ import Testing
 @Suite("The service goes to a machine where it works")
 struct FitnessTests {
     private func checking(_ peers: [ClusterFile.Peer] = Rig.peers(1, 1, 1)) -> Rig {
-        let plan = GuardPlan(check: CheckPlan(), service: .nothing, holdsAddress: true)
+        let plan = GuardPlan(check: HealthCheckPlan(), service: .nothing, holdsAddress: true)
         var command = CommandSettings(name: "10.0.1.99", exitPolicy: .restart, plan: plan)
         command.checkScope = .all
         var rig = Rig(Rig.settings(peers: peers), command: command)
@@ -123,7 +123,7 @@ struct FitnessTests {
 
     private func checkedLeader(priorityOfPeer3: Int = 1, beside fitness: Fitness = Fitness()) -> Rig
     {
-        let plan = GuardPlan(check: CheckPlan())
+        let plan = GuardPlan(check: HealthCheckPlan())
         var rig = Rig(
             Rig.settings(peers: Rig.peers(1, 1, priorityOfPeer3)),
             command: CommandSettings(name: "./svc", exitPolicy: .restart, plan: plan))
@@ -162,7 +162,7 @@ struct FitnessTests {
 
     @Test(arguments: [ExitPolicy.exit, .resign])
     func aRunKeepsItsGracePeriodAfterAHandOverIfAFailingPeerWouldHaveExited(policy: ExitPolicy) {
-        let plan = GuardPlan(check: CheckPlan())
+        let plan = GuardPlan(check: HealthCheckPlan())
         var rig = Rig(command: CommandSettings(name: "./svc", exitPolicy: policy, plan: plan))
         rig.prepareWork()
         rig.heartbeat(from: 2, term: 4)

@@ -76,7 +76,7 @@ struct GuardReportTests {
     func stopped() {
         var rig = Rig.running()
         #expect(rig.metric("raft_command_stopped") == "0")
-        for _ in 1...2 { rig.take(.guardReport(.stopped(process: 813))) }
+        for _ in 1...2 { rig.take(.guardReport(.suspended(process: 813))) }
         #expect(
             rig.messages(of: "commandStopped") == [
                 "a signal has stopped process 813 of ./svc; to let it continue, type "
@@ -87,7 +87,7 @@ struct GuardReportTests {
             rig.state()?.command?.reason
                 == "process 813 is stopped by a signal: kill -CONT 813 lets it go on")
         #expect(rig.metric("raft_command_stopped") == "1")
-        rig.take(.guardReport(.stopped(process: nil)))
+        rig.take(.guardReport(.suspended(process: nil)))
         #expect(rig.messages(of: "commandResumed") == ["./svc continues"])
         #expect(rig.state()?.command?.reason == nil)
     }

@@ -66,8 +66,8 @@ struct StandbyTests {
         var seen = [rig.state()?.command?.standby]
         let changes: [(inout Rig) -> Void] = [
             { $0.askToLead() }, { $0.askToLead(false) }, { $0.askToLead() },
-            { $0.take(.guardReport(.stopped(process: 812))) },
-            { $0.take(.guardReport(.stopped(process: nil))) }, { _ = $0.ask(.drain) },
+            { $0.take(.guardReport(.suspended(process: 812))) },
+            { $0.take(.guardReport(.suspended(process: nil))) }, { _ = $0.ask(.drain) },
         ]
         for change in changes {
             change(&rig)

@@ -78,7 +78,7 @@ private let pinnedStrings: [Strings] = [
     Strings(Tone.self, ["good", "warning", "bad", "unknown"]),
     Strings(LogFormat.self, ["text", "json"]),
     Strings(Explorer.Replacement.self, ["peer", "disk"]),
-    Strings(CheckScope.self, ["leader", "all"]),
+    Strings(HealthCheckScope.self, ["leader", "all"]),
     Strings(
         CommandEnd.Reason.self, ["itself", "lease", "ordered", "check", "address", "shutdown"]),
     Strings(ExitPolicy.self, ["restart", "resign", "exit"]),

@@ -219,7 +219,7 @@ extension ServiceOptions {
         guard flag.name == Flag.checkOn.name, let check = addressOnlyHealthCheck,
             !addresses.contains(where: { $0.isNamed(in: check) })
         else { return [] }
-        return [flag.name, CheckScope.all.rawValue]
+        return [flag.name, HealthCheckScope.all.rawValue]
     }
 
     /// The health check command if the service consists only of floating addresses, and `nil`

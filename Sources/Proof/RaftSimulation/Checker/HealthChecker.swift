@@ -6,7 +6,7 @@ internal import RaftGuard
 ///
 /// Only consecutive failures count. Times are measured by the machine's own clock.
 struct HealthChecker: Sendable {
-    private let plan: CheckPlan?
+    private let plan: HealthCheckPlan?
 
     /// The start time and the number of consecutive failed health checks of the running service.
     ///
@@ -50,7 +50,7 @@ struct HealthChecker: Sendable {
     /// How long after a check's timeout a running guard process may still take to kill the check.
     private static let timeoutTolerance = Duration.milliseconds(100)
 
-    init(_ plan: CheckPlan?) { self.plan = plan }
+    init(_ plan: HealthCheckPlan?) { self.plan = plan }
 
     /// Allows the running health check to exceed its timeout, because the guard process is
     /// suspended.
@@ -72,7 +72,7 @@ struct HealthChecker: Sendable {
         return violations
     }
 
-    private mutating func checkInput(_ input: GuardInput, at now: Instant, _ plan: CheckPlan)
+    private mutating func checkInput(_ input: GuardInput, at now: Instant, _ plan: HealthCheckPlan)
         -> [String]
     {
         switch input {
@@ -87,7 +87,7 @@ struct HealthChecker: Sendable {
             guard check?.isKilled != true else { break }
             if end == .status(0) { pass() } else { fail(at: now, plan) }
             return lateness(at: now, plan)
-        case .begun:
+        case .guardStarted:
             isPaused = false
             isOrderedToKeepGrace = false
         case .order(.pause(let isOn)):
@@ -99,13 +99,15 @@ struct HealthChecker: Sendable {
             if isOn { grace.isKept = true }
         case .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
             .descendantsGone, .killRefused, .suspensionChecked, .addressHeld, .addressRefused,
-            .addressDisturbed, .unit:
+            .addressNeedsRenewal, .unit:
             break
         }
         return []
     }
 
-    private mutating func checkAction(_ action: GuardAction, at now: Instant, _ plan: CheckPlan)
+    private mutating func checkAction(
+        _ action: GuardAction, at now: Instant, _ plan: HealthCheckPlan
+    )
         -> [String]
     {
         switch action {
@@ -150,7 +152,7 @@ struct HealthChecker: Sendable {
         if grace.hasStartedCheck { grace.hasPassed = true }
     }
 
-    private mutating func fail(at now: Instant, _ plan: CheckPlan) {
+    private mutating func fail(at now: Instant, _ plan: HealthCheckPlan) {
         guard let (since, failures) = run, !isPaused else { return }
         guard now >= since + plan.grace || grace.hasEndedEarly else { return }
         run?.failures += 1
@@ -159,7 +161,7 @@ struct HealthChecker: Sendable {
         hasFailed = failures + 1 >= plan.failures
     }
 
-    private func lateness(at now: Instant, _ plan: CheckPlan) -> [String] {
+    private func lateness(at now: Instant, _ plan: HealthCheckPlan) -> [String] {
         guard let (since, isKilled, isExcused) = check, !isExcused, !isKilled,
             now > since + plan.timeout + Self.timeoutTolerance
         else { return [] }

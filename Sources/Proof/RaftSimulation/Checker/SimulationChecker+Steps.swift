@@ -163,7 +163,7 @@ extension SimulationChecker {
             violations += commands.checkHandOver(index)
             if peers[index].isCleaningUp, peers[index].server.peer.work != .stuck,
                 !commands.lateCleanups.contains(index),
-                peers[index].guardian?.subject.isRepeating != true
+                peers[index].guardian?.subject.isRetryingCleanup != true
             {
                 violations.append("it hands over while its clean-up runs")
             }
@@ -221,7 +221,7 @@ extension SimulationChecker {
         guard order.lease != nil else { return [] }
         leases.recordLastWill(of: index, in: order.term, at: now)
         if peer.guardian?.subject.isBusy == true,
-            peer.guardian?.subject.isRepeating == false,
+            peer.guardian?.subject.isRetryingCleanup == false,
             peer.unit.hasProcesses || peer.address != nil,
             peer.command?.isStandingBy != true
         {

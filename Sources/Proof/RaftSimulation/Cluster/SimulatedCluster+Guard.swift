@@ -23,7 +23,7 @@ extension SimulatedCluster {
             subject: Guard(settings.guardPlan(at: peers[index].firstFile.timing)),
             incarnation: serial,
             peerIncarnation: peers[index].incarnation)
-        write(.begun(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
+        write(.guardStarted(cleaningUpAfter: term), toGuardOf: index, after: 1_000)
     }
 
     /// Sends an input to a machine's guard process, which receives it after `extraDelay`

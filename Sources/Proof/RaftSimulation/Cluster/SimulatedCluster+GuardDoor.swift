@@ -47,13 +47,14 @@ extension SimulatedCluster {
                 case .sendOrder(let order): write(.order(order), toGuardOf: index)
                 case .killCommand: tryToKillCommand(of: index)
                 case .killGuard: endGuard(of: index)
-                case .clear: if peers[index].command == nil { inputs.append(.cleared) }
+                case .killLeftovers:
+                    if peers[index].command == nil { inputs.append(.leftoversGone) }
                 case .releaseAddress: removeAddress(at: index)
                 case .unit(let action):
                     inputs += perform(action, at: index, byGuard: false).map { .unit($0) }
                 case .reportDeactivating: updates.append(.guardReport(.deactivating))
                 case .reportGone: updates.append(.guardGone)
-                case .reportProblem(let reason): updates.append(.guardFailed(reason))
+                case .reportStartFailure(let reason): updates.append(.guardFailed(reason))
                 }
             }
         }
@@ -69,7 +70,7 @@ extension SimulatedCluster {
             if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
             handle(input, at: index)
         }
-        if peers[index].supervisor.hasLeft { restart(index) }
+        if peers[index].supervisor.hasShutDown { restart(index) }
     }
 
     /// Removes a dead or stalled guard process, whose children the daemon inherits and kills.
@@ -109,6 +110,6 @@ extension SimulatedCluster {
     mutating func leave(_ index: Int) {
         peers[index].process = .leaving
         guard settings.hasGuards else { return restart(index) }
-        supervise(.leave(leaseUntil: peers[index].server.commandUntil), at: index)
+        supervise(.shutDown(leaseUntil: peers[index].server.commandUntil), at: index)
     }
 }

@@ -214,7 +214,7 @@ extension SimulatedCluster {
     /// The check is skipped if the peer's `stallCount` no longer equals the given `stallCount`,
     /// because a fault has then held the daemon up.
     mutating func expectExit(of index: Int, after delay: Int64, _ stallCount: Int) {
-        let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestEnd.microseconds : 0
+        let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestTimeAfterKill.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
         let shutdownTime = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
         plan(inIncarnationOf: index, after: delay + shutdownTime) { cluster in

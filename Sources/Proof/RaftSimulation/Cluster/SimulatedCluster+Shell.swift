@@ -30,7 +30,7 @@ extension SimulatedCluster {
             report(["its clean-up starts beside its command"], by: index)
         }
         // A cleanup that has failed once is likely to fail again.
-        let odds = peers[index].guardian?.subject.isRepeating == true ? 2 : 8
+        let odds = peers[index].guardian?.subject.isRetryingCleanup == true ? 2 : 8
         let fault = randomFault(if: suffers(.commandEnd) && generators.processes.oneIn(odds))
         let duration = generators.processes.longTailed(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)

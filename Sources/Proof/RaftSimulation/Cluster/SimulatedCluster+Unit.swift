@@ -58,7 +58,7 @@ extension SimulatedCluster {
                 cluster.sendUnitEvent(
                     cluster.handleUnitRequest(request, at: index), at: index, toGuard: byGuard)
             }
-        case .inspect: break
+        case .inspectControlGroups: break
         case .finish where byGuard: peers[index].unit.connections.ofGuard += 1
         case .finish: peers[index].unit.connections.ofPeer += 1
         }
@@ -93,7 +93,8 @@ extension SimulatedCluster {
                 }
                 cluster.awaitEmptyUnit(at: index)
             }
-        case (.start, _), (.stop, .inactive), (.stopIgnoringOrder, _), (.watch, _), (.awaitEnd, _):
+        case (.start, _), (.stop, .inactive), (.stopIgnoringOrder, _), (.queryStatus, _),
+            (.queryStopProgress, _):
             break
         }
         var status = UnitStatus("unit", peers[index].unit.state)

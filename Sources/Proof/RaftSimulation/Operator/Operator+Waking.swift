@@ -122,8 +122,8 @@ extension Operator {
         // The woken peer then asks for pre-votes, and removes the address when they are refused.
         let refusal = Timing.electionSlotJitter.upperBound.microseconds + settings.longestRoundTrip
         let addressLimit = leaseLimit + refusal + Self.reactionTime
-        let notice = cluster.guardPlan.notice.microseconds * 101 / 100
-        let serviceLimit = addressLimit + notice + Self.reactionTime
+        let stopTimeAtLeaseEnd = cluster.guardPlan.stopTimeAtLeaseEnd.microseconds * 101 / 100
+        let serviceLimit = addressLimit + stopTimeAtLeaseEnd + Self.reactionTime
         let clientLimit = addressLimit + Self.announcementGap
         let end = woke + settings.timing.electionTimeout.lowerBound.microseconds
         while isSound, now < end {

@@ -85,8 +85,8 @@ extension Settings {
         settings.storeClients = 0
         settings.proposalsPerSecond = generator.below(3)
         if generator.oneIn(2) { settings.timing = Timing(isProbing: !generator.oneIn(4)) }
-        let service = generator.pick([GuardPlan.Service.command, .command, .units, .nothing])
-        let check = CheckPlan(grace: .seconds(generator.below(20)))
+        let service = generator.pick([GuardPlan.ServiceKind.command, .command, .units, .nothing])
+        let check = HealthCheckPlan(grace: .seconds(generator.below(20)))
         let plan = GuardPlan(
             check: service == .command && generator.oneIn(2) ? nil : check, service: service,
             holdsAddress: service == .nothing)
@@ -168,7 +168,7 @@ extension Settings {
     /// replaces the command, or is the whole service.
     package mutating func useResources() {
         requireCommand(hasCheck: false)
-        let services = isStandby ? [.command] : GuardPlan.Service.allCases
+        let services = isStandby ? [.command] : GuardPlan.ServiceKind.allCases
         let service = services[Int(seed % UInt64(services.count))]
         command = command?.adapted(to: timing, addressFor: service)
     }
@@ -209,9 +209,9 @@ extension Settings {
                 stopsMainFirst: seed.isMultiple(of: 2)))
     }
 
-    private static func randomCheck(_ generator: inout SeededGenerator) -> CheckPlan? {
+    private static func randomCheck(_ generator: inout SeededGenerator) -> HealthCheckPlan? {
         guard generator.oneIn(2) else { return nil }
-        return CheckPlan(
+        return HealthCheckPlan(
             interval: .milliseconds(50 << Int64(generator.below(6))),
             timeout: .milliseconds(50 << Int64(generator.below(6))),
             failures: UInt32(1 + generator.below(3)),

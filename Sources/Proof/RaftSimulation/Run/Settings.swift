@@ -230,7 +230,7 @@ extension CommandSettings {
     ///
     /// If `service` is not `nil`, the copy runs that kind of service together with a floating
     /// address.
-    func adapted(to timing: Timing, addressFor service: GuardPlan.Service? = nil) -> Self {
+    func adapted(to timing: Timing, addressFor service: GuardPlan.ServiceKind? = nil) -> Self {
         let plan = GuardPlan(
             hasCleanup: plan.hasCleanup, check: plan.check, grace: plan.grace,
             stopsMainFirst: plan.stopsMainFirst, service: service ?? plan.service,

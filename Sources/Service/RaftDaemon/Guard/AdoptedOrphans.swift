@@ -18,7 +18,7 @@ struct AdoptedOrphans {
     func killAll() -> [GuardSupervisor.Input] {
         reap()
         // Without children, no search is needed.
-        if (try? Children.next()) == Children.Outcome.none { return [.cleared] }
+        if (try? Children.next()) == Children.Outcome.none { return [.leftoversGone] }
         let remaining = ProcessID.current.descendants(except: spared)
         let refusals = remaining.compactMap { process in
             process.kill().map { (process, errno: $0) }
@@ -26,7 +26,7 @@ struct AdoptedOrphans {
         for process in remaining { Children.reap(process) }
         guard refusals.count == remaining.count else { return [] }
         return refusals.map { .report(.cannotEnd(process: UInt32($0.rawValue), errno: $1)) }
-            + [.cleared]
+            + [.leftoversGone]
     }
 
     /// Reaps orphans that have exited.

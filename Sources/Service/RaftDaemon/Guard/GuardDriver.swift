@@ -31,7 +31,7 @@ struct GuardDriver: ~Copyable {
     /// The value is `nil` until the current guard has started a command.
     private var commandProcess: ProcessID?
     private var channel: FileDescriptor?
-    private var lines = GuardLines<GuardReport>()
+    private var lines = GuardMessageReader<GuardReport>()
 
     /// Starts a guard process.
     ///
@@ -73,7 +73,7 @@ struct GuardDriver: ~Copyable {
         guardProcess = try launch.start()
         commandProcess = nil
         channel = pair.takeSecond()
-        lines = GuardLines()
+        lines = GuardMessageReader()
     }
 
     /// The descriptor that becomes readable when the guard sends a report or exits.
@@ -154,13 +154,13 @@ struct GuardDriver: ~Copyable {
                 case .sendOrder(let order): unhandled += write(order)
                 case .killCommand: killCommand()
                 case .killGuard: killGuard()
-                case .clear: unhandled += orphans(sparing: spared).killAll()
+                case .killLeftovers: unhandled += orphans(sparing: spared).killAll()
                 case .releaseAddress: resources.addresses?.release()
                 case .unit(let action):
                     unhandled += resources.units?.perform(action).map { .unit($0) } ?? []
                 case .reportDeactivating: serverInputs.append(.guardReport(.deactivating))
                 case .reportGone: serverInputs.append(.guardGone)
-                case .reportProblem(let reason): serverInputs.append(.guardFailed(reason))
+                case .reportStartFailure(let reason): serverInputs.append(.guardFailed(reason))
                 }
             }
         }
@@ -239,8 +239,8 @@ struct GuardDriver: ~Copyable {
     ///
     /// - Returns: One input for each process that could not be killed.
     mutating func stopGuard(leaseEnd: Instant) -> [ServiceInput] {
-        var inputs = handle(.leave(leaseUntil: leaseEnd), sparing: nil)
-        while !supervisor.hasLeft {
+        var inputs = handle(.shutDown(leaseUntil: leaseEnd), sparing: nil)
+        while !supervisor.hasShutDown {
             wait()
             inputs += advance(sparing: nil)
         }

@@ -31,7 +31,7 @@ package struct GuardOptions: Hashable, Sendable {
     package var check: String?
 
     /// How often the health check runs, and how many failures are tolerated.
-    package var checkPlan = CheckPlan()
+    package var checkPlan = HealthCheckPlan()
 
     /// How long the service's processes may take to exit before they are killed.
     package var grace = Duration.seconds(10)
@@ -72,7 +72,7 @@ package struct GuardOptions: Hashable, Sendable {
             holdsAddress: !addresses.isEmpty, electionTimeout: electionTimeout)
     }
 
-    private var serviceKind: GuardPlan.Service {
+    private var serviceKind: GuardPlan.ServiceKind {
         if !units.isEmpty { return .units }
         let hasOnlyAddresses = command.isEmpty && !addresses.isEmpty
         return hasOnlyAddresses ? .nothing : .command
@@ -178,7 +178,7 @@ extension GuardOptions {
             command: Array(arguments[15...]),
             cleanup: Self.value(afterPrefix: "cleanup ", in: arguments[7]),
             check: Self.value(afterPrefix: "check ", in: arguments[8]),
-            checkPlan: CheckPlan(
+            checkPlan: HealthCheckPlan(
                 interval: durations[1], timeout: durations[2], failures: failures,
                 grace: durations[3]),
             grace: durations[0], stopSignal: stopSignal,

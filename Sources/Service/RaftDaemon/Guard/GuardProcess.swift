@@ -32,7 +32,7 @@ package final class GuardProcess {
     private let lock: FileDescriptor?
     private let signals: SignalPipe
     private let timer: WakeTimer
-    private var lines = GuardLines<GuardOrder>()
+    private var lines = GuardMessageReader<GuardOrder>()
     private var hasChannelEnded = false
     private var hasDaemonDied = false
     /// Whether the guard has killed its children since it last checked which of them have exited.
@@ -108,7 +108,7 @@ package final class GuardProcess {
     /// that term.
     func runLoop(cleaningUpAfter term: Term?) throws(SystemError) {
         do throws(SystemError) {
-            var isDone = perform(.begun(cleaningUpAfter: term))
+            var isDone = perform(.guardStarted(cleaningUpAfter: term))
             while !isDone { isDone = try waitAndStep() }
         } catch {
             killServiceAfterError()
@@ -121,7 +121,7 @@ package final class GuardProcess {
     private func killServiceAfterError() {
         _ = resources.units?.perform(.kill)
         resources.addresses?.release()
-        let deadline = Instant.now + GuardPlan.longestAfterDeath
+        let deadline = Instant.now + GuardPlan.longestLifeAfterDaemon
         while Instant.now < deadline {
             _ = tasks.killAll()
             while let input = try? tasks.nextEvent() { if input == .descendantsGone { return } }
@@ -164,7 +164,7 @@ package final class GuardProcess {
         for event in resources.units?.receive() ?? [] where perform(.unit(event)) { return true }
         tasks.checkOutput?.read()
         if try reap() || perform(.clockAdvanced) { return true }
-        if resources.addresses?.isDisturbed() == true, perform(.addressDisturbed) { return true }
+        if resources.addresses?.isDisturbed() == true, perform(.addressNeedsRenewal) { return true }
         // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
         return needsReapAfterKill ? try reap() : false
     }

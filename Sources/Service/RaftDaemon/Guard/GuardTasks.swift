@@ -225,8 +225,8 @@ extension GuardTasks {
         case .checked(.failing(let count, let failure, _)):
             checkOutput?.read()
             return .checked(.failing(inARow: count, failure, output: checkOutput?.text ?? ""))
-        case .ready, .started, .cleaning, .ended, .cannotEnd, .stopped, .checked(.passing),
-            .cleanupFailed, .repeated, .activating, .deactivating, .address, .crashed:
+        case .ready, .started, .cleaning, .ended, .cannotEnd, .suspended, .checked(.passing),
+            .cleanupFailed, .cleanupRetryEnded, .activating, .deactivating, .address, .crashed:
             return report
         }
     }

@@ -50,7 +50,7 @@ package struct HeldResources {
         let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)
         ServiceManager.notify(ServiceNotification.needs(grace).text)
         units.spareContainersOfEarlierRun()
-        var keeper = UnitKeeper()
+        var keeper = UnitController()
         var events = keeper.stop().flatMap(units.perform)
         while !keeper.isIdle {
             let now = Instant.now

@@ -94,7 +94,7 @@ package final class UnitHolder {
             // `map` kills every group before `allSatisfy` can stop at one that was not empty.
             let wereEmpty = killable.map { $0.kill() }.allSatisfy(\.self)
             return [.killed(isEmpty: wereEmpty && areShut)]
-        case .inspect:
+        case .inspectControlGroups:
             let hasChanged = zip(observations, groups).contains { $0.inspect($1) != $0.contents }
             return hasChanged ? [.changed] : []
         case .sendRequest(let request): return send(request)
@@ -170,8 +170,8 @@ extension UnitHolder {
         switch request {
         case .start:
             return reset + units.map { .manager("StartUnit", "\($0)", "replace") }
-                + calls(for: .watch)
-        case .watch:
+                + calls(for: .queryStatus)
+        case .queryStatus:
             // The calls are in this order so that a restart between two of them is not counted
             // twice.
             return properties(["NRestarts"]) + [.list(units), .property("SystemState")]
@@ -182,11 +182,11 @@ extension UnitHolder {
         case .stop(let resets):
             return units.map { .manager("StopUnit", "\($0)", "replace") }
                 + properties(["ControlGroup"])
-                + calls(for: .awaitEnd(resets: resets))
+                + calls(for: .queryStopProgress(resets: resets))
         case .stopIgnoringOrder(let names, let resets):
             return names.map { .manager("StopUnit", $0, "ignore-dependencies") }
-                + calls(for: .awaitEnd(resets: resets))
-        case .awaitEnd(let resets):
+                + calls(for: .queryStopProgress(resets: resets))
+        case .queryStopProgress(let resets):
             return [.list(units), .listJobs, .ownUnitName] + units.map { .laterUnits(than: $0) }
                 + (resets ? reset : [])
         }
@@ -258,9 +258,10 @@ extension UnitHolder {
         }
         updateSparing(phases, isWatching: isWatching)
         let jobs = value(.listJobs).list.map {
-            JobQueue.Job(unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")
+            SystemdJobQueue.Job(
+                unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")
         }
-        let queue = JobQueue(jobs, ownUnit: value(.ownUnitName).text)
+        let queue = SystemdJobQueue(jobs, ownUnit: value(.ownUnitName).text)
         let statuses = gates.enumerated().map { index, gate in
             var status = UnitStatus(gate.unit, entries[index]) {
                 value(.property($0, of: gate.unit))

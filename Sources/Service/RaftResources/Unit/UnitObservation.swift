@@ -10,7 +10,7 @@ struct UnitObservation {
         /// What kind of processes are in the control group.
         ///
         /// The value is `nil` unless the unit has `RemainAfterExit=yes`.
-        var processes: UnitStatus.Processes?
+        var processes: UnitStatus.ProcessSummary?
         /// Whether the unit's work runs in a Docker container, so that only `ExecStop=` can end it.
         var isContainer = false
     }

@@ -85,7 +85,7 @@ struct CommandAttempts: Hashable, Sendable {
         wasStandby = run.isStandby
         if wasStandby { standbyExits += exits - exitsBefore }
         lateTerm = end.reason == .lease ? run.term : nil
-        lastStatus = end.exit?.statusOfShell
+        lastStatus = end.exit?.shellExitStatus
         hasFailedCheck = end.reason == .check
         advice =
             end.isInBackground ? "it goes into the background; start it in the foreground" : nil
@@ -111,7 +111,7 @@ struct CommandAttempts: Hashable, Sendable {
         failures.countCrash(after: uptime(of: run, at: turn.now), at: turn.now)
         lastCrash = turn.now
         exits += 1
-        lastStatus = end.exit?.statusOfShell
+        lastStatus = end.exit?.shellExitStatus
         hasFailedCheck = false
         turn.log(.commandEnded(settings, end, then: nil))
     }
@@ -185,7 +185,7 @@ extension CommandEnd {
     /// A service that is stopped because of its health check may exit with status 0. The status is
     /// raised to 1 in that case, because a service manager would otherwise not restart `raftd`.
     fileprivate var statusOfDaemon: UInt32 {
-        let status = exit?.statusOfShell ?? 1
+        let status = exit?.shellExitStatus ?? 1
         return reason == .check ? max(status, 1) : status
     }
 }

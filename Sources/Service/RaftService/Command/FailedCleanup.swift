@@ -137,7 +137,7 @@ extension LeaderCommand {
         guard canRepeatCleanup, var failed = failedCleanup else { return }
         let trigger: FailedCleanup.Occasion? =
             departure == nil ? term.map { .leading($0) } : .leaving
-        if failed.begin(on: trigger, lasting: settings.plan.longestEnd, at: turn.now) {
+        if failed.begin(on: trigger, lasting: settings.plan.longestTimeAfterKill, at: turn.now) {
             turn.actions.guardOrders.append(.cleanUp(after: failed.term))
         }
         failedCleanup = failed

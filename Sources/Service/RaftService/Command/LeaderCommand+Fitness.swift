@@ -9,7 +9,7 @@ extension LeaderCommand {
     /// The state of the health check that runs on every peer under `--check-on all`.
     struct MachineCheck: Hashable {
         /// The latest result of the check, or `nil` until the first check has finished.
-        var result: CheckResult?
+        var result: HealthCheckResult?
         /// The last term in which the check passed.
         var passedIn = Term.zero
     }
@@ -72,7 +72,7 @@ extension LeaderCommand {
     }
 
     /// Records and logs a result of the health check that runs under `--check-on all`.
-    mutating func handleMachineCheckResult(_ result: CheckResult, _ turn: inout ServiceStep) {
+    mutating func handleMachineCheckResult(_ result: HealthCheckResult, _ turn: inout ServiceStep) {
         machineCheck?.result = result
         apply(result, at: turn.now)
         // The checked server may be down for days, and its failures must not fill the log.

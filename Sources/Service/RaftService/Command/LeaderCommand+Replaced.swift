@@ -47,7 +47,7 @@ extension LeaderCommand {
             // the probe, a peer that is shutting down might exit before it has sent anything.
             peer.probeOthers(&turn.peer)
         }
-        stop(by: turn.now + settings.plan.notice, &turn)
+        stop(by: turn.now + settings.plan.stopTimeAtLeaseEnd, &turn)
     }
 
     /// Orders the guard process to announce the floating addresses again when the leader hears from

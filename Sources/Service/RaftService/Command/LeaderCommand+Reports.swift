@@ -35,7 +35,7 @@ extension LeaderCommand {
             let staysOnThisPeer = isPaused && isExcusedByPause
             return finish(end, staysOnThisPeer ? .restart : settings.exitPolicy, &turn)
         case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
-        case .stopped(let process): updateSuspendedProcess(process, &turn)
+        case .suspended(let process): updateSuspendedProcess(process, &turn)
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .cannotEnd(let process, let number):
@@ -47,7 +47,7 @@ extension LeaderCommand {
             handleMachineCheckResult(result, &turn)
         case .checked(let result): check(result, &turn)
         case .cleanupFailed(let failure): failCleanup(LogLine.text(failure), &turn)
-        case .repeated(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
+        case .cleanupRetryEnded(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
         }
         return nil
     }
@@ -65,7 +65,7 @@ extension LeaderCommand {
         turn.log(.guardLost(running: run == nil ? nil : settings.name))
         updateAddressStatus(isHeld: false, &turn)
         guard settings.plan.hasCleanup, run?.isStandby != true else { return finishLost(&turn) }
-        let limit = turn.now + settings.plan.longestEnd
+        let limit = turn.now + settings.plan.longestTimeAfterKill
         run?.cleanUp()
         run?.expectEnd(by: limit)
         return nil
@@ -137,7 +137,7 @@ extension LeaderCommand {
     ///
     /// When the failures reach the limit, the guard process stops the service by itself, so this
     /// method only marks the run.
-    private mutating func check(_ result: CheckResult, _ turn: inout ServiceStep) {
+    private mutating func check(_ result: HealthCheckResult, _ turn: inout ServiceStep) {
         guard case .running = run?.stage else { return }
         apply(result, at: turn.now)
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
@@ -149,7 +149,7 @@ extension LeaderCommand {
     /// Marks the running service as healthy or failing, according to the result of a health check.
     ///
     /// Does nothing if the service is not running.
-    mutating func apply(_ result: CheckResult, at now: Instant) {
+    mutating func apply(_ result: HealthCheckResult, at now: Instant) {
         guard case .running(let wasFailing) = run?.stage else { return }
         let isFailing = result != .passing
         if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: now) }

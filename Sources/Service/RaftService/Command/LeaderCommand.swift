@@ -245,7 +245,7 @@ extension LeaderCommand {
         } else if turn.now >= run.leaseUntil, settings.plan.service == .units {
             // A long `ExecStop=` outlasts the guard, so no report would say that the unit is still
             // stopping.
-            let limit = turn.now + settings.plan.longestEnd
+            let limit = turn.now + settings.plan.longestTimeAfterKill
             self.run?.expectEnd(by: limit)
         }
         return nil
@@ -287,7 +287,7 @@ extension LeaderCommand {
     mutating func stop(by limit: Instant, _ turn: inout ServiceStep) {
         guard let run else { return }
         if !run.isStopping { enter(.stopping, at: turn.now) }
-        let end = max(turn.now, limit) + settings.plan.longestEnd
+        let end = max(turn.now, limit) + settings.plan.longestTimeAfterKill
         self.run?.expectEnd(by: end)
         turn.actions.guardOrders.append(.stop(by: limit))
     }
@@ -448,7 +448,7 @@ package struct CommandSettings: Hashable, Sendable {
     package var mayEscape = false
 
     /// Whether the health check runs only on the leader or on all peers (`--check-on`).
-    package var checkScope = CheckScope.leader
+    package var checkScope = HealthCheckScope.leader
 
     /// The floating IP addresses, without their prefix lengths and interface names.
     package var addresses: [String] = []

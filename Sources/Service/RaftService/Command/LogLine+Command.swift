@@ -91,7 +91,9 @@ extension LogLine {
             case .exit: "; stops raftd as well"
             }
         var fields = [LogField.text("command", settings.name), .reason(end.reason.rawValue)]
-        if let status = end.exit?.statusOfShell { fields.append(.number("status", UInt64(status))) }
+        if let status = end.exit?.shellExitStatus {
+            fields.append(.number("status", UInt64(status)))
+        }
         return LogLine(
             next == nil || end.reason == .shutdown ? .info : .warning, "commandEnded", fields,
             "\(settings.name) \(end.description(under: settings.plan))\(consequence)")
@@ -102,7 +104,7 @@ extension LogLine {
         count == 0 ? "which does not count during --check-grace" : "\(count) times in a row"
     }
 
-    static func commandChecked(_ name: String, _ result: CheckResult) -> LogLine {
+    static func commandChecked(_ name: String, _ result: HealthCheckResult) -> LogLine {
         switch result {
         case .passing:
             LogLine(
@@ -176,7 +178,7 @@ extension LogLine {
     }
 }
 
-extension CheckResult {
+extension HealthCheckResult {
     /// The reason why the health check failed, shortened to fit into a reply to a client.
     ///
     /// It is `nil` if the check passed.

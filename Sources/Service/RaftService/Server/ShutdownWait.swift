@@ -96,6 +96,6 @@ extension LeaderCommand {
     /// settings.
     var longestStop: Duration {
         let grace = settings.plan.plannedGrace
-        return min(grace, inspection.longestStop ?? grace) + settings.plan.longestEnd
+        return min(grace, inspection.longestStop ?? grace) + settings.plan.longestTimeAfterKill
     }
 }

@@ -19,7 +19,7 @@ final class GuardStage {
     private var guardian: ChildProcess
     private var daemon: ChildProcess
     private var channel: FileDescriptor?
-    private var lines = GuardLines<GuardReport>()
+    private var lines = GuardMessageReader<GuardReport>()
     /// When the daemon was killed.
     private(set) var death = Instant.zero
     private(set) var reports: [GuardReport] = []
@@ -157,8 +157,8 @@ final class GuardStage {
     /// A will with the message "free" if the command has ended, otherwise "wait"; it is sent twice.
     var will: GuardOrder {
         let versions = [
-            LastWill.Version(Array("free".utf8), needsEnd: true),
-            LastWill.Version(Array("wait".utf8), needsEnd: false),
+            LastWill.Version(Array("free".utf8), requiresServiceEnd: true),
+            LastWill.Version(Array("wait".utf8), requiresServiceEnd: false),
         ]
         return .lastWill(
             LastWill([

@@ -1,5 +1,5 @@
 /// Which peers run the health check.
-package enum CheckScope: String, Hashable, Sendable, CaseIterable {
+package enum HealthCheckScope: String, Hashable, Sendable, CaseIterable {
     /// Only the leader runs the check, while its service is running.
     case leader
     /// Every peer that may lead runs the check, because the checked server runs on every machine.

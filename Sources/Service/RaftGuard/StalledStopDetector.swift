@@ -5,11 +5,11 @@ internal import Raft
 ///
 /// A stop that another job has cancelled is requested again. A stop that is deadlocked (see
 /// `SystemdJobQueue`) is requested without regard to systemd's ordering.
-struct StopProgress: Hashable, Sendable {
+struct StalledStopDetector: Hashable, Sendable {
     /// Whether another job has cancelled the stop, as happens with any start that pulls in the
     /// unit.
     private var isCancelled = false
-    private var nextRepeat = Instant.zero
+    private var earliestRetryTime = Instant.zero
     private var deadlockedSince: Instant?
 
     /// Records the latest status of the units that have not stopped yet.
@@ -27,7 +27,7 @@ struct StopProgress: Hashable, Sendable {
         // the state has to persist.
         let since = deadlockedSince ?? now
         deadlockedSince = since
-        guard now >= since + UnitKeeper.pollInterval else { return [] }
+        guard now >= since + UnitController.pollInterval else { return [] }
         deadlockedSince = nil
         // The units of the service must still stop in the right order among themselves.
         let names = deadlocked.map(\.name)
@@ -40,8 +40,8 @@ struct StopProgress: Hashable, Sendable {
     /// The retries are spaced out because each request makes systemd send D-Bus signals, and each
     /// signal would trigger another request.
     mutating func beginRetryIfDue(at now: Instant) -> Bool {
-        guard isCancelled, now >= nextRepeat else { return false }
-        nextRepeat = now + UnitKeeper.pollInterval
+        guard isCancelled, now >= earliestRetryTime else { return false }
+        earliestRetryTime = now + UnitController.pollInterval
         return true
     }
 }

@@ -17,7 +17,7 @@ internal import Raft
 /// - The check at 5 s passes, which ends the grace period.
 /// - If the server then breaks, the checks at 6, 7 and 8 s count, and the guard stops the server at
 ///   8 s. If `keepGrace()` had been called, only the failures from 10 s on would count.
-struct CheckSchedule: Hashable, Sendable {
+struct HealthCheckSchedule: Hashable, Sendable {
     private enum Phase: Hashable {
         /// No check is running, and the next one starts at `until`.
         case waiting(until: Instant)
@@ -25,7 +25,7 @@ struct CheckSchedule: Hashable, Sendable {
         ///
         /// The guard plans to wake up at `nextWakeUp`. If it wakes up much later, the machine was
         /// suspended in the meantime.
-        case running(limit: Instant, nextLook: Instant)
+        case running(timeoutAt: Instant, nextWakeUp: Instant)
         /// The guard has killed the check, and is waiting for its process to exit.
         ///
         /// If the process has not exited by `next`, the kernel is unable to end it, which counts as
@@ -33,17 +33,17 @@ struct CheckSchedule: Hashable, Sendable {
         case killed(next: Instant)
     }
 
-    private let plan: CheckPlan
-    private var graceUntil: Instant
+    private let plan: HealthCheckPlan
+    private var graceEndTime: Instant
     /// Whether checks are switched off, because the operator has paused the peer or a unit is not
     /// active.
-    private var isSuspended = false
+    private var isDisabled = false
     private var phase: Phase
     /// When the next check is due, if the checks run at a fixed rate (`--check-on all`).
     ///
     /// The value is `nil` if each interval begins when the previous check ends.
-    private var nextStart: Instant?
-    private var failures: UInt32 = 0
+    private var nextFixedRateStart: Instant?
+    private var consecutiveFailures: UInt32 = 0
 
     /// Whether the last result that was reported to `raftd` is a pass.
     private var isPassing = false
@@ -66,12 +66,12 @@ struct CheckSchedule: Hashable, Sendable {
 
     /// How many failures have been ignored since the last pass because the machine was suspended
     /// during the check.
-    private var excuses = 0
+    private var excusedFailures = 0
 
     /// The most failures that are ignored between two passes because the machine was suspended.
     ///
     /// Without a limit, a machine that stalls all the time would keep running a broken service.
-    private static let mostExcuses = 5
+    private static let maxExcusedFailures = 5
 
     /// How often the guard wakes up during a check to detect that the machine was suspended.
     ///
@@ -80,19 +80,19 @@ struct CheckSchedule: Hashable, Sendable {
     private var wakeUpInterval: Duration { min(.milliseconds(100), plan.timeout / 4) }
 
     /// What the guard has to do next about the health check.
-    enum Step: Hashable {
+    enum Action: Hashable {
         case start
         /// Kill the check, because it has timed out.
         ///
         /// The result is `nil` if the failure does not have to be reported.
-        case kill(CheckResult?)
+        case kill(HealthCheckResult?)
         case nothing
     }
 
     /// Creates the schedule for a service that starts now, beginning with a grace period.
-    init(_ plan: CheckPlan, from now: Instant) {
+    init(_ plan: HealthCheckPlan, from now: Instant) {
         self.plan = plan
-        graceUntil = now + plan.grace
+        graceEndTime = now + plan.grace
         phase = .waiting(until: now + plan.interval)
     }
 
@@ -101,27 +101,27 @@ struct CheckSchedule: Hashable, Sendable {
     ///
     /// These checks begin immediately, have no grace period, and keep their rate even if they are
     /// slow.
-    init(ofMachine plan: CheckPlan, from now: Instant) {
+    init(ofMachine plan: HealthCheckPlan, from now: Instant) {
         self.plan = plan
-        graceUntil = now
-        nextStart = now
+        graceEndTime = now
+        nextFixedRateStart = now
         phase = .waiting(until: now)
     }
 
     /// Resets the failure count and begins a new grace period.
     ///
     /// If `isDisabled` is true, no further check starts until the next call of this method.
-    mutating func restart(isSuspended: Bool, at now: Instant) {
-        self.isSuspended = isSuspended
+    mutating func restart(isDisabled: Bool, at now: Instant) {
+        self.isDisabled = isDisabled
         // A unit that replaces its main process stays active, so `raftd` keeps relying on the last
         // pass. In that case `isPassing` stays true, so that the next failure is reported even
         // during the new grace period.
-        if isSuspended { isPassing = false }
-        failures = 0
+        if isDisabled { isPassing = false }
+        consecutiveFailures = 0
         hasPassed = false
         isOutdated = isRunning
         keepsGrace = false
-        graceUntil = now + plan.grace
+        graceEndTime = now + plan.grace
         if case .waiting = phase { phase = .waiting(until: now + plan.interval) }
     }
 
@@ -130,7 +130,7 @@ struct CheckSchedule: Hashable, Sendable {
 
     /// Ignores the result of the running check, which the guard is killing for a reason other than
     /// a timeout.
-    mutating func discard(at now: Instant) {
+    mutating func discardRunningCheck(at now: Instant) {
         if isRunning { phase = .killed(next: now + plan.interval) }
     }
 
@@ -139,7 +139,7 @@ struct CheckSchedule: Hashable, Sendable {
     /// The value is `nil` while checks are disabled and none is running.
     var deadline: Instant? {
         switch phase {
-        case .waiting(let until): isSuspended ? nil : until
+        case .waiting(let until): isDisabled ? nil : until
         case .running(let limit, let nextWakeUp): min(limit, nextWakeUp)
         case .killed(let next): next
         }
@@ -149,21 +149,21 @@ struct CheckSchedule: Hashable, Sendable {
     var isRunning: Bool { if case .running = phase { true } else { false } }
 
     /// Whether the check has failed so many times in a row that the service must be stopped.
-    var hasFailed: Bool { failures >= plan.failures }
+    var hasReachedFailureLimit: Bool { consecutiveFailures >= plan.failures }
 
     /// Returns whether it is time to start a check, or to kill one that has timed out.
-    mutating func advance(at now: Instant) -> Step {
+    mutating func advance(at now: Instant) -> Action {
         detectMachineSuspension(at: now)
         switch phase {
-        case .waiting(let until) where now >= until && !isSuspended:
-            phase = .running(limit: now + plan.timeout, nextLook: now + wakeUpInterval)
+        case .waiting(let until) where now >= until && !isDisabled:
+            phase = .running(timeoutAt: now + plan.timeout, nextWakeUp: now + wakeUpInterval)
             wasMachineSuspended = false
             isOutdated = false
-            if nextStart != nil { nextStart = now + plan.interval }
+            if nextFixedRateStart != nil { nextFixedRateStart = now + plan.interval }
             return .start
         case .running(let limit, _) where now >= limit, .killed(next: let limit) where now >= limit:
             phase = .killed(next: now + plan.interval)
-            return .kill(fail(.tookTooLong, at: now))
+            return .kill(recordFailure(.tookTooLong, at: now))
         case .waiting, .running, .killed: return .nothing
         }
     }
@@ -172,7 +172,7 @@ struct CheckSchedule: Hashable, Sendable {
     private mutating func detectMachineSuspension(at now: Instant) {
         guard case .running(let limit, let nextWakeUp) = phase else { return }
         if now > nextWakeUp + wakeUpInterval { wasMachineSuspended = true }
-        phase = .running(limit: limit, nextLook: now + wakeUpInterval)
+        phase = .running(timeoutAt: limit, nextWakeUp: now + wakeUpInterval)
     }
 
     /// Records that the check's process has ended, and schedules the next check.
@@ -180,43 +180,45 @@ struct CheckSchedule: Hashable, Sendable {
     /// `failure` is `nil` if the check passed.
     ///
     /// - Returns: The result to report to `raftd`, or `nil` if there is nothing to report.
-    mutating func finish(_ failure: TaskFailure?, at now: Instant) -> CheckResult? {
-        defer { phase = .waiting(until: nextStart ?? now + plan.interval) }
+    mutating func recordCheckEnd(_ failure: TaskFailure?, at now: Instant) -> HealthCheckResult? {
+        defer { phase = .waiting(until: nextFixedRateStart ?? now + plan.interval) }
         // The guard has killed this check, so its exit status says nothing about the service.
         if case .killed = phase { return nil }
         guard let failure else {
-            let ignoresPass = isSuspended || isOutdated
-            return ignoresPass ? nil : pass()
+            let ignoresPass = isDisabled || isOutdated
+            return ignoresPass ? nil : recordPass()
         }
         detectMachineSuspension(at: now)
-        return fail(failure, at: now)
+        return recordFailure(failure, at: now)
     }
 
     /// Counts a failure unless the grace period or a suspension of the machine excuses it, and
     /// returns the result to report, if any.
-    private mutating func fail(_ failure: TaskFailure, at now: Instant) -> CheckResult? {
-        guard !isSuspended else { return nil }
+    private mutating func recordFailure(_ failure: TaskFailure, at now: Instant)
+        -> HealthCheckResult?
+    {
+        guard !isDisabled else { return nil }
         let hasPassEndedGrace = hasPassed && !keepsGrace
-        let isInGrace = now < graceUntil && !hasPassEndedGrace
+        let isInGrace = now < graceEndTime && !hasPassEndedGrace
         // During the grace period, a failure is reported only to withdraw an earlier pass.
         if isInGrace, !isPassing { return nil }
-        if wasMachineSuspended, excuses < Self.mostExcuses {
-            excuses += 1
+        if wasMachineSuspended, excusedFailures < Self.maxExcusedFailures {
+            excusedFailures += 1
             return nil
         }
         isPassing = false
-        if !isInGrace { failures += 1 }
-        return .failing(inARow: isInGrace ? 0 : failures, failure)
+        if !isInGrace { consecutiveFailures += 1 }
+        return .failing(inARow: isInGrace ? 0 : consecutiveFailures, failure)
     }
 
     /// Resets the failure count, and returns a result to report unless `raftd` already knows that
     /// the check passes.
-    private mutating func pass() -> CheckResult? {
+    private mutating func recordPass() -> HealthCheckResult? {
         let wasPassing = isPassing
         isPassing = true
         hasPassed = true
-        failures = 0
-        excuses = 0
+        consecutiveFailures = 0
+        excusedFailures = 0
         return wasPassing ? nil : .passing
     }
 }

@@ -3,7 +3,7 @@
 /// The queue reveals a stop job that can never begin. For example, `frr.service` has
 /// `Before=network.target`, and `raftd` starts after that target. So during a shutdown, systemd
 /// stops `frr` only after `raftd` has exited, while `raftd` is waiting for `frr` to stop.
-package struct JobQueue: Hashable, Sendable {
+package struct SystemdJobQueue: Hashable, Sendable {
     package struct Job: Hashable, Sendable {
         let unit: String
         let type: String

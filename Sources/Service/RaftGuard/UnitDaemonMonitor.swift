@@ -5,13 +5,13 @@ internal import Raft
 /// This happens with `RemainAfterExit=yes`, which systemd sets for every init script. However, such
 /// a unit might only load firewall rules and need no process at all. So an empty control group
 /// counts as a dead daemon only if the unit has started a daemon or has had a long-running process.
-struct DaemonWatch: Hashable, Sendable {
+struct UnitDaemonMonitor: Hashable, Sendable {
     /// Whether the unit has ever started a process that detached itself as a daemon.
     ///
     /// The value survives a restart of the unit, because a daemon with a broken configuration may
     /// die before it can be observed.
-    private var startsDaemon = false
-    private var hadLastingProcess = false
+    private var hasEverStartedDaemon = false
+    private var hadLongRunningProcess = false
     private var hadMainProcess = false
     private var populatedSince: Instant?
     private var emptySince: Instant?
@@ -29,7 +29,7 @@ struct DaemonWatch: Hashable, Sendable {
     ///
     /// Such a process may be the service, as in `nohup server &`, or a short-lived helper, as in
     /// `arping -c 3 ... &`.
-    private static let lastingTimeAfterFork = Duration.seconds(4)
+    private static let minimumLifetimeAfterFork = Duration.seconds(4)
 
     /// Whether the daemon appears to be dead, but another status from systemd has yet to confirm
     /// it.
@@ -38,9 +38,9 @@ struct DaemonWatch: Hashable, Sendable {
     /// Forgets the current run of the unit, but remembers whether the unit has ever started a
     /// daemon.
     mutating func reset() {
-        let startedDaemon = startsDaemon
-        self = DaemonWatch()
-        startsDaemon = startedDaemon
+        let startedDaemon = hasEverStartedDaemon
+        self = UnitDaemonMonitor()
+        hasEverStartedDaemon = startedDaemon
     }
 
     /// Updates `isDead` from the latest status of the unit.
@@ -52,8 +52,8 @@ struct DaemonWatch: Hashable, Sendable {
     mutating func update(with status: UnitStatus, hasHealthCheck: Bool, at now: Instant) {
         guard status.state == .active, let processes = status.processes else { return reset() }
         let expectsDaemon = status.isForking && !hasHealthCheck
-        let hasSeenDaemon = startsDaemon || processes == .daemon
-        startsDaemon = expectsDaemon && hasSeenDaemon
+        let hasSeenDaemon = hasEverStartedDaemon || processes == .daemon
+        hasEverStartedDaemon = expectsDaemon && hasSeenDaemon
         isDead = false
         // A reload may replace the daemon, and the reload command must not count as a long-running
         // process.
@@ -67,18 +67,19 @@ struct DaemonWatch: Hashable, Sendable {
             emptySince = nil
             return
         }
-        let requiredLifetime = expectsDaemon ? Self.lastingTimeAfterFork : lastingTime(for: status)
+        let requiredLifetime =
+            expectsDaemon ? Self.minimumLifetimeAfterFork : minimumLifetime(for: status)
         if let since = populatedSince.take(), now - since >= requiredLifetime {
-            hadLastingProcess = true
+            hadLongRunningProcess = true
         }
-        guard startsDaemon || hadLastingProcess else { return }
+        guard hasEverStartedDaemon || hadLongRunningProcess else { return }
         let since = emptySince ?? now
         emptySince = since
         isDead = now >= since + Self.confirmationTime
     }
 
     /// Returns how long a process that has not detached itself must run to count as the service.
-    private func lastingTime(for status: UnitStatus) -> Duration {
+    private func minimumLifetime(for status: UnitStatus) -> Duration {
         // A main process that succeeds is probably a setup script under `Type=simple`.
         if hadMainProcess, !status.isForking, status.exit == .status(0) { return .seconds(60) }
         // A oneshot may leave a helper behind, as in `arping -c 5 ... &`.

@@ -4,14 +4,14 @@ internal import Raft
 ///
 /// systemd's own start limit does not catch a crash loop in which the restarts are a few seconds
 /// apart.
-struct RestartCount: Hashable, Sendable {
+struct UnitRestartTracker: Hashable, Sendable {
     /// The restart count (`NRestarts`) that systemd last reported.
-    private var reported: UInt32 = 0
+    private var reportedRestarts: UInt32 = 0
     /// The restarts that this tracker has already counted, including one that systemd is about to
     /// perform.
-    private var counted: UInt32 = 0
+    private var countedRestarts: UInt32 = 0
     /// When the recent restarts happened, whether after a crash or after a clean exit.
-    private var times: [Instant] = []
+    private var restartTimes: [Instant] = []
     private var crashesInARow = 0
     private var activeSince: Instant?
     private var wasAwaitingRestart = false
@@ -25,7 +25,7 @@ struct RestartCount: Hashable, Sendable {
     /// How long the unit must stay active for its series of crashes to be forgotten.
     ///
     /// The same duration applies to a command.
-    static let goodRun = Duration.seconds(60)
+    static let stableRunDuration = Duration.seconds(60)
 
     /// If a unit's `RestartSec=` is at least this long, the guard gives up on the unit after its
     /// second consecutive crash instead of waiting for another restart.
@@ -34,8 +34,8 @@ struct RestartCount: Hashable, Sendable {
     /// The number of crashes or restarts, if there have been too many to keep the unit.
     ///
     /// The value is `nil` while systemd may keep restarting the unit.
-    var excess: Int? {
-        if times.count >= Self.limit { return Self.limit }
+    var countIfLimitReached: Int? {
+        if restartTimes.count >= Self.limit { return Self.limit }
         let crashLimit = hasLongDelay ? 2 : Self.limit
         return crashesInARow >= crashLimit ? crashesInARow : nil
     }
@@ -47,23 +47,23 @@ struct RestartCount: Hashable, Sendable {
             // Old restarts are forgotten only once the unit has become active. No health check
             // would notice a start that times out again and again, so such restarts count however
             // far apart they are.
-            times.removeAll { $0 + Self.window < now }
-            if now >= activeSince + Self.goodRun { crashesInARow = 0 }
+            restartTimes.removeAll { $0 + Self.window < now }
+            if now >= activeSince + Self.stableRunDuration { crashesInARow = 0 }
         }
         let restarts = countNewRestarts(in: status)
         if restarts > 0 || status.state != .active { activeSince = nil }
         if status.state == .active { activeSince = activeSince ?? now }
         guard restarts > 0 else { return 0 }
 
-        times += repeatElement(now, count: restarts)
+        restartTimes += repeatElement(now, count: restarts)
         hasLongDelay = status.restartDelay >= Self.longDelay
-        let crashes = Self.crashes(among: restarts, status)
+        let crashes = Self.countCrashes(among: restarts, status)
         let isCleanExit = crashes == 0 && status.state == .awaitingRestart
         crashesInARow = isCleanExit ? 0 : crashesInARow + crashes
         return crashes
     }
 
-    private static func crashes(among restarts: Int, _ status: UnitStatus) -> Int {
+    private static func countCrashes(among restarts: Int, _ status: UnitStatus) -> Int {
         // systemd forgets the failure when the next run starts, which may happen before it reports
         // the status.
         if status.restartsOnlyAfterFailure, !status.hasRuntimeLimit { return restarts }
@@ -75,17 +75,19 @@ struct RestartCount: Hashable, Sendable {
         // systemd 252 counts a restart when it queues the job, and changes the state later.
         let isUncounted = status.state == .awaitingRestart && !status.hasJob
         // A manual start resets systemd's count.
-        if status.restarts < reported { counted = 0 }
+        if status.restarts < reportedRestarts { countedRestarts = 0 }
         // A manual start can also take the place of a pending restart that was already counted
         // here.
-        if isUncounted, !wasAwaitingRestart { counted = min(counted, status.restarts) }
-        reported = status.restarts
+        if isUncounted, !wasAwaitingRestart {
+            countedRestarts = min(countedRestarts, status.restarts)
+        }
+        reportedRestarts = status.restarts
         wasAwaitingRestart = status.state == .awaitingRestart
 
         let count = status.restarts + (isUncounted ? 1 : 0)
-        guard count > counted else { return 0 }
-        let added = Int(count - counted)
-        counted = count
+        guard count > countedRestarts else { return 0 }
+        let added = Int(count - countedRestarts)
+        countedRestarts = count
         return min(added, Self.limit)
     }
 }

@@ -1,7 +1,7 @@
 internal import Raft
 
 /// A message between `raftd` and its guard process, which is encoded as one line of text.
-package protocol GuardLine: Sendable {
+package protocol GuardMessage: Sendable {
     /// The message encoded as a line of text, without the trailing line feed.
     var line: String { get }
 
@@ -9,9 +9,9 @@ package protocol GuardLine: Sendable {
     init?(line: Substring)
 }
 
-extension GuardLine {
+extension GuardMessage {
     /// The encoded message with its trailing line feed, ready to be written to the other process.
-    package var bytes: [UInt8] { Array(line.utf8) + [GuardLines<Self>.lineFeed] }
+    package var bytes: [UInt8] { Array(line.utf8) + [GuardMessageReader<Self>.lineFeed] }
 }
 
 /// Reassembles the messages between `raftd` and its guard from a byte stream that may be split at
@@ -19,7 +19,7 @@ extension GuardLine {
 ///
 /// Malformed lines are ignored. An incomplete last line, which remains if the writer dies in the
 /// middle of a message, is never returned.
-package struct GuardLines<Line: GuardLine>: Sendable {
+package struct GuardMessageReader<Line: GuardMessage>: Sendable {
     private var unread: [UInt8] = []
 
     static var lineFeed: UInt8 { UInt8(ascii: "\n") }
@@ -37,7 +37,7 @@ package struct GuardLines<Line: GuardLine>: Sendable {
 }
 
 /// Reads the space-separated words of a line one at a time.
-struct Words {
+struct WordScanner {
     private var rest: ArraySlice<Substring>
 
     init(_ line: Substring) { rest = line.split(separator: " ")[...] }
@@ -51,15 +51,15 @@ struct Words {
 
     mutating func next() -> Substring? { rest.popFirst() }
 
-    mutating func number() -> UInt64? { next().flatMap { UInt64($0) } }
+    mutating func readUInt64() -> UInt64? { next().flatMap { UInt64($0) } }
 
-    mutating func small() -> UInt32? { next().flatMap { UInt32($0) } }
+    mutating func readUInt32() -> UInt32? { next().flatMap { UInt32($0) } }
 
-    mutating func instant() -> Instant? { number().map { Instant(microseconds: $0) } }
+    mutating func readInstant() -> Instant? { readUInt64().map { Instant(microseconds: $0) } }
 
     /// Reads the next word as hexadecimal bytes with the prefix `x`, or returns `nil` if it has
     /// another form.
-    mutating func bytes() -> [UInt8]? {
+    mutating func readBytes() -> [UInt8]? {
         guard let word = next(), word.first == "x" else { return nil }
         var digits = word.dropFirst()
         guard digits.count.isMultiple(of: 2),
@@ -74,7 +74,7 @@ struct Words {
     }
 
     /// Reads the next word as hexadecimal bytes, and decodes them as UTF-8 text.
-    mutating func text() -> String? { bytes().map { String(decoding: $0, as: UTF8.self) } }
+    mutating func readText() -> String? { readBytes().map { String(decoding: $0, as: UTF8.self) } }
 }
 
 extension [UInt8] {

@@ -19,7 +19,7 @@ package import Raft
 ///
 /// So the controller repeats the kill every 2 ms. The units count as gone only when systemd has
 /// reported them inactive after the gate was shut, and a later kill has found no process.
-package struct UnitKeeper: Hashable, Sendable {
+package struct UnitController: Hashable, Sendable {
     private enum Phase: Hashable {
         case idle
         /// The start has been requested, and systemd must accept it by `limit`.
@@ -51,17 +51,17 @@ package struct UnitKeeper: Hashable, Sendable {
     /// The request to which systemd has yet to reply, if any.
     private var pendingRequest: UnitRequest?
     /// The request to send once the pending request has been answered, if any.
-    private var wanted: UnitRequest?
+    private var nextRequest: UnitRequest?
     /// When to query the units' status again unless systemd signals a change first.
     ///
     /// The value is `nil` if no query is scheduled.
-    private var nextLook: Instant?
+    private var nextPollTime: Instant?
     /// When to reconnect to systemd after a lost connection.
     ///
     /// The value is `nil` if no reconnection is being delayed.
-    private var nextConnection: Instant?
-    private var restarts: [RestartCount] = []
-    private var daemons: [DaemonWatch] = []
+    private var reconnectTime: Instant?
+    private var restartTrackers: [UnitRestartTracker] = []
+    private var daemonMonitors: [UnitDaemonMonitor] = []
     /// Whether the service also has a health check, which changes how a unit's dead daemon is
     /// detected.
     var hasHealthCheck = false
@@ -72,22 +72,22 @@ package struct UnitKeeper: Hashable, Sendable {
     ///
     /// The value is `nil` if they do not have to be polled.
     private var nextInspection: Instant?
-    private var inspectionInterval = UnitKeeper.inspectionIntervals.lowerBound
+    private var inspectionInterval = UnitController.inspectionIntervals.lowerBound
     /// Whether to reset the units' failed state when stopping them.
     ///
     /// This becomes false when a unit ends by itself, so that the operator can still see a failure
     /// that the controller did not cause.
-    private var resets = true
+    private var resetsFailedState = true
     /// Whether the units are gone, so that the next `advance(at:)` resets the controller.
     private var isFinishing = false
-    private var stopProgress = StopProgress()
+    private var stalledStopDetector = StalledStopDetector()
     /// The id of the first unit's main process.
     ///
     /// The value is `nil` unless all units are active.
-    private var process: UInt32?
+    private var mainProcess: UInt32?
     /// Whether all units that have yet to stop are exempt from the kill, so that they can finish
     /// their `ExecStop=`.
-    private(set) var isSparing = false
+    private(set) var areOnlySparedUnitsLeft = false
     /// Whether any unit that has yet to stop is exempt from the kill, so that it can finish its
     /// `ExecStop=`.
     private(set) var hasSparedUnit = false
@@ -96,7 +96,7 @@ package struct UnitKeeper: Hashable, Sendable {
     private(set) var isPaused = false
 
     /// How long systemd may take to accept a start.
-    static let longestSilence = Duration.seconds(10)
+    static let startTimeout = Duration.seconds(10)
 
     /// The interval between repeated kills of the units' processes.
     static let killInterval = Duration.milliseconds(2)
@@ -120,7 +120,7 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Units that another program has started may still be running.
     package var isIdle: Bool { phase == .idle }
 
-    var areActive: Bool { process != nil }
+    var areActive: Bool { mainProcess != nil }
 
     /// When ``advance(at:)`` has to be called next.
     ///
@@ -131,12 +131,12 @@ package struct UnitKeeper: Hashable, Sendable {
             case .starting(let instant), .killing(let instant, _): instant
             case .idle, .running, .failed, .stopping: nil
             }
-        return [phaseDeadline, nextConnection, nextLook, nextInspection].compactMap(\.self).min()
+        return [phaseDeadline, reconnectTime, nextPollTime, nextInspection].compactMap(\.self).min()
     }
 
     package mutating func start(in term: Term, at now: Instant) -> [UnitAction] {
-        phase = .starting(limit: now + Self.longestSilence)
-        wanted = .start
+        phase = .starting(limit: now + Self.startTimeout)
+        nextRequest = .start
         return [.openGate(term)]
     }
 
@@ -150,18 +150,18 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Begins or ends a pause (`raftctl pause`).
     ///
     /// When the pause ends, the units are started again if the service should be running.
-    mutating func pause(_ isPaused: Bool, at now: Instant) {
+    mutating func setPaused(_ isPaused: Bool, at now: Instant) {
         self.isPaused = isPaused
         guard !isPaused, !isIdle, !isEnding else { return }
-        phase = .starting(limit: now + Self.longestSilence)
-        wanted = .start
+        phase = .starting(limit: now + Self.startTimeout)
+        nextRequest = .start
     }
 
     /// Asks systemd to stop the units, even if another program has started them.
     package mutating func stop() -> [UnitAction] {
         guard !isEnding else { return [] }
         phase = .stopping
-        wanted = .stop(resets: resets)
+        nextRequest = .stop(resets: resetsFailedState)
         return [.shutGate]
     }
 
@@ -191,15 +191,15 @@ package struct UnitKeeper: Hashable, Sendable {
     package mutating func advance(at now: Instant) -> [UnitAction] {
         guard !isFinishing else {
             let previous = self
-            self = UnitKeeper()
+            self = UnitController()
             isPaused = previous.isPaused
-            daemons = previous.daemons
-            for index in daemons.indices { daemons[index].reset() }
+            daemonMonitors = previous.daemonMonitors
+            for index in daemonMonitors.indices { daemonMonitors[index].reset() }
             return [.finish]
         }
         var actions: [UnitAction] = []
         if case .killing(let next, let areInactive) = phase, now >= next {
-            let interval = isSparing ? Self.reconnectDelay : Self.killInterval
+            let interval = areOnlySparedUnitsLeft ? Self.reconnectDelay : Self.killInterval
             phase = .killing(next: now + interval, areInactive: areInactive)
             actions.append(.kill)
         }
@@ -207,12 +207,12 @@ package struct UnitKeeper: Hashable, Sendable {
         if let due = nextInspection, now >= due {
             inspectionInterval = min(inspectionInterval * 2, Self.inspectionIntervals.upperBound)
             nextInspection = now + inspectionInterval
-            actions.append(.inspect)
+            actions.append(.inspectControlGroups)
         }
-        if let due = nextLook, now >= due { queueStatusRequest(at: now) }
-        if let due = nextConnection, now >= due { nextConnection = nil }
-        if isPaused, wanted == .start { wanted = .watch }
-        if pendingRequest == nil, nextConnection == nil, let request = wanted.take() {
+        if let due = nextPollTime, now >= due { queueStatusRequest(at: now) }
+        if let due = reconnectTime, now >= due { reconnectTime = nil }
+        if isPaused, nextRequest == .start { nextRequest = .queryStatus }
+        if pendingRequest == nil, reconnectTime == nil, let request = nextRequest.take() {
             pendingRequest = request
             actions.append(.sendRequest(request))
         }
@@ -222,20 +222,22 @@ package struct UnitKeeper: Hashable, Sendable {
     /// Queues a request for the units' status, or for the retry of a cancelled stop, unless another
     /// request is already queued.
     private mutating func queueStatusRequest(at now: Instant) {
-        nextLook = nil
+        nextPollTime = nil
         switch phase {
-        case .starting, .running: wanted = wanted ?? .watch
+        case .starting, .running: nextRequest = nextRequest ?? .queryStatus
         case .stopping, .killing(_, false):
-            guard wanted == nil else { break }
-            let mustRepeat = stopProgress.beginRetryIfDue(at: now)
-            wanted = mustRepeat ? .stop(resets: resets) : .awaitEnd(resets: resets)
+            guard nextRequest == nil else { break }
+            let mustRepeat = stalledStopDetector.beginRetryIfDue(at: now)
+            nextRequest =
+                mustRepeat
+                ? .stop(resets: resetsFailedState) : .queryStopProgress(resets: resetsFailedState)
         case .idle, .failed, .killing(_, true): break
         }
     }
 }
 
 // The handling of replies from systemd and of the results of kills.
-extension UnitKeeper {
+extension UnitController {
     /// Handles an event, and returns the resulting change in the state of the units, if any.
     package mutating func handle(_ event: UnitEvent, at now: Instant) -> StateChange? {
         switch event {
@@ -244,13 +246,14 @@ extension UnitKeeper {
         case .disconnected:
             // `systemctl daemon-reexec` closes the connection, and a request may get lost with it.
             pendingRequest = nil
-            nextConnection = now + Self.reconnectDelay
-            if case .starting = phase { wanted = .start }
-            if isEnding { wanted = .stop(resets: resets) }
+            reconnectTime = now + Self.reconnectDelay
+            if case .starting = phase { nextRequest = .start }
+            if isEnding { nextRequest = .stop(resets: resetsFailedState) }
             queueStatusRequest(at: now)
         case .refused(let reason):
             guard case .starting = phase else { break }
-            return fail(CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
+            return markFailed(
+                CommandEnd(.status(1), because: .itself, cause: "cannot start: \(reason)"))
         case .killed(let isEmpty):
             guard isEmpty, case .killing(_, areInactive: true) = phase else { break }
             phase = .idle
@@ -261,9 +264,11 @@ extension UnitKeeper {
             switch pendingRequest.take() {
             // If a pause has ended since this request was sent, a start is queued and the reply is
             // out of date.
-            case .start?, .watch?:
-                return wanted == .start ? nil : watch(units, isShuttingDown, at: now)
-            case .stop?, .stopIgnoringOrder?, .awaitEnd?: awaitEnd(of: units, at: now)
+            case .start?, .queryStatus?:
+                return nextRequest == .start
+                    ? nil : updateRunningUnits(units, isShuttingDown, at: now)
+            case .stop?, .stopIgnoringOrder?, .queryStopProgress?:
+                updateStoppingUnits(of: units, at: now)
             case nil: break
             }
         }
@@ -272,87 +277,94 @@ extension UnitKeeper {
 
     /// Handles the status of units that are being stopped, and moves on to the final kill once all
     /// of them are inactive.
-    private mutating func awaitEnd(of units: [UnitStatus], at now: Instant) {
+    private mutating func updateStoppingUnits(of units: [UnitStatus], at now: Instant) {
         let remaining = units.filter { $0.state != .inactive }
-        isSparing = !remaining.isEmpty && remaining.allSatisfy(\.isSpared)
-        let deadlocked = stopProgress.update(with: remaining, at: now)
-        if !deadlocked.isEmpty { wanted = .stopIgnoringOrder(deadlocked, resets: resets) }
+        areOnlySparedUnitsLeft = !remaining.isEmpty && remaining.allSatisfy(\.isSpared)
+        let deadlocked = stalledStopDetector.update(with: remaining, at: now)
+        if !deadlocked.isEmpty {
+            nextRequest = .stopIgnoringOrder(deadlocked, resets: resetsFailedState)
+        }
         guard remaining.isEmpty else {
-            return nextLook = now + Self.pollInterval
+            return nextPollTime = now + Self.pollInterval
         }
         // With `KillMode=process`, an inactive unit may still have processes.
         phase = .killing(next: now, areInactive: true)
-        wanted = nil
-        nextLook = nil
+        nextRequest = nil
+        nextPollTime = nil
     }
 
     /// Handles the status of units that should be running, and returns the change in their state,
     /// if any.
-    private mutating func watch(
+    private mutating func updateRunningUnits(
         _ units: [UnitStatus], _ isShuttingDown: Bool, at now: Instant
     ) -> StateChange? {
         if case .starting = phase {
             phase = .running
-            restarts = units.map { _ in RestartCount() }
+            restartTrackers = units.map { _ in UnitRestartTracker() }
         }
         guard phase == .running else { return nil }
-        if daemons.count != units.count { daemons = units.map { _ in DaemonWatch() } }
-        for (index, unit) in zip(restarts.indices, units) {
-            daemons[index].update(with: unit, hasHealthCheck: hasHealthCheck, at: now)
+        if daemonMonitors.count != units.count {
+            daemonMonitors = units.map { _ in UnitDaemonMonitor() }
+        }
+        for (index, unit) in zip(restartTrackers.indices, units) {
+            daemonMonitors[index].update(with: unit, hasHealthCheck: hasHealthCheck, at: now)
             // `raftd` may get its own stop signal much later, and the followers must learn of the
             // shutdown now.
-            if isShuttingDown, unit.hasStopJob, !isPaused { return fail(.atShutdown) }
-            guard !isPaused, let end = judge(unit, number: index, at: now) else { continue }
-            return fail(isShuttingDown ? .atShutdown : end)
+            if isShuttingDown, unit.hasStopJob, !isPaused { return markFailed(.atShutdown) }
+            guard !isPaused, let end = checkForServiceEnd(unit, number: index, at: now) else {
+                continue
+            }
+            return markFailed(isShuttingDown ? .atShutdown : end)
         }
-        let previousProcess = process
+        let previousProcess = mainProcess
         let areWorking =
-            units.allSatisfy { $0.state == .active } && !daemons.contains(where: \.isDead)
-        process = areWorking ? units.first?.process : nil
+            units.allSatisfy { $0.state == .active } && !daemonMonitors.contains(where: \.isDead)
+        mainProcess = areWorking ? units.first?.process : nil
         // Polling stops for an inactive unit, because systemd rereads its files for every query,
         // and a pause may last a long time.
         let areAtRest = units.allSatisfy { unit in
             let isStopped = unit.state == .inactive && !unit.hasJob
             return unit.state == .active || isStopped
         }
-        let isSettled = areAtRest && !daemons.contains(where: \.needsConfirmation)
-        nextLook = isSettled ? nil : now + Self.pollInterval
+        let isSettled = areAtRest && !daemonMonitors.contains(where: \.needsConfirmation)
+        nextPollTime = isSettled ? nil : now + Self.pollInterval
         inspectionInterval = Self.inspectionIntervals.lowerBound
         nextInspection = units.contains(where: \.needsInspection) ? now + inspectionInterval : nil
-        guard process != previousProcess else { return nil }
-        return process.map { .active(process: $0) } ?? .activating
+        guard mainProcess != previousProcess else { return nil }
+        return mainProcess.map { .active(process: $0) } ?? .activating
     }
 
     /// Records a unit's new crashes, and returns how the service ended if this unit has ended it.
-    private mutating func judge(_ unit: UnitStatus, number index: Int, at now: Instant)
+    private mutating func checkForServiceEnd(_ unit: UnitStatus, number index: Int, at now: Instant)
         -> CommandEnd?
     {
-        let isAlone = restarts.count == 1
-        let count = restarts[index].update(with: unit, at: now)
+        let isAlone = restartTrackers.count == 1
+        let count = restartTrackers[index].update(with: unit, at: now)
         var end: CommandEnd?
-        if let times = restarts[index].excess {
-            end = unit.end("ended \(times) times in a row", hasFailed: true, isAlone: isAlone)
+        if let times = restartTrackers[index].countIfLimitReached {
+            end = unit.makeCommandEnd(
+                "ended \(times) times in a row", hasFailed: true, isAlone: isAlone)
         } else if unit.state == .inactive && !unit.hasJob {
             let event = unit.failure.map { "failed (\($0))" } ?? "has stopped"
-            end = unit.end(event, hasFailed: unit.failure != nil, isAlone: isAlone)
-        } else if daemons[index].isDead {
+            end = unit.makeCommandEnd(event, hasFailed: unit.failure != nil, isAlone: isAlone)
+        } else if daemonMonitors[index].isDead {
             let event = "has no process left, although systemd calls it active"
-            end = unit.end(event, hasFailed: true, isAlone: isAlone)
+            end = unit.makeCommandEnd(event, hasFailed: true, isAlone: isAlone)
         }
         // The crash that ends the service is counted with the service's end, so it is left out
         // here.
         let handled = end == nil ? count : count - 1
         if handled > 0 {
             let event = "failed\(unit.failure.map { " (\($0))" } ?? ""), and systemd restarts it"
-            let crash = unit.end(event, hasFailed: true, isAlone: isAlone)
+            let crash = unit.makeCommandEnd(event, hasFailed: true, isAlone: isAlone)
             crashes += repeatElement(crash, count: handled)
         }
         return end
     }
 
-    private mutating func fail(_ end: CommandEnd) -> StateChange {
+    private mutating func markFailed(_ end: CommandEnd) -> StateChange {
         phase = .failed
-        resets = false
+        resetsFailedState = false
         return .ended(end)
     }
 }
@@ -361,7 +373,7 @@ extension UnitStatus {
     /// Returns a `CommandEnd` that names this unit and the event as its cause.
     ///
     /// `isAlone` is true if the service has no other units.
-    fileprivate func end(_ event: String, hasFailed: Bool, isAlone: Bool) -> CommandEnd {
+    fileprivate func makeCommandEnd(_ event: String, hasFailed: Bool, isAlone: Bool) -> CommandEnd {
         // A unit can fail although its main process has not, for example in `ExecStartPre=`.
         let hasFailedElsewhere = hasFailed && exit == .status(0)
         return CommandEnd(
