@@ -23,7 +23,7 @@ final class HTTPClient {
     /// Returns the bytes of an HTTP request with the given method, target and body.
     static func request(_ method: Request.Method, _ target: String, _ text: String = "") -> [UInt8]
     {
-        method.request(target, content: Array(text.utf8))
+        method.encodeRequest(target, content: Array(text.utf8))
     }
 
     /// Sends a request, waits for the response, and returns its body.

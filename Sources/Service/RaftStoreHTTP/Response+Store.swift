@@ -183,13 +183,13 @@ extension Limits {
         var limits = Limits()
         // In JSON, one byte of a value may be escaped as six bytes, such as \u0001.
         limits.contentBytes = 1 << 20
-        limits.connections = 256
+        limits.maximumConnections = 256
         limits.receivedBytes = 1 << 23
         // A client that sends too much must be able to read the error before the connection is
         // reset.
-        limits.endingBytes = 1 << 26
-        limits.methodsOfPath = { HTTPStoreRequest.methods(of: $0) }
-        limits.refusal = { status, method in
+        limits.lingerBytes = 1 << 26
+        limits.allowedMethodsForPath = { HTTPStoreRequest.methods(of: $0) }
+        limits.makeErrorResponse = { status, method in
             let body = status.problem(of: method).object + [UInt8(ascii: "\n")]
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
         }

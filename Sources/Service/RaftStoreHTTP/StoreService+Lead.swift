@@ -32,7 +32,9 @@ extension StoreService {
             throw StoreProblem(
                 .forbidden, "only the guarded command and what it started may ask to lead")
         }
-        if server.spared.flatMap({ requests[$0] })?.isLead != true { server.spared = number }
+        if server.protectedConnection.flatMap({ requests[$0] })?.isLead != true {
+            server.protectedConnection = number
+        }
         requests[number] = .lead
         hasNewLeadRequest = true
     }

@@ -105,7 +105,7 @@ package struct StoreService: Sendable {
     private var hasWorkDue: Bool {
         if hasLeadStateChanged { return true }
         if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
-        return server.waitingNumbers.contains { requests[$0]?.isRetry ?? true }
+        return server.waitingConnections.contains { requests[$0]?.isRetry ?? true }
     }
 
     // MARK: Requests
@@ -129,7 +129,7 @@ package struct StoreService: Sendable {
         var hasReads = assignTicketToQueuedReads(readTicket)
         var bytes = 0
         lastTicket = readTicket
-        for number in server.waitingNumbers where requests[number]?.isRetry ?? true {
+        for number in server.waitingConnections where requests[number]?.isRetry ?? true {
             guard let request = server.request(of: number) else { continue }
             guard bytes == 0 || bytes + request.content.count <= Self.maximumBytesPerIteration
             else { break }
@@ -259,7 +259,7 @@ package struct StoreService: Sendable {
 
     /// Returns the pending reads that have this ticket, each with its connection number.
     private func reads(of ticket: UInt64?) -> [(Int, HTTPStoreRequest.Read)] {
-        server.waitingNumbers.compactMap { number in
+        server.waitingConnections.compactMap { number in
             guard case .read(let read, ticket, _)? = requests[number] else { return nil }
             return (number, read)
         }
@@ -357,13 +357,13 @@ package struct StoreService: Sendable {
             withdrawn.append(listing)
         }
         isFromCommandCache[number] = nil
-        server.forget(number)
+        server.removeConnection(number)
     }
 
     /// Responds to every open request with an error, because this peer's leadership or the
     /// standby's run has ended.
     package mutating func end(at now: Instant) {
-        for number in server.waitingNumbers {
+        for number in server.waitingConnections {
             switch requests[number] {
             case .change: respond(Response(.unknown), to: number, at: now)
             case .read, .watch, .listing: respond(Response(.fenced), to: number, at: now)

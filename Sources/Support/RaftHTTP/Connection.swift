@@ -24,11 +24,11 @@ struct Connection: Sendable {
         ///
         /// Closing the socket right away could reset the connection before the client has read the
         /// response.
-        case ending(from: Instant)
+        case lingering(from: Instant)
         case closed
     }
 
-    let client: Client
+    let client: ClientIdentity
 
     /// The value for the `Date` header of the next response.
     ///
@@ -46,27 +46,27 @@ struct Connection: Sendable {
     ///
     /// The body is shared instead of being copied into `output`. It is therefore in memory only
     /// once, even if many clients request it and then read nothing.
-    private var body: ArraySlice<UInt8> = []
+    private var pendingBody: ArraySlice<UInt8> = []
 
     /// When the connection last made progress, for example by starting a request or sending some
     /// bytes.
-    private(set) var since: Instant
+    private(set) var lastActivityTime: Instant
 
     /// How many more bytes of input the connection will discard after its last response before it
     /// closes.
-    private var endingBytes: Int
+    private var remainingLingerBytes: Int
 
     /// Whether the first bytes of the next request have arrived.
-    private var hasBegun = false
+    private var hasPartialRequest = false
 
     /// Whether the client has closed its sending side of the connection.
-    private var hasEnded = false
+    private var hasInputEnded = false
 
-    init(of client: Client, _ limits: Limits, at now: Instant) {
+    init(of client: ClientIdentity, _ limits: Limits, at now: Instant) {
         self.client = client
         parser = RequestParser(limits)
-        endingBytes = limits.endingBytes
-        since = now
+        remainingLingerBytes = limits.lingerBytes
+        lastActivityTime = now
     }
 
     /// When the connection times out unless it makes progress first.
@@ -74,25 +74,26 @@ struct Connection: Sendable {
     /// It is `nil` if no timeout applies in the current phase.
     var deadline: Instant? {
         switch phase {
-        case .reading: since + (hasBegun ? limits.requestTime : limits.idleTime)
+        case .reading:
+            lastActivityTime + (hasPartialRequest ? limits.requestTimeout : limits.idleTimeout)
         case .sending(_, let begin):
-            min(since + limits.sendingTime, begin + limits.responseTime)
-        case .streaming: output.isEmpty ? nil : since + limits.sendingTime
-        case .ending(let begin): begin + limits.endingTime
+            min(lastActivityTime + limits.stalledSendTimeout, begin + limits.responseTimeout)
+        case .streaming: output.isEmpty ? nil : lastActivityTime + limits.stalledSendTimeout
+        case .lingering(let begin): begin + limits.lingerTimeout
         case .waiting, .closed: nil
         }
     }
 
     /// The parts of a connection's state that `HTTPServer` indexes, so that it does not have to
     /// scan every connection.
-    struct Traits {
+    struct IndexedState {
         var deadline: Instant?
         var isWaiting = false
         var isStreaming = false
     }
 
-    var traits: Traits {
-        var traits = Traits()
+    var indexedState: IndexedState {
+        var traits = IndexedState()
         traits.deadline = deadline
         traits.isStreaming = streamingSince != nil
         if case .waiting = phase { traits.isWaiting = true }
@@ -103,9 +104,9 @@ struct Connection: Sendable {
     ///
     /// Finished connections have the lowest priority. Event streams and requests that are waiting
     /// for a response have the highest.
-    var worth: Int {
+    var retentionPriority: Int {
         switch phase {
-        case .ending, .closed: 0
+        case .lingering, .closed: 0
         case .reading, .sending: 1
         case .waiting, .streaming: 2
         }
@@ -113,8 +114,8 @@ struct Connection: Sendable {
 
     /// Whether the last response has been sent, and the connection is only waiting for the client
     /// to close its side.
-    var isEnding: Bool {
-        if case .ending = phase { true } else { false }
+    var isLingering: Bool {
+        if case .lingering = phase { true } else { false }
     }
 
     /// The request that is waiting for a response, or `nil` if there is none.
@@ -134,8 +135,9 @@ struct Connection: Sendable {
     /// does not wait for its responses.
     var wantsBytes: Bool {
         switch phase {
-        case .waiting, .sending(closes: false, from: _): !hasEnded && !parser.isFull
-        case .reading, .sending(closes: true, from: _), .streaming, .ending, .closed: !hasEnded
+        case .waiting, .sending(closes: false, from: _): !hasInputEnded && !parser.isFull
+        case .reading, .sending(closes: true, from: _), .streaming, .lingering, .closed:
+            !hasInputEnded
         }
     }
 
@@ -143,13 +145,13 @@ struct Connection: Sendable {
         switch phase {
         case .reading:
             parser.append(bytes)
-            read(at: now)
+            parseNextRequest(at: now)
         case .waiting, .sending(closes: false, from: _):
             guard !parser.isFull else { return phase = .closed }
             parser.append(bytes)
-        case .ending:
-            endingBytes -= bytes.count
-            if endingBytes < 0 { phase = .closed }
+        case .lingering:
+            remainingLingerBytes -= bytes.count
+            if remainingLingerBytes < 0 { phase = .closed }
         case .sending(closes: true, from: _), .streaming, .closed: break
         }
     }
@@ -157,27 +159,27 @@ struct Connection: Sendable {
     /// Records that the client has closed its sending side.
     ///
     /// The client still gets the responses to the requests that it has already sent.
-    mutating func end() {
-        hasEnded = true
+    mutating func receiveEndOfInput() {
+        hasInputEnded = true
         switch phase {
-        case .reading, .streaming, .ending: phase = .closed
+        case .reading, .streaming, .lingering: phase = .closed
         case .waiting, .sending, .closed: break
         }
     }
 
-    private mutating func read(at now: Instant) {
-        if parser.hasBegun, !hasBegun {
-            hasBegun = true
-            since = now
+    private mutating func parseNextRequest(at now: Instant) {
+        if parser.hasPartialRequest, !hasPartialRequest {
+            hasPartialRequest = true
+            lastActivityTime = now
         }
         switch parser.next() {
         case .incomplete:
             if parser.consumeContinueExpectation() {
                 output += "HTTP/1.1 100 Continue\r\n\r\n".utf8
             }
-            if hasEnded { phase = .closed }
+            if hasInputEnded { phase = .closed }
         case .request(let request):
-            hasBegun = false
+            hasPartialRequest = false
             phase = .waiting(request)
         case .refused(let status): refuse(status, at: now)
         }
@@ -187,22 +189,23 @@ struct Connection: Sendable {
     /// afterwards.
     private mutating func refuse(_ status: Status, at now: Instant) {
         send(
-            limits.refusal(status, parser.method), for: parser.method == .head ? .head : .get,
+            limits.makeErrorResponse(status, parser.method),
+            for: parser.method == .head ? .head : .get,
             of: parser.path, keepsAlive: false)
         phase = .sending(closes: true, from: now)
-        since = now
+        lastActivityTime = now
     }
 
     /// The number of received bytes that the connection is buffering.
-    var receivedBytes: Int { parser.heldBytes }
+    var receivedBytes: Int { parser.bufferedBytes }
 
     /// The number of response bytes that have not been sent yet.
-    var unsentBytes: Int { output.count + body.count }
+    var unsentBytes: Int { output.count + pendingBody.count }
 
     /// Rejects the current request with status 503, because the server's receive buffers are full.
     ///
     /// If the connection is not reading a request, it is simply closed.
-    mutating func refuseForRoom(at now: Instant) {
+    mutating func refuseForLackOfMemory(at now: Instant) {
         guard phase == .reading else { return phase = .closed }
         parser.refuse(with: .serviceUnavailable)
         refuse(.serviceUnavailable, at: now)
@@ -211,7 +214,7 @@ struct Connection: Sendable {
     /// Handles a timeout by rejecting a partial request with status 408, or otherwise by closing
     /// the connection.
     mutating func expire(at now: Instant) {
-        if phase == .reading, hasBegun {
+        if phase == .reading, hasPartialRequest {
             refuse(.requestTimeout, at: now)
         } else {
             phase = .closed
@@ -224,15 +227,15 @@ struct Connection: Sendable {
 
     /// The size in bytes from which a response body is shared instead of being copied into the
     /// output buffer.
-    private static let longBody = 1 << 14
+    private static let largeBodyBytes = 1 << 14
 
     mutating func respond(_ response: Response, at now: Instant) {
         guard let request else { return }
-        let mayHaveMoreRequests = !hasEnded || parser.hasBegun
+        let mayHaveMoreRequests = !hasInputEnded || parser.hasPartialRequest
         let keepsAlive = request.keepsAlive && mayHaveMoreRequests
         send(response, for: request.method, of: request.path, keepsAlive: keepsAlive)
         phase = .sending(closes: !keepsAlive, from: now)
-        since = now
+        lastActivityTime = now
     }
 
     /// Queues a response for sending.
@@ -241,13 +244,14 @@ struct Connection: Sendable {
     private mutating func send(
         _ response: Response, for method: Request.Method, of path: String?, keepsAlive: Bool
     ) {
-        let allowed = path.flatMap(limits.methodsOfPath) ?? limits.methods
-        output += response.head(for: method, of: allowed, keepsAlive: keepsAlive, date: date)
+        let allowed = path.flatMap(limits.allowedMethodsForPath) ?? limits.methods
+        output += response.encodeHead(
+            for: method, allowing: allowed, keepsAlive: keepsAlive, date: date)
         guard method != .head, method != .options, response.status.hasContent else { return }
-        if response.body.count < Self.longBody {
+        if response.body.count < Self.largeBodyBytes {
             output += response.body
         } else {
-            body = response.body[...]
+            pendingBody = response.body[...]
         }
     }
 
@@ -258,17 +262,17 @@ struct Connection: Sendable {
         guard let request else { return }
         let response = Response(.ok, .events, "")
         guard request.method != .options else { return respond(response, at: now) }
-        output += response.head(date, keepsAlive: false, [])
-        since = now
+        output += response.encodeHead(date: date, keepsAlive: false, fields: [])
+        lastActivityTime = now
         phase = request.method == .get ? .streaming(from: now) : .sending(closes: true, from: now)
     }
 
     /// Queues the bytes of an event, and disconnects a client that has fallen too far behind.
-    mutating func stream(_ bytes: [UInt8], at now: Instant) {
+    mutating func sendEvent(_ bytes: [UInt8], at now: Instant) {
         guard streamingSince != nil else { return }
-        if output.isEmpty { since = now }
+        if output.isEmpty { lastActivityTime = now }
         output += bytes
-        if output.count > limits.streamBytes { phase = .closed }
+        if output.count > limits.streamBacklogBytes { phase = .closed }
     }
 
     /// Removes bytes that have been written to the socket from the output, and moves on to the next
@@ -276,16 +280,16 @@ struct Connection: Sendable {
     mutating func didSend(_ count: Int, at now: Instant) {
         output.removeFirst(count)
         if output.isEmpty {
-            output = body
-            body = []
+            output = pendingBody
+            pendingBody = []
         }
-        since = now
+        lastActivityTime = now
         guard output.isEmpty, case .sending(let closes, _) = phase else { return }
         if closes {
-            phase = hasEnded ? .closed : .ending(from: now)
+            phase = hasInputEnded ? .closed : .lingering(from: now)
         } else {
             phase = .reading
-            read(at: now)
+            parseNextRequest(at: now)
         }
     }
 }

@@ -11,7 +11,7 @@ struct ContentParser: Sendable {
     }
 
     /// The part of the body that the parser expects next.
-    private enum Part {
+    private enum State {
         case sizeOfChunk
         /// The given number of data bytes.
         ///
@@ -20,27 +20,27 @@ struct ContentParser: Sendable {
         case endOfChunk
         /// The trailer fields after the last chunk, which are ignored.
         case trailer
-        case nothing
+        case complete
     }
 
     /// The maximum length in bytes of a line between two chunks, and of all trailer fields
     /// together.
-    private static let lineBytes = 1_024
+    private static let maximumLineBytes = 1_024
 
     /// The part of the body that has been decoded so far.
     private(set) var content: [UInt8] = []
 
     private let limit: Int
-    private var part: Part
+    private var state: State
     private var line: [UInt8] = []
     private var trailerBytes = 0
 
     /// The number of bytes that the parser is buffering.
-    var heldBytes: Int { content.count + line.count }
+    var bufferedBytes: Int { content.count + line.count }
 
     init(_ framing: Framing, atMost limit: Int) {
         self.limit = limit
-        part =
+        state =
             switch framing {
             case .length(let length): .bytes(length, isChunk: false)
             case .chunks: .sizeOfChunk
@@ -55,20 +55,20 @@ struct ContentParser: Sendable {
     ) throws(Status) -> (count: Int, isComplete: Bool) {
         var rest = bytes
         while true {
-            switch part {
-            case .nothing: return (bytes.count - rest.count, true)
+            switch state {
+            case .complete: return (bytes.count - rest.count, true)
             case .bytes(let count, let isChunk):
                 let piece = rest.prefix(count)
                 content += piece
                 rest = rest.dropFirst(piece.count)
                 guard piece.count == count else {
-                    part = .bytes(count - piece.count, isChunk: isChunk)
+                    state = .bytes(count - piece.count, isChunk: isChunk)
                     return (bytes.count, false)
                 }
-                part = isChunk ? .endOfChunk : .nothing
+                state = isChunk ? .endOfChunk : .complete
             case .sizeOfChunk, .endOfChunk, .trailer:
                 guard let line = try readLine(from: &rest) else { return (bytes.count, false) }
-                try end(line)
+                try handleLine(line)
             }
         }
     }
@@ -81,7 +81,7 @@ struct ContentParser: Sendable {
     ) throws(Status) -> ArraySlice<UInt8>? {
         while let byte = rest.popFirst() {
             line.append(byte)
-            guard line.count <= Self.lineBytes else { throw .badRequest }
+            guard line.count <= Self.maximumLineBytes else { throw .badRequest }
             guard byte == .lineFeed else { continue }
             let ended = line
             line = []
@@ -91,8 +91,8 @@ struct ContentParser: Sendable {
         return nil
     }
 
-    private mutating func end(_ line: ArraySlice<UInt8>) throws(Status) {
-        switch part {
+    private mutating func handleLine(_ line: ArraySlice<UInt8>) throws(Status) {
+        switch state {
         case .sizeOfChunk:
             // "A recipient MUST ignore unrecognized chunk extensions" (RFC 9112, §7.1.1).
             let digits = line.prefix { $0 != UInt8(ascii: ";") }
@@ -101,15 +101,15 @@ struct ContentParser: Sendable {
                 let size = Int(text, radix: 16)
             else { throw .badRequest }
             guard content.count + size <= limit else { throw .contentTooLarge }
-            part = size == 0 ? .trailer : .bytes(size, isChunk: true)
+            state = size == 0 ? .trailer : .bytes(size, isChunk: true)
         case .endOfChunk:
             guard line.isEmpty else { throw .badRequest }
-            part = .sizeOfChunk
+            state = .sizeOfChunk
         case .trailer:
             trailerBytes += line.count
-            guard trailerBytes <= Self.lineBytes else { throw .headerFieldsTooLarge }
-            if line.isEmpty { part = .nothing }
-        case .bytes, .nothing: break
+            guard trailerBytes <= Self.maximumLineBytes else { throw .headerFieldsTooLarge }
+            if line.isEmpty { state = .complete }
+        case .bytes, .complete: break
         }
     }
 }

@@ -32,7 +32,7 @@ extension ArraySlice<UInt8> {
     var isToken: Bool { !isEmpty && allSatisfy { $0.isTokenByte } }
 
     /// Returns whether the bytes equal the given lowercase ASCII word, ignoring case.
-    func spells(_ word: String) -> Bool {
+    func equalsIgnoringCase(_ word: String) -> Bool {
         count == word.utf8.count && elementsEqual(word.utf8) { $0.lowercased == $1 }
     }
 
@@ -48,7 +48,7 @@ extension ArraySlice<UInt8> {
     ///
     /// - Returns: The host in lowercase, or an empty string if there is none. An IPv6 address keeps
     ///   its brackets.
-    func host() throws(Status) -> String {
+    func parseHost() throws(Status) -> String {
         let isLiteral = first == UInt8(ascii: "[")
         let inner = dropFirst(isLiteral ? 1 : 0).prefix { byte in
             byte == .colon ? isLiteral : byte.isHostByte

@@ -34,47 +34,47 @@ package struct HTTPServer: Sendable {
     private var deadlines: [Int: Instant] = [:]
 
     /// The numbers of the connections that are event streams, in ascending order.
-    package private(set) var streamingNumbers: [Int] = []
+    package private(set) var streamingConnections: [Int] = []
 
     /// The numbers of the connections whose request is waiting for a response, in ascending order.
-    package private(set) var waitingNumbers: [Int] = []
+    package private(set) var waitingConnections: [Int] = []
 
     /// The number of a connection that must never be evicted, or `nil` if there is none.
-    package var spared: Int?
+    package var protectedConnection: Int?
 
-    private var lastComment = Instant.zero
+    private var lastKeepAliveTime = Instant.zero
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
     /// The numbers of all connections, in ascending order.
-    package var numbers: [Int] { connections.keys.sorted() }
+    package var connectionNumbers: [Int] { connections.keys.sorted() }
 
     /// The number of connections that are event streams.
-    package var streams: Int { streamingNumbers.count }
+    package var streamCount: Int { streamingConnections.count }
 
     /// When the caller must next call ``advance(to:)``, or `nil` if no timer is pending.
     package var deadline: Instant? {
-        let comment = streams > 0 ? lastComment + limits.commentTime : nil
+        let comment = streamCount > 0 ? lastKeepAliveTime + limits.keepAliveInterval : nil
         return deadlines.values.reduce(comment) { first, next in min(first ?? next, next) }
     }
 
     /// Modifies the connection with the given number, if it exists, and updates the indexes.
-    private mutating func change(_ number: Int, _ body: (inout Connection) -> Void) {
+    private mutating func updateConnection(_ number: Int, _ body: (inout Connection) -> Void) {
         guard let index = connections.index(forKey: number) else { return }
         connections.values[index].date = date
         body(&connections.values[index])
-        updateIndexes(connections.values[index].traits, of: number)
+        updateIndexes(connections.values[index].indexedState, of: number)
     }
 
-    private mutating func store(_ connection: Connection?, as number: Int) {
+    private mutating func setConnection(_ connection: Connection?, as number: Int) {
         connections[number] = connection
-        updateIndexes(connection?.traits ?? Connection.Traits(), of: number)
+        updateIndexes(connection?.indexedState ?? Connection.IndexedState(), of: number)
     }
 
-    private mutating func updateIndexes(_ traits: Connection.Traits, of number: Int) {
+    private mutating func updateIndexes(_ traits: Connection.IndexedState, of number: Int) {
         deadlines[number] = traits.deadline
-        waitingNumbers.include(number, if: traits.isWaiting)
-        streamingNumbers.include(number, if: traits.isStreaming)
+        waitingConnections.setMembership(of: number, to: traits.isWaiting)
+        streamingConnections.setMembership(of: number, to: traits.isStreaming)
     }
 
     // MARK: Receiving
@@ -83,12 +83,14 @@ package struct HTTPServer: Sendable {
     ///
     /// If the server is full, another connection is evicted, so that a new client is never locked
     /// out.
-    package mutating func open(_ number: Int, from client: Client = Client(0, 0), at now: Instant) {
-        if openConnections >= limits.connections { makeRoom() }
-        store(Connection(of: client, limits, at: now), as: number)
+    package mutating func open(
+        _ number: Int, from client: ClientIdentity = ClientIdentity(0, 0), at now: Instant
+    ) {
+        if openConnectionCount >= limits.maximumConnections { evictConnection() }
+        setConnection(Connection(of: client, limits, at: now), as: number)
     }
 
-    private var openConnections: Int { connections.values.count { $0.phase != .closed } }
+    private var openConnectionCount: Int { connections.values.count { $0.phase != .closed } }
 
     /// Evicts one connection to make room for another.
     ///
@@ -96,9 +98,9 @@ package struct HTTPServer: Sendable {
     ///
     /// - Returns: Whether there was a connection to evict.
     @discardableResult
-    package mutating func makeRoom() -> Bool {
-        let sparesStreams = 2 * streams <= openConnections
-        return makeRoom { connection in
+    package mutating func evictConnection() -> Bool {
+        let sparesStreams = 2 * streamCount <= openConnectionCount
+        return evictConnection { connection in
             let isSpared = sparesStreams && connection.streamingSince != nil
             return connection.phase != .closed && !isSpared
         }
@@ -114,21 +116,23 @@ package struct HTTPServer: Sendable {
     /// exempt. New clients from many different addresses then only replace each other in the
     /// younger half. They can neither end a stream that has been open for a long time, nor lock out
     /// later clients.
-    private mutating func makeRoom(among isCandidate: (Connection) -> Bool) -> Bool {
-        let all = connections.filter { $0.key != spared && isCandidate($0.value) }
-        var candidates = all.ofThoseWithMost(by: \.client.network)
-        let kept = candidates.count == all.count ? lastingStreams : []
-        candidates = candidates.ofThoseWithMost(by: \.client).filter { !kept.contains($0.key) }
+    private mutating func evictConnection(among isCandidate: (Connection) -> Bool) -> Bool {
+        let all = connections.filter { $0.key != protectedConnection && isCandidate($0.value) }
+        var candidates = all.inLargestGroups(by: \.client.network)
+        let kept = candidates.count == all.count ? olderStreams : []
+        candidates = candidates.inLargestGroups(by: \.client).filter { !kept.contains($0.key) }
         let first = candidates.min {
-            ($0.value.worth, $0.value.since, $0.key) < ($1.value.worth, $1.value.since, $1.key)
+            ($0.value.retentionPriority, $0.value.lastActivityTime, $0.key) < (
+                $1.value.retentionPriority, $1.value.lastActivityTime, $1.key
+            )
         }
         guard let first else { return false }
-        change(first.key) { $0.evict() }
+        updateConnection(first.key) { $0.evict() }
         return true
     }
 
     /// The connection numbers of the older half of the event streams.
-    private var lastingStreams: Set<Int> {
+    private var olderStreams: Set<Int> {
         let streams = connections.compactMap { number, connection in
             connection.streamingSince.map { (begin: $0, number: number) }
         }
@@ -139,11 +143,11 @@ package struct HTTPServer: Sendable {
     ///
     /// A large request is rejected if all connections together are buffering too many bytes.
     package mutating func receive(_ bytes: [UInt8], from number: Int, at now: Instant) {
-        change(number) { $0.receive(bytes, at: now) }
+        updateConnection(number) { $0.receive(bytes, at: now) }
         guard let held = connections[number]?.receivedBytes, held > limits.headBytes,
             connections.values.reduce(0, { $0 + $1.receivedBytes }) > limits.receivedBytes
         else { return }
-        change(number) { $0.refuseForRoom(at: now) }
+        updateConnection(number) { $0.refuseForLackOfMemory(at: now) }
     }
 
     /// The total number of response bytes that have not been sent yet.
@@ -154,10 +158,12 @@ package struct HTTPServer: Sendable {
     ///
     /// The caller must keep reading for a moment. Otherwise the kernel would reset the connection,
     /// and the client might lose the response.
-    package func isEnding(_ number: Int) -> Bool { connections[number]?.isEnding ?? false }
+    package func isLingering(_ number: Int) -> Bool { connections[number]?.isLingering ?? false }
 
     /// Records that a client has closed its sending side of the connection.
-    package mutating func end(_ number: Int) { change(number) { $0.end() } }
+    package mutating func receiveEndOfInput(from number: Int) {
+        updateConnection(number) { $0.receiveEndOfInput() }
+    }
 
     /// Returns whether the caller should read from a connection.
     ///
@@ -165,16 +171,16 @@ package struct HTTPServer: Sendable {
     package func wantsBytes(from number: Int) -> Bool { connections[number]?.wantsBytes ?? false }
 
     /// Removes the state of a connection whose socket has been closed.
-    package mutating func forget(_ number: Int) { store(nil, as: number) }
+    package mutating func removeConnection(_ number: Int) { setConnection(nil, as: number) }
 
     /// Disconnects the clients that have timed out, and sends a keep-alive comment on the event
     /// streams if one is due.
     package mutating func advance(to now: Instant) {
         for (number, deadline) in deadlines where deadline <= now {
-            change(number) { $0.expire(at: now) }
+            updateConnection(number) { $0.expire(at: now) }
         }
-        guard streams > 0, now >= lastComment + limits.commentTime else { return }
-        lastComment = now
+        guard streamCount > 0, now >= lastKeepAliveTime + limits.keepAliveInterval else { return }
+        lastKeepAliveTime = now
         publish(.comment, at: now)
     }
 
@@ -182,8 +188,8 @@ package struct HTTPServer: Sendable {
 
     /// The requests that are waiting for a response, in the order in which their connections were
     /// opened.
-    package var waiting: [(number: Int, request: Request)] {
-        waitingNumbers.compactMap { number in request(of: number).map { (number, $0) } }
+    package var waitingRequests: [(number: Int, request: Request)] {
+        waitingConnections.compactMap { number in request(of: number).map { (number, $0) } }
     }
 
     /// Returns the request that is waiting for a response on a connection, or `nil` if there is
@@ -192,7 +198,7 @@ package struct HTTPServer: Sendable {
 
     /// Queues the response to the request that is waiting on a connection.
     package mutating func respond(_ response: Response, to number: Int, at now: Instant) {
-        change(number) { $0.respond(response, at: now) }
+        updateConnection(number) { $0.respond(response, at: now) }
     }
 
     /// Responds to the request that is waiting on a connection with a stream of server-sent events.
@@ -204,22 +210,22 @@ package struct HTTPServer: Sendable {
     @discardableResult
     package mutating func beginStream(to number: Int, at now: Instant) -> Bool {
         guard let request = connections[number]?.request else { return false }
-        if request.method == .get, streams >= limits.streams {
-            _ = makeRoom { $0.streamingSince != nil }
+        if request.method == .get, streamCount >= limits.maximumStreams {
+            _ = evictConnection { $0.streamingSince != nil }
         }
-        if streams == 0 { lastComment = now }
-        change(number) { $0.beginStream(at: now) }
+        if streamCount == 0 { lastKeepAliveTime = now }
+        updateConnection(number) { $0.beginStream(at: now) }
         return connections[number]?.streamingSince != nil
     }
 
     /// Sends an event to one connection.
     package mutating func publish(_ event: ServerSentEvent, to number: Int, at now: Instant) {
-        change(number) { $0.stream(event.bytes, at: now) }
+        updateConnection(number) { $0.sendEvent(event.bytes, at: now) }
     }
 
     /// Sends an event to all event streams.
     package mutating func publish(_ event: ServerSentEvent, at now: Instant) {
-        for number in streamingNumbers { publish(event, to: number, at: now) }
+        for number in streamingConnections { publish(event, to: number, at: now) }
     }
 
     /// Returns the bytes to write to a connection's socket next.
@@ -230,7 +236,7 @@ package struct HTTPServer: Sendable {
     /// Records that the caller has written the given number of output bytes to a connection's
     /// socket.
     package mutating func didSend(_ count: Int, to number: Int, at now: Instant) {
-        change(number) { $0.didSend(count, at: now) }
+        updateConnection(number) { $0.didSend(count, at: now) }
     }
 
     /// Returns whether a connection is finished, so that the caller should close its socket.
@@ -242,7 +248,7 @@ package struct HTTPServer: Sendable {
 extension [Int] {
     /// Inserts a number into this sorted list if `isMember` is true, and otherwise removes the
     /// number.
-    fileprivate mutating func include(_ number: Int, if isMember: Bool) {
+    fileprivate mutating func setMembership(of number: Int, to isMember: Bool) {
         let index = firstIndex { $0 >= number } ?? endIndex
         let isPresent = index < endIndex && self[index] == number
         guard isMember != isPresent else { return }
@@ -253,8 +259,8 @@ extension [Int] {
 extension [Int: Connection] {
     /// Groups the connections by client or network, and returns the connections in the largest
     /// groups.
-    fileprivate func ofThoseWithMost(by group: (Connection) -> Client) -> Self {
-        let shares = Dictionary<Client, Int>(
+    fileprivate func inLargestGroups(by group: (Connection) -> ClientIdentity) -> Self {
+        let shares = Dictionary<ClientIdentity, Int>(
             values.map { (group($0), 1) }, uniquingKeysWith: +)
         let most = shares.values.max()
         return filter { shares[group($0.value)] == most }
@@ -263,7 +269,7 @@ extension [Int: Connection] {
 
 /// Identifies an HTTP client by its IP address, so that the server can share its connections
 /// fairly.
-package struct Client: Hashable, Sendable {
+package struct ClientIdentity: Hashable, Sendable {
     private let high: UInt64
     private let low: UInt64
     private let sharesNetwork: Bool
@@ -284,5 +290,5 @@ package struct Client: Hashable, Sendable {
 
     /// The identity of the client's /64 network, or of the client itself if its addresses are not
     /// grouped by network.
-    var network: Client { sharesNetwork ? Client(high, 0) : self }
+    var network: ClientIdentity { sharesNetwork ? ClientIdentity(high, 0) : self }
 }

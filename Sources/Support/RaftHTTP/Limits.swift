@@ -8,7 +8,7 @@ package struct Limits: Sendable {
     package var headBytes = 16_384
 
     /// The maximum number of header fields in a request.
-    package var fields = 64
+    package var maximumHeaderFields = 64
 
     /// The maximum size of a request body in bytes.
     ///
@@ -23,7 +23,7 @@ package struct Limits: Sendable {
     /// Creates the response to an invalid or incomplete request.
     ///
     /// The method is `nil` if it could not be parsed.
-    package var refusal: @Sendable (Status, Request.Method?) -> Response = { status, _ in
+    package var makeErrorResponse: @Sendable (Status, Request.Method?) -> Response = { status, _ in
         Response(status)
     }
 
@@ -35,55 +35,55 @@ package struct Limits: Sendable {
     /// Returns the methods to list in the `Allow` header for a path.
     ///
     /// A result of `nil` stands for all methods that the server accepts.
-    package var methodsOfPath: @Sendable (String) -> [Request.Method]? = { _ in nil }
+    package var allowedMethodsForPath: @Sendable (String) -> [Request.Method]? = { _ in nil }
 
     /// The maximum number of simultaneous connections, beyond which a new connection evicts an
     /// existing one.
     ///
     /// The default stays well below the 1,024 open files that many systems allow a process.
-    package var connections = 512
+    package var maximumConnections = 512
 
     /// The maximum number of simultaneous event streams, beyond which a new stream evicts an
     /// existing one.
-    package var streams = 128
+    package var maximumStreams = 128
 
     /// How long a client may take to send a request, from the first byte to the last.
     ///
     /// This keeps a deliberately slow client from occupying a connection.
-    package var requestTime = Duration.seconds(5)
+    package var requestTimeout = Duration.seconds(5)
 
     /// How long a connection may stay idle while it waits for the next request.
-    package var idleTime = Duration.seconds(30)
+    package var idleTimeout = Duration.seconds(30)
 
     /// How long a client may go without reading any of the bytes that are waiting for it.
-    package var sendingTime = Duration.seconds(10)
+    package var stalledSendTimeout = Duration.seconds(10)
 
     /// How long a client may take to read a response, from the first byte to the last.
     ///
     /// Without this limit, a client that reads a byte now and then could occupy a connection
     /// forever. The default is enough to load the web page, which is the longest response, at 2.5
     /// kB/s.
-    package var responseTime = Duration.seconds(60)
+    package var responseTimeout = Duration.seconds(60)
 
     /// How long the server keeps reading after the last response, while it waits for the client to
     /// close its side.
     ///
     /// If a socket is closed with unread input, the kernel resets the connection, and the client
     /// may lose the response (RFC 9112, §9.6).
-    package var endingTime = Duration.seconds(1)
+    package var lingerTimeout = Duration.seconds(1)
 
     /// The maximum number of bytes that the server reads and discards after the last response on a
     /// connection.
-    package var endingBytes = 1 << 18
+    package var lingerBytes = 1 << 18
 
     /// The maximum number of unsent bytes on an event stream.
     ///
     /// A client that falls further behind is disconnected, and reconnects by itself.
-    package var streamBytes = 1 << 18
+    package var streamBacklogBytes = 1 << 18
 
     /// How often a comment is sent on each event stream, so that neither the client nor a proxy
     /// considers the connection dead.
-    package var commentTime = Duration.seconds(10)
+    package var keepAliveInterval = Duration.seconds(10)
 
     package init() {}
 }

@@ -64,7 +64,8 @@ extension Request.Method {
     /// Encodes a request with this method for a socket on the local machine.
     ///
     /// Each element of `fields` is an additional header line.
-    package func request(_ target: String, fields: [String] = [], content: [UInt8] = []) -> [UInt8]
+    package func encodeRequest(_ target: String, fields: [String] = [], content: [UInt8] = [])
+        -> [UInt8]
     {
         let lines =
             ["\(rawValue) \(target) HTTP/1.1", "Host: raft", "Content-Length: \(content.count)"]

@@ -24,7 +24,7 @@ package struct RequestParser: Sendable {
     private var refusal: (status: Status, method: Request.Method?, path: String?)?
 
     /// How far the buffer has been scanned for the end of the line that begins at `lineStart`.
-    private var searched = 0
+    private var scanPosition = 0
     private var lineStart = 0
     private var lines: [Range<Int>] = []
 
@@ -33,12 +33,12 @@ package struct RequestParser: Sendable {
     private var pending: (request: Request, content: ContentParser)?
 
     /// Whether the client is waiting for `100 Continue` before it sends the body.
-    private var awaitsConsent = false
+    private var expectsContinue = false
 
     package init(_ limits: Limits = Limits()) { self.limits = limits }
 
     /// Whether any bytes of the next request have arrived.
-    package var hasBegun: Bool { !buffer.isEmpty || pending != nil }
+    package var hasPartialRequest: Bool { !buffer.isEmpty || pending != nil }
 
     /// The method of the request that is being parsed or was rejected.
     ///
@@ -55,7 +55,7 @@ package struct RequestParser: Sendable {
     /// It is `nil` if the path is not known.
     var path: String? {
         if let refusal { return refusal.path }
-        return pending?.request.path ?? lines.first.flatMap { Head.path(in: buffer[$0]) }
+        return pending?.request.path ?? lines.first.flatMap { RequestHead.path(in: buffer[$0]) }
     }
 
     /// Whether the buffer holds so much pipelined input that the server should stop reading until
@@ -63,7 +63,7 @@ package struct RequestParser: Sendable {
     var isFull: Bool { buffer.count > limits.headBytes }
 
     /// The number of request bytes that the parser is buffering.
-    var heldBytes: Int { buffer.count + (pending?.content.heldBytes ?? 0) }
+    var bufferedBytes: Int { buffer.count + (pending?.content.bufferedBytes ?? 0) }
 
     /// Rejects the current request, discards the buffered input, and ignores all further input.
     mutating func refuse(with status: Status) {
@@ -76,8 +76,8 @@ package struct RequestParser: Sendable {
     ///
     /// The result is true at most once for each request.
     mutating func consumeContinueExpectation() -> Bool {
-        defer { awaitsConsent = false }
-        return awaitsConsent && refusal == nil
+        defer { expectsContinue = false }
+        return expectsContinue && refusal == nil
     }
 
     /// Adds received bytes to the buffer, unless a request has been rejected.
@@ -113,34 +113,34 @@ package struct RequestParser: Sendable {
     ///
     /// A line must end with CR LF.
     private mutating func scanLine() throws(Status) -> Bool {
-        while searched < buffer.count {
-            let byte = buffer[searched]
-            searched += 1
+        while scanPosition < buffer.count {
+            let byte = buffer[scanPosition]
+            scanPosition += 1
             // "A server that receives a request-target longer than any URI it wishes to parse MUST
             // respond with a 414" (RFC 9112, §3).
-            guard searched <= limits.headBytes else {
+            guard scanPosition <= limits.headBytes else {
                 throw lines.isEmpty ? .uriTooLong : .headerFieldsTooLarge
             }
             guard byte == .lineFeed else { continue }
-            let end = searched - 2
+            let end = scanPosition - 2
             guard end >= lineStart, buffer[end] == .carriageReturn else {
                 throw .badRequest
             }
             lines.append(lineStart..<end)
-            lineStart = searched
-            guard lines.count <= limits.fields + 2 else { throw .headerFieldsTooLarge }
+            lineStart = scanPosition
+            guard lines.count <= limits.maximumHeaderFields + 2 else { throw .headerFieldsTooLarge }
             return true
         }
         return false
     }
 
     private mutating func parseHead() throws(Status) {
-        let head = try Head(lines.dropLast().map { buffer[$0] }, limits)
-        buffer.removeFirst(searched)
-        searched = 0
+        let head = try RequestHead(lines.dropLast().map { buffer[$0] }, limits)
+        buffer.removeFirst(scanPosition)
+        scanPosition = 0
         lineStart = 0
         lines.removeAll(keepingCapacity: true)
-        awaitsConsent = head.awaitsConsent && buffer.isEmpty && head.framing != .length(0)
+        expectsContinue = head.expectsContinue && buffer.isEmpty && head.framing != .length(0)
         pending = (head.request, ContentParser(head.framing, atMost: limits.contentBytes))
     }
 

@@ -13,7 +13,7 @@ package struct Response: Hashable, Sendable {
     package var fields: [String] = []
 
     /// The value for the `Content-Security-Policy` header, which limits what a web page may do.
-    package let policy: String
+    package let contentSecurityPolicy: String
 
     package enum MediaType: String, Hashable, Sendable {
         case html = "text/html; charset=utf-8"
@@ -30,18 +30,20 @@ package struct Response: Hashable, Sendable {
     package static let strictPolicy = "default-src 'none'; frame-ancestors 'none'"
 
     package init(
-        _ status: Status, _ type: MediaType, _ body: String, policy: String = strictPolicy
+        _ status: Status, _ type: MediaType, _ body: String,
+        contentSecurityPolicy: String = strictPolicy
     ) {
-        self.init(status, type, Array(body.utf8), policy: policy)
+        self.init(status, type, Array(body.utf8), contentSecurityPolicy: contentSecurityPolicy)
     }
 
     package init(
-        _ status: Status, _ type: MediaType, _ body: [UInt8], policy: String = strictPolicy
+        _ status: Status, _ type: MediaType, _ body: [UInt8],
+        contentSecurityPolicy: String = strictPolicy
     ) {
         self.status = status
         self.type = type
         self.body = body
-        self.policy = policy
+        self.contentSecurityPolicy = contentSecurityPolicy
     }
 
     package init(_ status: Status) {
@@ -51,8 +53,9 @@ package struct Response: Hashable, Sendable {
     /// Encodes the status line and the headers for a request with the given method.
     ///
     /// If an `Allow` header is needed, it lists `methods`.
-    func head(
-        for method: Request.Method, of methods: [Request.Method], keepsAlive: Bool, date: String?
+    func encodeHead(
+        for method: Request.Method, allowing methods: [Request.Method], keepsAlive: Bool,
+        date: String?
     ) -> [UInt8] {
         let isOptions = method == .options
         // "A server MUST NOT send a Content-Length header field in any response with a status code
@@ -61,12 +64,12 @@ package struct Response: Hashable, Sendable {
         if isOptions || status == .methodNotAllowed {
             fields.append("Allow: " + methods.map(\.rawValue).joined(separator: ", "))
         }
-        return head(date, keepsAlive: keepsAlive, fields + self.fields)
+        return encodeHead(date: date, keepsAlive: keepsAlive, fields: fields + self.fields)
     }
 
     /// Encodes the status line, the standard headers, the given header lines and the final empty
     /// line.
-    func head(_ date: String?, keepsAlive: Bool, _ fields: [String]) -> [UInt8] {
+    func encodeHead(date: String?, keepsAlive: Bool, fields: [String]) -> [UInt8] {
         var head: [UInt8] = []
         head.reserveCapacity(512)
         head.addLine("HTTP/1.1 ", status.text)
@@ -78,7 +81,7 @@ package struct Response: Hashable, Sendable {
         head.addLine("Cache-Control: no-store")
         // These headers keep other websites from embedding or misusing the content.
         if status.hasContent {
-            head.addLine("Content-Security-Policy: ", policy)
+            head.addLine("Content-Security-Policy: ", contentSecurityPolicy)
             head.addLine("X-Content-Type-Options: nosniff")
             head.addLine("Referrer-Policy: no-referrer")
             head.addLine("Cross-Origin-Resource-Policy: same-origin")

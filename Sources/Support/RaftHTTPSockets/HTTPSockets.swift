@@ -93,7 +93,7 @@ package struct HTTPSockets: ~Copyable {
             if member.number == Self.listenerNumber {
                 try accept(next, into: &server, at: now)
                 // A new connection may have evicted any of the existing connections.
-                affected += server.numbers
+                affected += server.connectionNumbers
             } else {
                 if member.canRead { receive(from: member.number, into: &server, at: now) }
                 affected.append(member.number)
@@ -113,11 +113,11 @@ package struct HTTPSockets: ~Copyable {
                 let connection = Connection(stream)
                 try ready.add(connection.stream.rawValue, as: lastNumber)
                 connections[lastNumber] = connection
-                server.open(lastNumber, from: Client(connection.stream.remoteHost), at: now)
+                server.open(lastNumber, from: ClientIdentity(connection.stream.remoteHost), at: now)
             } catch {
                 // The system is out of resources. Evict another connection, and try again in the
                 // next iteration of the event loop.
-                if server.makeRoom() { return }
+                if server.evictConnection() { return }
                 deadline = now + Self.acceptBackoff
                 return try ready.change(listener, as: Self.listenerNumber, to: [])
             }
@@ -133,14 +133,14 @@ package struct HTTPSockets: ~Copyable {
         switch try? connection.stream.read(maximumBytes: readBytes) {
         case .bytes(let bytes): server.receive(bytes, from: number, at: now)
         case .wouldBlock: return
-        case .ended: server.end(number)
+        case .ended: server.receiveEndOfInput(from: number)
         case nil: close(number, of: &server)
         }
     }
 
     private mutating func close(_ number: Int, of server: inout HTTPServer) {
         connections[number] = nil
-        server.forget(number)
+        server.removeConnection(number)
     }
 
     // MARK: Sending
@@ -162,7 +162,7 @@ package struct HTTPSockets: ~Copyable {
             }
         }
         guard !server.isClosed(number) else { return close(number, of: &server) }
-        if server.isEnding(number) { connection.stream.endWriting() }
+        if server.isLingering(number) { connection.stream.endWriting() }
         // A socket stays readable forever once its input has ended, so watch for input only if the
         // server wants more.
         let inputInterest: ReadySet.Interest = server.wantsBytes(from: number) ? .reading : []
@@ -173,7 +173,7 @@ package struct HTTPSockets: ~Copyable {
     }
 }
 
-extension Client {
+extension ClientIdentity {
     /// Creates the identity under which a client with the given IP address counts toward the
     /// server's limits.
     ///

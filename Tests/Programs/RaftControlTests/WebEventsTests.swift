@@ -125,7 +125,7 @@ struct WebEventsTests {
         _ = desk.service.answer(
             view: try view([.leads(1), .follows(1, 1), .nothing]), at: instant(0))
         desk.service.publish(history: "[1]", outages: "[2]", time: 1, at: instant(0))
-        desk.service.server.forget(first)
+        desk.service.server.removeConnection(first)
         let second = desk.ask("/events")
         _ = desk.service.answerImmediateRequests(at: instant(9_000))
         #expect(desk.text(second).contains("event: settings"))
@@ -146,7 +146,7 @@ struct WebEventsTests {
         let (first, _) = try look([.leads(4), .follows(1, 4), .follows(1, 4)], at: 1_000)
         let (second, known) = try look(down, at: 9_000)
         #expect(known.contains("demo has had no leader for {for}"))
-        for watcher in [first, second] { desk.service.server.forget(watcher) }
+        for watcher in [first, second] { desk.service.server.removeConnection(watcher) }
         #expect(try look(down, at: 9_001).1.contains("demo has no leader"))
     }
 

@@ -50,7 +50,7 @@ extension StoreDesk {
         now = now + duration
         service.advance(to: now)
         var statuses: Set<Int> = []
-        for number in service.server.numbers {
+        for number in service.server.connectionNumbers {
             while let answer = response(number) { statuses.insert(answer.status) }
             if service.server.isClosed(number) { service.forget(number) }
         }
@@ -83,7 +83,7 @@ struct FuzzTests {
         #expect(statuses.isDisjoint(with: [500, 503, 504, 507]))
         #expect(desk.ask("PUT /store/last", content: "1")?.status == 204)
         for _ in 0..<3 { _ = desk.pass(.seconds(60)) }
-        #expect(desk.service.server.numbers.isEmpty)
+        #expect(desk.service.server.connectionNumbers.isEmpty)
         #expect(desk.service.requests.isEmpty)
         #expect(desk.service.deadline == nil)
     }

@@ -52,7 +52,7 @@ struct LeadTests {
     mutating func spared() {
         let question = desk.send("POST /lead")
         for _ in 0..<3 { _ = desk.send("GET /store/a") }
-        while desk.service.server.makeRoom() {}
+        while desk.service.server.evictConnection() {}
         desk.service.respondToLeadRequests(with: .granted(Term(3)), at: desk.now)
         #expect(desk.response(question) == granted)
     }

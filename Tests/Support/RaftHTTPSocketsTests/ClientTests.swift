@@ -6,9 +6,9 @@ import Testing
 
 @Suite("Who counts as one client")
 struct ClientTests {
-    private func client(_ address: String) throws -> Client {
+    private func client(_ address: String) throws -> ClientIdentity {
         let address = try #require(SocketAddress(host: address, port: 0))
-        return Client(address.host)
+        return ClientIdentity(address.host)
     }
 
     @Test(

@@ -37,10 +37,12 @@ private final class Stage {
         }
     }
 
-    init(connections: Int = 8, readBytes: Int = 1_024, acceptances: Int = 8) throws {
+    init(connections maximumConnections: Int = 8, readBytes: Int = 1_024, acceptances: Int = 8)
+        throws
+    {
         SignalPipe.ignoreBrokenPipes()
         var limits = Limits()
-        limits.connections = connections
+        limits.maximumConnections = maximumConnections
         server = HTTPServer(limits)
         var pipe = try Pipe()
         listener = pipe.takeReader()
@@ -89,10 +91,10 @@ struct HTTPSocketsTests {
         let clients = try [get, "", ""].map(stage.connect)
         #expect(try stage.turn() == [1, 2])
         try stage.turn()
-        #expect(stage.server.numbers == [1, 2, 3])
-        #expect(stage.server.waitingNumbers == [])
+        #expect(stage.server.connectionNumbers == [1, 2, 3])
+        #expect(stage.server.waitingConnections == [])
         #expect(try stage.turn() == [1])
-        #expect(stage.server.waitingNumbers == [1])
+        #expect(stage.server.waitingConnections == [1])
         #expect(try !stage.wakes())
         withExtendedLifetime(clients) {}
     }
@@ -120,10 +122,10 @@ struct HTTPSocketsTests {
         let client = try stage.connect("nonsense\r\n\r\n")
         for _ in 1...2 { try stage.turn() }
         #expect(try client.read() && client.received.hasPrefix("HTTP/1.1 400 "))
-        #expect(stage.server.numbers == [1])
+        #expect(stage.server.connectionNumbers == [1])
         client.stream?.endWriting()
         try stage.turn()
-        #expect(stage.server.numbers == [])
+        #expect(stage.server.connectionNumbers == [])
     }
 
     @Test("a client that has stopped sending wakes no loop, and is forgotten when it leaves")
@@ -132,12 +134,12 @@ struct HTTPSocketsTests {
         let client = try stage.connect(get)
         client.stream?.endWriting()
         for _ in 1...3 { try stage.turn() }
-        #expect(try stage.server.waitingNumbers == [1] && !stage.wakes())
+        #expect(try stage.server.waitingConnections == [1] && !stage.wakes())
         client.stream = nil
         // A child that another test is starting may hold the connection for a moment.
         #expect(try stage.wakes(within: .seconds(20)))
         try stage.turn()
-        #expect(stage.server.numbers == [])
+        #expect(stage.server.connectionNumbers == [])
     }
 
     @Test("a newcomer takes the place of another client, whose connection is closed")
@@ -147,7 +149,7 @@ struct HTTPSocketsTests {
         try stage.turn()
         let second = try stage.connect()
         try stage.turn()
-        #expect(stage.server.numbers == [2])
+        #expect(stage.server.connectionNumbers == [2])
         // A child that another test is starting may hold the connection for a moment.
         let end = Instant.now + .seconds(20)
         while try !first.read(), .now < end { Poll.sleep(for: .milliseconds(1)) }
@@ -162,7 +164,7 @@ struct HTTPSocketsTests {
         let second = try stage.connect()
         stage.isFull = true
         try stage.turn()
-        #expect(stage.server.numbers == [])
+        #expect(stage.server.connectionNumbers == [])
         #expect(stage.sockets.deadline == nil)
         try stage.turn()
         let deadline = Instant.zero + .milliseconds(100)
@@ -170,10 +172,10 @@ struct HTTPSocketsTests {
         stage.isFull = false
         stage.now = deadline - .microseconds(1)
         try stage.turn()
-        #expect(stage.server.numbers == [])
+        #expect(stage.server.connectionNumbers == [])
         stage.now = deadline
         try stage.turn()
-        #expect(stage.server.numbers == [2])
+        #expect(stage.server.connectionNumbers == [2])
         #expect(stage.sockets.deadline == nil)
         withExtendedLifetime((first, second)) {}
     }

@@ -9,13 +9,13 @@ struct ClientTests {
         limits.contentBytes = 2
         var parser = RequestParser(limits)
         parser.append(
-            Request.Method.put.request("/a?b", fields: ["If-Match: *"], content: [0, 255]))
+            Request.Method.put.encodeRequest("/a?b", fields: ["If-Match: *"], content: [0, 255]))
         var expected = Request(.put, path: "/a", host: "raft")
         expected.query = "b"
         expected.ifMatch = "*"
         expected.content = [0, 255]
         #expect(parser.next() == .request(expected))
-        #expect(!parser.hasBegun)
+        #expect(!parser.hasPartialRequest)
     }
 
     @Test("a response is complete with the last byte of its body, and not before")

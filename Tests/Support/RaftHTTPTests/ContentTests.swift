@@ -71,6 +71,6 @@ struct ContentTests {
         server.receive(Array("o".utf8), from: 1, at: .zero)
         #expect(server.output(of: 1).isEmpty)
         server.receive(Array("k".utf8), from: 1, at: .zero)
-        #expect(server.waiting.map(\.request) == [asked("/a", .put, content: "ok")])
+        #expect(server.waitingRequests.map(\.request) == [asked("/a", .put, content: "ok")])
     }
 }

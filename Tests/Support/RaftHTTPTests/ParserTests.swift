@@ -149,7 +149,7 @@ struct ParserTests {
     func refusesTooMuch() {
         var limits = Limits()
         limits.headBytes = 100
-        limits.fields = 4
+        limits.maximumHeaderFields = 4
         let tooLarge = RequestParser.Outcome.refused(.headerFieldsTooLarge)
         func head(_ count: Int) -> String {
             "GET / HTTP/1.1\r\nHost: a\r\nB: \(String(repeating: "c", count: count))\r\n\r\n"
@@ -175,7 +175,7 @@ struct ParserTests {
         }
         parser.append([UInt8(ascii: "\n")])
         #expect(parser.next() == .request(asked("/health")))
-        #expect(!parser.hasBegun)
+        #expect(!parser.hasPartialRequest)
         #expect(parser.next() == .incomplete)
     }
 

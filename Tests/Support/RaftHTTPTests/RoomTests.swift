@@ -11,7 +11,7 @@ struct RoomTests {
         let now = Instant.seconds(1)
         server.open(1_000, at: now)
         server.receive(get, from: 1_000, at: now)
-        #expect(server.waiting.map(\.number) == [1_000])
+        #expect(server.waitingRequests.map(\.number) == [1_000])
         let open = server.openNumbers
         #expect(open.count == 512)
         #expect(open.first == 489, "those that waited longest have gone")
@@ -37,22 +37,22 @@ struct RoomTests {
         server.open(1...4, from: 6, .events)
         server.open(5...6, from: 6, .answer)
         server.open(7...8, from: 6, .silence)
-        #expect(server.numbers.filter { server.isClosed($0) } == [5, 6])
+        #expect(server.connectionNumbers.filter { server.isClosed($0) } == [5, 6])
     }
 
     @Test("eviction picks the busiest address of the busiest network")
     func networks() {
         var server = HTTPServer.limited(to: 6)
-        func open(_ numbers: ClosedRange<Int>, _ client: Client) {
+        func open(_ numbers: ClosedRange<Int>, _ client: ClientIdentity) {
             for number in numbers { server.open(number, from: client, at: .milliseconds(number)) }
         }
-        open(1...1, Client(9, 1, sharesNetwork: true))
-        open(2...3, Client(9, 2, sharesNetwork: true))
-        open(4...5, Client(0, 7))
-        open(6...6, Client(0, 8))
-        open(7...7, Client(0, 9))
+        open(1...1, ClientIdentity(9, 1, sharesNetwork: true))
+        open(2...3, ClientIdentity(9, 2, sharesNetwork: true))
+        open(4...5, ClientIdentity(0, 7))
+        open(6...6, ClientIdentity(0, 8))
+        open(7...7, ClientIdentity(0, 9))
         #expect(server.openNumbers == [1, 3, 4, 5, 6, 7], "the other one there keeps its place")
-        open(8...9, Client(9, 2, sharesNetwork: true))
+        open(8...9, ClientIdentity(9, 2, sharesNetwork: true))
         #expect(server.openNumbers == [1, 5, 6, 7, 8, 9])
     }
 
@@ -73,7 +73,7 @@ struct RoomTests {
         server.open(1...1, from: 7, .events)
         server.open(2...20, from: 6, .events)
         server.open(21...22, from: 5, .events)
-        #expect(server.streams == 4)
+        #expect(server.streamCount == 4)
         #expect(server.openNumbers == [1, 20, 21, 22])
     }
 
@@ -85,7 +85,7 @@ struct RoomTests {
             server.drain(number, at: .milliseconds(number))
         }
         #expect(server.openNumbers == [1, 2, 19, 20])
-        server.forget(1)
+        server.removeConnection(1)
         for number in 21...30 { server.open(number...number, from: UInt64(number), .events) }
         #expect(
             server.openNumbers == [2, 19, 29, 30],
@@ -104,13 +104,13 @@ struct RoomTests {
     func headOfStream() {
         var server = HTTPServer.limited(to: 100, streams: 2)
         server.open(1...2, from: 6, .events)
-        server.open(3, from: Client(0, 5), at: .zero)
+        server.open(3, from: ClientIdentity(0, 5), at: .zero)
         server.receive(Array("HEAD / HTTP/1.1\r\nHost: a\r\n\r\n".utf8), from: 3, at: .zero)
         let isStreamed = server.beginStream(to: 3, at: .zero)
         #expect(!isStreamed)
         #expect(server.statusLine(3) == "HTTP/1.1 200 OK")
-        #expect(server.numbers.filter { server.isClosed($0) } == [])
-        #expect(server.streams == 2)
+        #expect(server.connectionNumbers.filter { server.isClosed($0) } == [])
+        #expect(server.streamCount == 2)
     }
 
     @Test("in the newer half of the streams, a stalled one is evicted first, or else the oldest")
@@ -133,7 +133,7 @@ struct RoomTests {
         var limits = Limits()
         limits.contentBytes = 1 << 20
         limits.receivedBytes = 1 << 20
-        limits.refusal = { status, _ in Response(status, .json, "{}") }
+        limits.makeErrorResponse = { status, _ in Response(status, .json, "{}") }
         var server = HTTPServer(limits)
         let head = Array("PUT /a HTTP/1.1\r\nHost: a\r\nContent-Length: 600000\r\n\r\n".utf8)
         let half = [UInt8](repeating: 1, count: 599_999)
@@ -144,10 +144,10 @@ struct RoomTests {
         #expect(statusLines(server) == ["", "HTTP/1.1 503 Service Unavailable"])
         #expect(server.text(2).hasSuffix("\r\n\r\n{}"))
         server.receive([1], from: 1, at: .zero)
-        #expect(server.waiting.map(\.request.content.count) == [600_000])
+        #expect(server.waitingRequests.map(\.request.content.count) == [600_000])
     }
 
     private func statusLines(_ server: HTTPServer) -> [String] {
-        server.numbers.map { server.statusLine($0) }
+        server.connectionNumbers.map { server.statusLine($0) }
     }
 }

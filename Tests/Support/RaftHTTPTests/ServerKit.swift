@@ -12,15 +12,16 @@ enum Wish: CaseIterable {
 }
 
 extension HTTPServer {
-    static func limited(to connections: Int, streams: Int = 128) -> HTTPServer {
+    static func limited(to maximumConnections: Int, streams maximumStreams: Int = 128) -> HTTPServer
+    {
         var limits = Limits()
-        limits.connections = connections
-        limits.streams = streams
+        limits.maximumConnections = maximumConnections
+        limits.maximumStreams = maximumStreams
         return HTTPServer(limits)
     }
 
     /// The connections that are not to be closed.
-    var openNumbers: [Int] { numbers.filter { !isClosed($0) } }
+    var openNumbers: [Int] { connectionNumbers.filter { !isClosed($0) } }
 
     /// The output that is queued for a client.
     func text(_ number: Int) -> String { String(decoding: output(of: number), as: UTF8.self) }
@@ -36,7 +37,7 @@ extension HTTPServer {
     mutating func open(_ numbers: ClosedRange<Int>, from client: UInt64, _ wish: Wish) {
         for number in numbers {
             let now = Instant.milliseconds(number)
-            open(number, from: Client(0, client), at: now)
+            open(number, from: ClientIdentity(0, client), at: now)
             if wish != .silence { receive(get, from: number, at: now) }
             if wish == .answer { respond(Response(.ok), to: number, at: now) }
             if wish == .events { beginStream(to: number, at: now) }

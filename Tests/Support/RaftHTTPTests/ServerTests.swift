@@ -10,7 +10,7 @@ struct ServerTests {
         server.date = "Thu, 01 Jan 1970 00:00:00 GMT"
         server.open(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
-        #expect(server.waiting.map(\.request) == [Request(path: "/state", host: "a")])
+        #expect(server.waitingRequests.map(\.request) == [Request(path: "/state", host: "a")])
         server.respond(Response(.ok, .json, "[]\n"), to: 1, at: .zero)
         #expect(
             server.text(1) == """
@@ -28,7 +28,7 @@ struct ServerTests {
                 []
 
                 """)
-        #expect(server.waiting.isEmpty)
+        #expect(server.waitingRequests.isEmpty)
         server.drain(1, at: .zero)
         #expect(!server.isClosed(1))
     }
@@ -52,7 +52,7 @@ struct ServerTests {
         #expect(server.text(1) == "\n")
         server.drain(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
-        #expect(server.waiting.map(\.number) == [1])
+        #expect(server.waitingRequests.map(\.number) == [1])
     }
 
     @Test("HEAD gets the same head without the body")
@@ -81,7 +81,7 @@ struct ServerTests {
         #expect(server.statusLine(2) == "HTTP/1.1 200 OK")
         #expect(server.text(2).contains("\r\nContent-Length: 0\r\n"))
         server.drain(2, at: .zero)
-        #expect(server.isEnding(2))
+        #expect(server.isLingering(2))
     }
 
     @Test(
@@ -118,15 +118,15 @@ struct ServerTests {
         server.open(1, at: .zero)
         server.receive(get + close + get, from: 1, at: .zero)
         server.respond(Response(.ok), to: 1, at: .zero)
-        #expect(server.waiting.isEmpty)
+        #expect(server.waitingRequests.isEmpty)
         server.drain(1, at: .zero)
-        #expect(server.waiting.map(\.request.path) == ["/a"])
+        #expect(server.waitingRequests.map(\.request.path) == ["/a"])
         server.respond(Response(.notFound), to: 1, at: .zero)
         #expect(server.text(1).contains("\r\nConnection: close\r\n"))
         server.drain(1, at: .zero)
-        #expect(server.isEnding(1))
+        #expect(server.isLingering(1))
         #expect(!server.isClosed(1))
-        server.end(1)
+        server.receiveEndOfInput(from: 1)
         #expect(server.isClosed(1))
     }
 
@@ -136,17 +136,17 @@ struct ServerTests {
         for number in 1...3 {
             server.open(number, at: .zero)
             server.receive(Array("nonsense\n".utf8), from: number, at: .zero)
-            #expect(!server.isEnding(number), "it has not been sent all yet")
+            #expect(!server.isLingering(number), "it has not been sent all yet")
             server.drain(number, at: .seconds(1))
-            #expect(server.isEnding(number))
+            #expect(server.isLingering(number))
             #expect(!server.isClosed(number))
         }
-        let rest = Array(repeating: get[0], count: Limits().endingBytes)
+        let rest = Array(repeating: get[0], count: Limits().lingerBytes)
         server.receive(rest, from: 1, at: .seconds(1))
         #expect(!server.isClosed(1))
         server.receive([get[0]], from: 1, at: .seconds(1))
         #expect(server.isClosed(1), "by length")
-        server.end(2)
+        server.receiveEndOfInput(from: 2)
         #expect(server.isClosed(2), "when the client has seen it")
         #expect(server.deadline == .seconds(2))
         server.advance(to: .milliseconds(1_999))
@@ -170,12 +170,12 @@ struct ServerTests {
         ignored.receive([get[0]], from: 1, at: .zero)
         #expect(ignored.isClosed(1), "its memory is bounded even if the caller reads on")
         for _ in 0..<count {
-            #expect(server.waitingNumbers == [1])
+            #expect(server.waitingConnections == [1])
             server.respond(Response(.ok), to: 1, at: .zero)
             server.drain(1, at: .zero)
             #expect(server.wantsBytes(from: 1))
         }
-        #expect(server.waitingNumbers == [])
+        #expect(server.waitingConnections == [])
     }
 
     @Test("a 405 lists the allowed methods, and ends the connection")
@@ -186,11 +186,11 @@ struct ServerTests {
         #expect(server.statusLine(1) == "HTTP/1.1 405 Method Not Allowed")
         #expect(server.text(1).contains("\r\nAllow: GET, HEAD, OPTIONS\r\n"))
         server.receive(get, from: 1, at: .zero)
-        #expect(server.waiting.isEmpty)
+        #expect(server.waitingRequests.isEmpty)
         server.drain(1, at: .zero)
         server.receive(get, from: 1, at: .zero)
-        #expect(server.waiting.isEmpty)
-        #expect(server.isEnding(1))
+        #expect(server.waitingRequests.isEmpty)
+        #expect(server.isLingering(1))
     }
 
     @Test("events go to all streams, and so does a comment every 10 s")
@@ -225,7 +225,7 @@ struct ServerTests {
         for number in 1...2 { server.open(number, at: .zero) }
         server.receive(get + get, from: 1, at: .zero)
         #expect(server.wantsBytes(from: 1))
-        for number in 1...2 { server.end(number) }
+        for number in 1...2 { server.receiveEndOfInput(from: number) }
         #expect(server.isClosed(2))
         for _ in 1...2 {
             #expect(!server.wantsBytes(from: 1))

@@ -81,8 +81,8 @@ struct TimeLimitTests {
             server.didSend(1, to: 2, at: .seconds(second))
             server.advance(to: .seconds(second))
         }
-        #expect(server.waiting.map(\.number) == [1])
-        #expect(server.streams == 1)
+        #expect(server.waitingRequests.map(\.number) == [1])
+        #expect(server.streamCount == 1)
     }
 
     @Test("a client that does not read its events is disconnected at a time or size limit")
@@ -103,6 +103,6 @@ struct TimeLimitTests {
         let long = String(repeating: "x", count: 100_000)
         for _ in 0..<3 { server.publish(.event("state", data: long), at: .seconds(11)) }
         #expect(server.isClosed(2))
-        #expect(server.streams == 0)
+        #expect(server.streamCount == 0)
     }
 }

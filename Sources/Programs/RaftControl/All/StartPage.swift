@@ -122,7 +122,8 @@ extension StartPage {
                 <tbody>\(rows.joined(separator: "\n"))</tbody>
                 </table></main>
                 """)
-        return Response(.ok, .html, page.html, policy: page.policy + "; frame-ancestors 'none'")
+        return Response(
+            .ok, .html, page.html, contentSecurityPolicy: page.policy + "; frame-ancestors 'none'")
     }
 
     /// Returns the one-line status of a cluster for the start page.

@@ -57,11 +57,12 @@ struct ClusterRequestHandler {
         self.hosts = hosts
         headlineBuilder = HeadlineBuilder(MachineNames(configuration))
         page = Response(
-            .ok, .html, Page.live.html, policy: Page.live.policy + "; frame-ancestors 'none'")
+            .ok, .html, Page.live.html,
+            contentSecurityPolicy: Page.live.policy + "; frame-ancestors 'none'")
     }
 
     /// The numbers of the open connections that receive this cluster's event stream.
-    var watchers: [Int] { server.streamingNumbers.filter(streams.contains) }
+    var watchers: [Int] { server.streamingConnections.filter(streams.contains) }
 
     /// Returns the path of a request relative to this cluster, or `nil` if the request is not about
     /// this cluster.
@@ -78,7 +79,7 @@ struct ClusterRequestHandler {
     /// The requests about this cluster that have not been answered yet, each with its connection
     /// number and relative path.
     var waitingRequests: [(number: Int, path: String)] {
-        server.waiting.compactMap { number, request in
+        server.waitingRequests.compactMap { number, request in
             guard hosts.allows(request.host), let path = relativePath(of: request) else {
                 return nil
             }
@@ -110,7 +111,7 @@ struct ClusterRequestHandler {
     ///
     /// - Returns: Whether a client has started to watch the event stream.
     mutating func answerImmediateRequests(at now: Instant) -> Bool {
-        for (number, request) in server.waiting {
+        for (number, request) in server.waitingRequests {
             guard let host = request.host, !hosts.allows(host) else { continue }
             server.respond(.misdirected(host), to: number, at: now)
         }

@@ -68,11 +68,13 @@ struct WebServer: ~Copyable {
             let now = Instant.now
             answerWaitingRequests(at: now)
             server.advance(to: now)
-            let seen = Set(server.waitingNumbers)
-            for number in server.numbers { try sockets.send(to: number, from: &server, at: now) }
+            let seen = Set(server.waitingConnections)
+            for number in server.connectionNumbers {
+                try sockets.send(to: number, from: &server, at: now)
+            }
             // A second request in the same packet becomes visible only after the first one is
             // answered. The next iteration must then handle it without waiting.
-            hasUnseenRequests = server.waitingNumbers.contains { !seen.contains($0) }
+            hasUnseenRequests = server.waitingConnections.contains { !seen.contains($0) }
         }
     }
 
@@ -115,7 +117,7 @@ struct WebServer: ~Copyable {
     private var startPageRequests: [(number: Int, request: Request)] {
         let hosts = hosts
         let sites = sites
-        return server.waiting.filter { _, request in
+        return server.waitingRequests.filter { _, request in
             hosts.allows(request.host)
                 && sites.allSatisfy { $0.handler.relativePath(of: request) == nil }
         }

@@ -90,7 +90,7 @@ struct SocketStore: StoreAccess {
         _ method: Request.Method, _ target: String, _ body: [UInt8], until deadline: Instant?
     ) throws -> ReceivedResponse {
         let connection = try connect()
-        var rest = method.request(target, fields: ["Connection: close"], content: body)[...]
+        var rest = method.encodeRequest(target, fields: ["Connection: close"], content: body)[...]
         var received: [UInt8] = []
         // `raftd` may respond and close the connection before it has read the whole request.
         while !rest.isEmpty, case .written(let count) = try connection.write(rest) {

@@ -85,7 +85,7 @@ extension SimulatedCluster {
     /// Delivers a peer's pending HTTP responses to the clients, which then close their connections.
     private mutating func sendResponses(at index: Int) {
         let time = clock(index)
-        for number in withPeer(at: index, { $0.storeService?.server.numbers }) ?? [] {
+        for number in withPeer(at: index, { $0.storeService?.server.connectionNumbers }) ?? [] {
             var response: [UInt8] = []
             while let output = peers[index].storeService?.server.output(of: number),
                 !output.isEmpty
@@ -130,7 +130,8 @@ extension SimulatedClient.Operation {
             case .value(let value?): (.put, value)
             case .value(nil): (.delete, "")
             }
-        return method.request("/store/\(key)", fields: fields ?? [], content: Array(content.utf8))
+        return method.encodeRequest(
+            "/store/\(key)", fields: fields ?? [], content: Array(content.utf8))
     }
 }
 

@@ -62,9 +62,10 @@ extension SimulatedCluster {
         case (0, let connection?):
             peers[index].standbySocket?.service.forget(connection)
             peers[index].command?.standby?.leadRequest = nil
-        case (2, _): _ = send(Request.Method.put.request("/store/standby"), byStandbyOf: index)
+        case (2, _):
+            _ = send(Request.Method.put.encodeRequest("/store/standby"), byStandbyOf: index)
         case (3..., nil):
-            let connection = send(Request.Method.post.request("/lead"), byStandbyOf: index)
+            let connection = send(Request.Method.post.encodeRequest("/lead"), byStandbyOf: index)
             peers[index].command?.standby?.leadRequest = connection
         default: return
         }

@@ -25,7 +25,7 @@ final class StoreSocket {
     private static let maximumRejectedClients = 16
 
     /// How long a rejected client stays connected, which is as long as any client may take to send its request.
-    private static let rejectedClientTimeout = Limits().requestTime
+    private static let rejectedClientTimeout = Limits().requestTimeout
 
     /// The connection of a client that is not allowed to use the store, with the time at which to
     /// close it.
@@ -83,15 +83,16 @@ final class StoreSocket {
         rejectedClients.removeAll { $0.closeTime <= now }
         // Any of the connections may have timed out, so all of them are checked at the deadline.
         let isDue = service.server.deadline.map { $0 <= now } ?? false
-        var numbers = isDue ? service.server.numbers : []
-        numbers += try sockets.receive(into: &service.server, at: now) { () throws(SystemError) in
+        var connectionNumbers = isDue ? service.server.connectionNumbers : []
+        connectionNumbers += try sockets.receive(into: &service.server, at: now) {
+            () throws(SystemError) in
             try accept(isAdmitted, at: now)
         }
         service.advance(to: now)
         let inputs = service.takeRequests(at: now) {
             sockets.client(of: $0).map(isCommand) ?? false
         }
-        try send(to: numbers + service.takeAnswered(), at: now)
+        try send(to: connectionNumbers + service.takeAnswered(), at: now)
         return inputs
     }
 
@@ -134,7 +135,7 @@ final class StoreSocket {
     /// responses as is possible without blocking.
     func endAllRequests(at now: Instant) {
         service.end(at: now)
-        for number in service.server.numbers { try? send(to: [number], at: now) }
+        for number in service.server.connectionNumbers { try? send(to: [number], at: now) }
     }
 
     private func send(to numbers: [Int], at now: Instant) throws(SystemError) {

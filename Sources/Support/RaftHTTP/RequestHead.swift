@@ -1,16 +1,16 @@
 /// The parsed request line and header fields of an HTTP request.
-struct Head {
+struct RequestHead {
     let request: Request
     let framing: ContentParser.Framing
 
     /// Whether the client waits for `100 Continue` before it sends the body (RFC 9110, §10.1.1).
-    let awaitsConsent: Bool
+    let expectsContinue: Bool
 
     init(_ lines: [ArraySlice<UInt8>], _ limits: Limits) throws(Status) {
         let line = try RequestLine(lines[0])
-        var fields = Fields()
+        var fields = HeaderFields()
         for field in lines.dropFirst() { try fields.parseLine(field) }
-        try fields.check(isHTTP11: line.isHTTP11)
+        try fields.validateHost(isHTTP11: line.isHTTP11)
         let method = try line.method(among: limits.methods)
         var request = Request(
             method, path: line.path, host: line.host ?? fields.host,
@@ -22,7 +22,7 @@ struct Head {
         request.contentEncoding = fields.values["content-encoding"]
         self.request = request
         framing = try fields.framing(limits)
-        awaitsConsent = fields.expectsContinue && line.isHTTP11
+        expectsContinue = fields.expectsContinue && line.isHTTP11
     }
 
     /// Returns the path in a request line, or `nil` if the line is invalid.
@@ -55,8 +55,8 @@ private struct RequestLine {
         else { throw .badRequest }
         isHTTP11 = try Self.isHTTP11(line[(second + 1)...])
         method = line[..<first].text
-        let target = try Self.parts(
-            of: line[(first + 1)..<second], isAboutServer: method == "OPTIONS")
+        let target = try Self.parseTarget(
+            line[(first + 1)..<second], allowsAsterisk: method == "OPTIONS")
         host = target.host
         path = target.path
         query = target.query
@@ -89,8 +89,8 @@ private struct RequestLine {
     /// The target is either a path, or the absolute URL that is meant for proxies but that "a
     /// server MUST accept" (RFC 9112, §3.2.2). The target `*` is valid only for a method that may
     /// refer to the server as a whole.
-    private static func parts(
-        of target: ArraySlice<UInt8>, isAboutServer allowsAsterisk: Bool
+    private static func parseTarget(
+        _ target: ArraySlice<UInt8>, allowsAsterisk: Bool
     ) throws(Status) -> (host: String?, path: String, query: String?) {
         if allowsAsterisk, target.elementsEqual("*".utf8) { return (nil, "*", nil) }
         guard target.allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") })
@@ -100,7 +100,7 @@ private struct RequestLine {
         let scheme = "http://".utf8
         if target.starts(with: scheme) {
             let authority = target.dropFirst(scheme.count).prefix { $0 != UInt8(ascii: "/") }
-            host = try authority.host()
+            host = try authority.parseHost()
             // "An 'http' URI with an empty host identifier" is invalid (RFC 9110, §4.2.1).
             guard host?.isEmpty == false else { throw .badRequest }
             rest = target[authority.endIndex...]
@@ -113,7 +113,7 @@ private struct RequestLine {
 }
 
 /// Collects the header fields of a request that this server uses, and ignores all other fields.
-private struct Fields {
+private struct HeaderFields {
     /// Whether the `Connection` header asks to keep the connection open.
     ///
     /// It is `nil` if the request does not say.
@@ -127,7 +127,7 @@ private struct Fields {
 
     private(set) var expectsContinue = false
 
-    private var hosts = 0
+    private var hostFieldCount = 0
 
     /// The value of each `Content-Length` field in the request.
     private var contentLengths: [String] = []
@@ -148,11 +148,13 @@ private struct Fields {
             return isControl && byte != .tab
         }
         guard !hasControlCharacter else { throw .badRequest }
-        guard let name = Self.names.first(where: line[..<colon].spells) else { return }
+        guard let name = Self.knownNames.first(where: line[..<colon].equalsIgnoringCase) else {
+            return
+        }
         try addField(named: name, value: value.text)
     }
 
-    private static let names = [
+    private static let knownNames = [
         "host", "content-length", "connection", "transfer-encoding", "if-match", "if-none-match",
         "content-range", "content-encoding", "expect",
     ]
@@ -160,8 +162,8 @@ private struct Fields {
     private mutating func addField(named name: String, value: String) throws(Status) {
         switch name {
         case "host":
-            host = try ArraySlice(value.utf8).host()
-            hosts += 1
+            host = try ArraySlice(value.utf8).parseHost()
+            hostFieldCount += 1
         case "connection":
             for option in value.lowercased().split(separator: ",") {
                 switch option.filter({ $0 != " " && $0 != "\t" }) {
@@ -185,8 +187,8 @@ private struct Fields {
     ///
     /// "A server MUST respond with a 400 … to any HTTP/1.1 request message that lacks a Host header
     /// field and to any request message that contains more than one" (RFC 9112, §3.2).
-    func check(isHTTP11: Bool) throws(Status) {
-        let isValid = isHTTP11 ? hosts == 1 : hosts <= 1
+    func validateHost(isHTTP11: Bool) throws(Status) {
+        let isValid = isHTTP11 ? hostFieldCount == 1 : hostFieldCount <= 1
         guard isValid else { throw .badRequest }
     }
 
