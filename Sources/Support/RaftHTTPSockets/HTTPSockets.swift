@@ -32,8 +32,8 @@ package struct HTTPSockets: ~Copyable {
 
     private var listener: CInt
     private let ready: ReadySet
-    private let readBytes: Int
-    private let acceptances: Int
+    private let bytesPerRead: Int
+    private let acceptsPerIteration: Int
     private var connections: [Int: Connection] = [:]
     private var lastNumber = 0
 
@@ -50,13 +50,13 @@ package struct HTTPSockets: ~Copyable {
     ///
     /// Each iteration of the event loop reads at most `bytesPerRead` bytes from a client, and
     /// accepts at most `acceptsPerIteration` connections.
-    package init(listener: CInt, readBytes: Int, acceptances: Int) throws(SystemError) {
+    package init(listener: CInt, bytesPerRead: Int, acceptsPerIteration: Int) throws(SystemError) {
         let ready = try ReadySet()
         try ready.add(listener, as: Self.listenerNumber)
         self.ready = ready
         self.listener = listener
-        self.readBytes = readBytes
-        self.acceptances = acceptances
+        self.bytesPerRead = bytesPerRead
+        self.acceptsPerIteration = acceptsPerIteration
     }
 
     /// Switches to a new listening socket, after the caller has closed the previous one.
@@ -106,7 +106,7 @@ package struct HTTPSockets: ~Copyable {
         _ next: () throws(SystemError) -> FileDescriptor?, into server: inout HTTPServer,
         at now: Instant
     ) throws(SystemError) {
-        for _ in 0..<acceptances {
+        for _ in 0..<acceptsPerIteration {
             do throws(SystemError) {
                 guard let stream = try next() else { return }
                 lastNumber += 1
@@ -130,7 +130,7 @@ package struct HTTPSockets: ~Copyable {
         // If the socket is not being watched for reading or writing, this event can only mean that
         // the connection has ended.
         guard !connection.interest.isEmpty else { return close(number, of: &server) }
-        switch try? connection.stream.read(maximumBytes: readBytes) {
+        switch try? connection.stream.read(maximumBytes: bytesPerRead) {
         case .bytes(let bytes): server.receive(bytes, from: number, at: now)
         case .wouldBlock: return
         case .ended: server.receiveEndOfInput(from: number)

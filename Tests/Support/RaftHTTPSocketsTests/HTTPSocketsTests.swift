@@ -48,7 +48,7 @@ private final class Stage {
         listener = pipe.takeReader()
         bell = pipe.takeWriter()
         sockets = try HTTPSockets(
-            listener: listener.rawValue, readBytes: readBytes, acceptances: acceptances)
+            listener: listener.rawValue, bytesPerRead: readBytes, acceptsPerIteration: acceptances)
     }
 
     /// Connects a client, which sends this text.

@@ -44,7 +44,7 @@ struct WebServer: ~Copyable {
         hosts: AllowedHostNames
     ) throws(SystemError) {
         let sockets = try HTTPSockets(
-            listener: listener.descriptor, readBytes: 4_096, acceptances: 64)
+            listener: listener.descriptor, bytesPerRead: 4_096, acceptsPerIteration: 64)
         self.sites = sites
         self.startPage = startPage
         self.hosts = hosts

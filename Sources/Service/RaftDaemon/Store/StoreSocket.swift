@@ -46,7 +46,7 @@ final class StoreSocket {
     init(at path: String, _ service: StoreService) throws(SystemError) {
         listener = try LocalListener(at: path)
         sockets = try HTTPSockets(
-            listener: listener.descriptor, readBytes: 1 << 15, acceptances: 16)
+            listener: listener.descriptor, bytesPerRead: 1 << 15, acceptsPerIteration: 16)
         self.service = service
     }
 
