@@ -9,7 +9,7 @@ internal import RaftConfiguration
 /// of this machine's addresses they are likely to use.
 struct AddressSearch {
     struct Outcome {
-        let place: ListeningPlace
+        let listenAddresses: ListenAddresses
         /// Explanations of why some peers cannot reach each other, with one sentence per problem.
         let problems: [String]
     }
@@ -20,10 +20,10 @@ struct AddressSearch {
 
     private let id: NodeID
     private let configuration: ClusterConfiguration
-    private let unlisted: [PeerAddress]
-    private let listening: PeerAddress?
+    private let unlistedPeers: [PeerAddress]
+    private let listenAddress: PeerAddress?
     private let isAlone: Bool
-    private let limit = Instant.now + lookupTimeout
+    private let deadline = Instant.now + lookupTimeout
     private var lookups: [PeerAddress: NameLookup] = [:]
     private var answers: [PeerAddress: NameLookup.LookupResult] = [:]
 
@@ -33,15 +33,15 @@ struct AddressSearch {
     ///
     /// - Throws: `SystemError` if this process has too many open files or threads.
     init(
-        _ id: NodeID, of configuration: ClusterConfiguration, and unlisted: [PeerAddress] = [],
-        listening: PeerAddress?, isAlone: Bool = false
+        _ id: NodeID, of configuration: ClusterConfiguration, and unlistedPeers: [PeerAddress] = [],
+        listenAddress: PeerAddress?, isAlone: Bool = false
     ) throws(SystemError) {
         self.id = id
         self.configuration = configuration
-        self.unlisted = unlisted
-        self.listening = listening
+        self.unlistedPeers = unlistedPeers
+        self.listenAddress = listenAddress
         self.isAlone = isAlone
-        for address in names where lookups[address] == nil {
+        for address in namesToResolve where lookups[address] == nil {
             lookups[address] = try NameLookup(host: address.host, port: address.port)
         }
     }
@@ -49,13 +49,13 @@ struct AddressSearch {
     /// The host names that must be resolved to decide where the peer listens.
     ///
     /// An IPv6 address that refers to a missing interface counts as a name that cannot be resolved.
-    private var names: [PeerAddress] {
+    private var namesToResolve: [PeerAddress] {
         let own = configuration.peer(id)?.address
-        let mayChooseAddress = listening?.literal?.isWildcard ?? (listening == nil)
-        guard mayChooseAddress, let own, own.mayDiffer else {
-            return [listening ?? own].compactMap(\.self).filter { $0.literal == nil }
+        let mayChooseAddress = listenAddress?.literal?.isWildcard ?? (listenAddress == nil)
+        guard mayChooseAddress, let own, own.mayResolveDifferently else {
+            return [listenAddress ?? own].compactMap(\.self).filter { $0.literal == nil }
         }
-        return (configuration.peers.map(\.address) + unlisted).filter(\.isName)
+        return (configuration.peers.map(\.address) + unlistedPeers).filter(\.isName)
     }
 
     /// Collects the finished lookups, and returns the result of the search, or `nil` if it is still
@@ -63,24 +63,25 @@ struct AddressSearch {
     ///
     /// - Throws: ``HostFailure/unknownAddress(_:)`` if the name that the peer should listen on
     ///   cannot be resolved.
-    mutating func outcome(at now: Instant) throws(HostFailure) -> Outcome? {
+    mutating func poll(at now: Instant) throws(HostFailure) -> Outcome? {
         for (address, lookup) in lookups {
             guard let answer = lookup.takeResult() else { continue }
             answers[address] = answer
             lookups[address] = nil
         }
-        guard let ownAddress = listening ?? configuration.peer(id)?.address else { return nil }
-        let isDoneWaitingForOthers = lookups.isEmpty || now >= limit
+        guard let ownAddress = listenAddress ?? configuration.peer(id)?.address else { return nil }
+        let isDoneWaitingForOthers = lookups.isEmpty || now >= deadline
         guard lookups[ownAddress] == nil, isDoneWaitingForOthers else { return nil }
         if case .failure(let failure)? = answers[ownAddress] { throw .unknownAddress(failure) }
-        let addresses = try HostFailure.calling { () throws(SystemError) in
-            try ListeningPlace(
-                of: id, in: configuration, and: unlisted, listening: listening, isAlone: isAlone,
+        let addresses = try HostFailure.wrappingSystemError { () throws(SystemError) in
+            try ListenAddresses(
+                of: id, in: configuration, and: unlistedPeers, listening: listenAddress,
+                isAlone: isAlone,
                 lookUp: lookUp)
         }
         return addresses.map { addresses in
             let problems = addresses.problems(of: id, in: configuration, lookUp: lookUp)
-            return Outcome(place: addresses, problems: problems)
+            return Outcome(listenAddresses: addresses, problems: problems)
         }
     }
 
@@ -93,10 +94,10 @@ struct AddressSearch {
     /// The result is `nil` if the peer is asked to stop first.
     mutating func wait(unless isStopped: () -> Bool) throws(HostFailure) -> Outcome? {
         while true {
-            if let outcome = try outcome(at: .now) { return outcome }
+            if let outcome = try poll(at: .now) { return outcome }
             if isStopped() { return nil }
             let descriptors = lookups.values.map(\.descriptor)
-            _ = try HostFailure.calling { () throws(SystemError) in
+            _ = try HostFailure.wrappingSystemError { () throws(SystemError) in
                 try Poll.wait(for: descriptors, until: .now + .milliseconds(20))
             }
         }

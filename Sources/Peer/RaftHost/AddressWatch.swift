@@ -11,10 +11,10 @@ package struct AddressWatch {
     /// A result of an address search that the peer has to act on or log.
     enum Finding: Equatable {
         /// No other peer is responding, and the peer has to move to these addresses.
-        case moved(ListeningPlace)
+        case moved(ListenAddresses)
         /// The set of peers has changed, and the peer has to listen on these addresses to reach
         /// them.
-        case needed(ListeningPlace)
+        case needed(ListenAddresses)
         /// The machine no longer has this address, and no replacement was found.
         case lost(SocketAddress)
         /// A reloaded cluster file has this problem, which the previous file did not have.
@@ -29,43 +29,45 @@ package struct AddressWatch {
 
     /// The most recent cluster file that still lists this peer at the address it started with.
     var configuration: ClusterConfiguration
-    let listening: PeerAddress?
+    let listenAddress: PeerAddress?
 
     /// The addresses on which the peer currently listens.
     ///
     /// The caller updates them after it has moved the sockets.
-    var place: ListeningPlace
+    var currentAddresses: ListenAddresses
 
     /// The addresses of the other members according to the saved membership record, which may
     /// include peers that the cluster file omits.
-    var recorded: [PeerAddress] = []
+    var recordedPeers: [PeerAddress] = []
 
     /// The addresses of the other peers in the most recent cluster file, if that file omits this
     /// peer or gives it a new address.
     ///
     /// Otherwise, the array is empty.
-    var listed: [PeerAddress] = []
+    var peersInNewerFile: [PeerAddress] = []
 
     /// The configuration problems that have already been logged, which a reload does not log again.
     var loggedProblems: [String] = []
 
     var search: AddressSearch?
     var havePeersChanged = false
-    var lastLook = Instant.zero
-    var isLost = false
+    var lastSearchTime = Instant.zero
+    var isAddressLost = false
 
-    private var others: [PeerAddress] { configuration.addresses(besides: id) + recorded + listed }
+    private var otherPeers: [PeerAddress] {
+        configuration.addresses(excluding: id) + recordedPeers + peersInNewerFile
+    }
 
     /// Updates the set of peers from a reloaded cluster file, and schedules an address search.
     ///
     /// A change of this peer's own address takes effect only after a restart.
-    mutating func follow(_ file: ClusterConfiguration) {
+    mutating func updatePeers(from file: ClusterConfiguration) {
         guard file.cluster == configuration.cluster else { return }
         if file.peer(id)?.address == configuration.peer(id)?.address {
             configuration = file
-            listed = []
+            peersInNewerFile = []
         } else {
-            listed = file.addresses(besides: id)
+            peersInNewerFile = file.addresses(excluding: id)
         }
         search = nil
         havePeersChanged = true
@@ -73,30 +75,32 @@ package struct AddressWatch {
 
     /// Updates the set of peers from a new membership record, and schedules an address search if
     /// any of them is new.
-    mutating func follow(recorded members: [PeerAddress]) {
-        if !members.allSatisfy(others.contains) {
+    mutating func updatePeers(recorded members: [PeerAddress]) {
+        if !members.allSatisfy(otherPeers.contains) {
             search = nil
             havePeersChanged = true
         }
-        recorded = members
+        recordedPeers = members
     }
 
     /// Starts or continues an address search if one is due, and returns the findings once the
     /// search has finished.
     mutating func poll(lastHeard: Instant, at now: Instant) -> [Finding] {
         var isIsolated: Bool {
-            now >= max(lastHeard, lastLook) + Self.searchInterval && !others.isEmpty
+            now >= max(lastHeard, lastSearchTime) + Self.searchInterval && !otherPeers.isEmpty
         }
         guard havePeersChanged || isIsolated else { return [] }
         do {
             if search == nil {
                 search = try AddressSearch(
-                    id, of: configuration, and: recorded + listed, listening: listening,
+                    id, of: configuration, and: recordedPeers + peersInNewerFile,
+                    listenAddress: listenAddress,
                     isAlone: !havePeersChanged)
             }
-            guard let outcome = try search?.outcome(at: now) else { return [] }
+            guard let outcome = try search?.poll(at: now) else { return [] }
             defer { endSearch(at: now) }
-            return newProblems(among: outcome.problems) + [judge(outcome.place)].compactMap(\.self)
+            return newProblems(among: outcome.problems)
+                + [compareCurrentAddresses(with: outcome.listenAddresses)].compactMap(\.self)
         } catch {
             // The name server may be down, so leave it to the next search to try again.
             endSearch(at: now)
@@ -107,7 +111,7 @@ package struct AddressWatch {
     private mutating func endSearch(at now: Instant) {
         search = nil
         havePeersChanged = false
-        lastLook = now
+        lastSearchTime = now
     }
 
     private mutating func newProblems(among problems: [String]) -> [Finding] {
@@ -122,15 +126,15 @@ package struct AddressWatch {
     ///
     /// A result that merely lacks some of the current addresses does not cause a move, because a
     /// name server may be down.
-    private mutating func judge(_ found: ListeningPlace) -> Finding? {
+    private mutating func compareCurrentAddresses(with found: ListenAddresses) -> Finding? {
         guard let machineAddresses = try? SocketAddress.ownAddresses() else { return nil }
-        let isNew = found.addresses.contains { !place.addresses.contains($0) }
-        if isNew, found.isHere(among: machineAddresses) {
+        let isNew = found.addresses.contains { !currentAddresses.addresses.contains($0) }
+        if isNew, found.isAvailable(among: machineAddresses) {
             return havePeersChanged ? .needed(found) : .moved(found)
         }
-        let wasLost = isLost
-        isLost = !place.isHere(among: machineAddresses)
-        guard isLost, !wasLost else { return nil }
-        return .lost(place.addresses[0])
+        let wasLost = isAddressLost
+        isAddressLost = !currentAddresses.isAvailable(among: machineAddresses)
+        guard isAddressLost, !wasLost else { return nil }
+        return .lost(currentAddresses.addresses[0])
     }
 }

@@ -37,7 +37,7 @@ extension ClusterConfiguration {
         guard let (owner, bytes) = Storage.examineRecord(directory, in: LocalFiles()) else {
             return []
         }
-        return MembershipRecord(bytes: bytes)?.addresses(besides: owner.id) ?? []
+        return MembershipRecord(bytes: bytes)?.addresses(excluding: owner.id) ?? []
     }
 
     /// Returns whether the peer is the cluster's only member, in which case no other peer has a
@@ -49,13 +49,13 @@ extension ClusterConfiguration {
         return bytes.flatMap(MembershipRecord.init).map { $0.ids == [id] } ?? (peers.count == 1)
     }
 
-    func addresses(besides id: NodeID) -> [PeerAddress] {
+    func addresses(excluding id: NodeID) -> [PeerAddress] {
         peers.filter { $0.id != id }.map(\.address)
     }
 
     /// Returns whether a data directory contains a membership record, in which case an outdated
     /// cluster file is harmless.
-    package static func hasRecord(in directory: String) -> Bool {
+    package static func hasMembershipRecord(in directory: String) -> Bool {
         Storage.examineRecord(directory, in: LocalFiles()) != nil
     }
 
@@ -70,7 +70,7 @@ extension ClusterConfiguration {
 
 extension MembershipRecord {
     /// Returns the addresses of all voting members except the given one.
-    func addresses(besides id: NodeID) -> [PeerAddress] {
+    func addresses(excluding id: NodeID) -> [PeerAddress] {
         members.filter { $0.isVoting && $0.id != id }.compactMap { try? PeerAddress($0.address) }
     }
 }

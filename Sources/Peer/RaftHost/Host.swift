@@ -69,14 +69,14 @@ extension Host where Self: ~Copyable {
         _ loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
     ) throws(Failure) -> HostedServer.Actions {
         while true {
-            if let last = try carryOut(&loop, using: &generator) { return last }
+            if let last = try performEffects(of: &loop, using: &generator) { return last }
             try wait(until: loop.deadline)
-            try gather(into: &loop)
+            try collectInputs(into: &loop)
         }
     }
 
     @inlinable
-    mutating func gather(into loop: inout EventLoop<HostedServer>) throws(Failure) {
+    mutating func collectInputs(into loop: inout EventLoop<HostedServer>) throws(Failure) {
         if let outcome = try pollSaveOutcome() { loop.endWrite(outcome, at: now) }
         for _ in 0..<ServerInput.datagramsPerIteration {
             guard let input = try nextNetworkInput() else { break }
@@ -90,8 +90,8 @@ extension Host where Self: ~Copyable {
     ///
     /// The result is the server's final actions if it has stopped, and `nil` otherwise.
     @inlinable
-    mutating func carryOut(
-        _ loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
+    mutating func performEffects(
+        of loop: inout EventLoop<HostedServer>, using generator: inout some RandomNumberGenerator
     ) throws(Failure) -> HostedServer.Actions? {
         while let effect = loop.next(at: now, using: &generator) {
             switch consume effect {

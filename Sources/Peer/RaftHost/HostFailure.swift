@@ -15,7 +15,7 @@ package enum HostFailure: Error, CustomStringConvertible {
 
     /// Runs a closure that makes system calls, and wraps any error that it throws in a
     /// `HostFailure`.
-    package static func calling<Success: ~Copyable>(
+    package static func wrappingSystemError<Success: ~Copyable>(
         _ body: () throws(SystemError) -> Success
     ) throws(HostFailure) -> Success {
         do { return try body() } catch { throw .system(error) }

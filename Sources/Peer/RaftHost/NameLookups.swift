@@ -5,11 +5,11 @@ internal import RaftServer
 
 /// Resolves the names of peers without blocking the event loop.
 struct NameLookups {
-    private var underWay: [(id: NodeID, lookup: NameLookup)] = []
+    private var pendingLookups: [(id: NodeID, lookup: NameLookup)] = []
 
     /// The descriptors of the pending lookups, each of which becomes readable when its lookup has
     /// finished.
-    var descriptors: [CInt] { underWay.map { $0.lookup.descriptor } }
+    var descriptors: [CInt] { pendingLookups.map { $0.lookup.descriptor } }
 
     /// Starts resolving a peer's address.
     ///
@@ -19,11 +19,11 @@ struct NameLookups {
         guard let address = try? PeerAddress(name) else {
             return .lookupFailed(id, "that is no address")
         }
-        underWay.removeAll { $0.id == id }
+        pendingLookups.removeAll { $0.id == id }
         if let literal = address.literal { return .resolved(id, [literal]) }
         do throws(SystemError) {
             let lookup = try NameLookup(host: address.host, port: address.port)
-            underWay.append((id, lookup))
+            pendingLookups.append((id, lookup))
             return nil
         } catch {
             return .lookupFailed(id, "\(error)")
@@ -33,7 +33,7 @@ struct NameLookups {
     /// Removes the lookups that have finished, and returns their results as inputs for the server.
     mutating func collectResults() -> [ServerInput] {
         var answers: [ServerInput] = []
-        underWay.removeAll { entry in
+        pendingLookups.removeAll { entry in
             switch entry.lookup.takeResult() {
             case .success(let addresses):
                 answers.append(.resolved(entry.id, addresses))

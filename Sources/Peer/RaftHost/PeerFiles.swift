@@ -28,7 +28,7 @@ package struct PeerFiles: ~Copyable {
         lockTimeout: Duration
     ) throws(HostFailure) {
         let owner = Owner(cluster: configuration.cluster, id: id)
-        let storage = try Self.open(directory, owner, lockTimeout)
+        let storage = try Self.openStorage(directory, owner, lockTimeout)
         let record = storage.record.flatMap(MembershipRecord.init)
         let isRecordUnreadable = storage.record != nil && record == nil
         // A membership record without a disk id comes from a different directory than the saved
@@ -68,29 +68,34 @@ package struct PeerFiles: ~Copyable {
 
     /// The addresses of the other members according to the saved membership record, which may
     /// include peers that the cluster file omits.
-    fileprivate var recorded: [PeerAddress] { record?.addresses(besides: id) ?? [] }
+    fileprivate var recordedPeers: [PeerAddress] { record?.addresses(excluding: id) ?? [] }
 
     /// Returns what the server logs when it starts: the bound addresses, any repairs of the data
     /// directory, and warnings.
-    package func startup(at binding: borrowing Binding, warnings: [String] = []) -> Startup {
-        let shown = ListeningPlace(binding.sockets.addresses).shown
+    package func startupReport(for binding: borrowing BoundSockets, warnings: [String] = [])
+        -> Startup
+    {
+        let displayAddresses = ListenAddresses(binding.sockets.addresses).displayAddresses
         return Startup(
-            at: shown[0], and: Array(shown.dropFirst()), repairs: storage.repairs.map { "\($0)" },
+            at: displayAddresses[0], and: Array(displayAddresses.dropFirst()),
+            repairs: storage.repairs.map { "\($0)" },
             warnings: warnings + binding.problems)
     }
 
     /// Combines the data directory and the bound sockets into the I/O layer of a running peer.
-    package consuming func open(with binding: consuming Binding) throws(HostFailure) -> PeerIO {
+    package consuming func makeIO(with binding: consuming BoundSockets) throws(HostFailure)
+        -> PeerIO
+    {
         let addresses = AddressWatch(
-            id: id, configuration: configuration, listening: binding.listening,
-            place: binding.place,
-            recorded: recorded, loggedProblems: configuration.warnings + binding.problems
+            id: id, configuration: configuration, listenAddress: binding.requestedAddress,
+            currentAddresses: binding.listenAddresses,
+            recordedPeers: recordedPeers, loggedProblems: configuration.warnings + binding.problems
         )
         return try PeerIO(binding.sockets, storage, watching: addresses)
     }
 
     /// Loads the key file at the given path, or returns `nil` if there is no path.
-    package static func keys(in path: String?) throws(HostFailure) -> KeyRing? {
+    package static func loadKeys(from path: String?) throws(HostFailure) -> KeyRing? {
         guard let path else { return nil }
         do throws(ConfigurationError) {
             return try KeyFile.load(path)
@@ -102,7 +107,7 @@ package struct PeerFiles: ~Copyable {
     /// Opens and locks the data directory, retrying while another process holds the lock.
     ///
     /// If the Raft log is damaged, nothing is written to the directory.
-    private static func open(
+    private static func openStorage(
         _ directory: String, _ owner: Owner, _ lockTimeout: Duration
     ) throws(HostFailure) -> Storage {
         do throws(StorageError) {
@@ -120,17 +125,17 @@ package struct PeerFiles: ~Copyable {
 }
 
 /// A peer's freshly bound UDP sockets, together with the addresses on which they listen.
-package struct Binding: ~Copyable {
+package struct BoundSockets: ~Copyable {
     package var sockets: PeerSockets
-    package let place: ListeningPlace
-    fileprivate let listening: PeerAddress?
+    package let listenAddresses: ListenAddresses
+    fileprivate let requestedAddress: PeerAddress?
     fileprivate let problems: [String]
 
     /// Determines where a peer has to listen, and binds its sockets there.
     ///
     /// - Parameters:
     ///   - files: The peer's configuration and data directory.
-    ///   - listening: The address that the operator chose, or `nil` to use the one in the cluster
+    ///   - requestedAddress: The address that the operator chose, or `nil` to use the one in the cluster
     ///     file.
     ///   - timeout: How long to wait if another process is using the address.
     ///   - isStopped: Returns whether the peer has been asked to stop.
@@ -139,29 +144,32 @@ package struct Binding: ~Copyable {
     /// - Throws: ``HostFailure`` if the host name cannot be resolved or the address cannot be
     ///   bound.
     package static func bind(
-        _ files: borrowing PeerFiles, listening: PeerAddress? = nil,
+        _ files: borrowing PeerFiles, listening requestedAddress: PeerAddress? = nil,
         timeout: Duration, unless isStopped: () -> Bool
-    ) throws(HostFailure) -> Binding? {
+    ) throws(HostFailure) -> BoundSockets? {
         let id = files.id
         let configuration = files.configuration
-        let recorded = files.recorded
-        var search = try HostFailure.calling { () throws(SystemError) in
-            try AddressSearch(id, of: configuration, and: recorded, listening: listening)
+        let recordedPeers = files.recordedPeers
+        var search = try HostFailure.wrappingSystemError { () throws(SystemError) in
+            try AddressSearch(
+                id, of: configuration, and: recordedPeers, listenAddress: requestedAddress)
         }
         guard let found = try search.wait(unless: isStopped) else { return nil }
         // A wildcard address is bound first and exclusively, so that the bind fails if another
         // process uses the port on any address.
-        let first = found.place.shown[0]
-        let socket = try HostFailure.calling { () throws(SystemError) in
+        let first = found.listenAddresses.displayAddresses[0]
+        let socket = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try retrying(for: timeout) { error in
                 error.number == .addressInUse
             } _: { () throws(SystemError) in
                 try UDPSocket(boundTo: first)
             }
         }
-        return Binding(
-            sockets: PeerSockets(socket, and: found.place.addresses.filter { $0 != first }),
-            place: found.place, listening: listening, problems: found.problems)
+        return BoundSockets(
+            sockets: PeerSockets(
+                socket, and: found.listenAddresses.addresses.filter { $0 != first }),
+            listenAddresses: found.listenAddresses, requestedAddress: requestedAddress,
+            problems: found.problems)
     }
 }
 

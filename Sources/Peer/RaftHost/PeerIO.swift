@@ -16,21 +16,21 @@ internal import RaftWire
 /// Afterwards, it collects the peer's inputs, and asks ``isReady(_:)`` about its own descriptors.
 package struct PeerIO: ~Copyable {
     package var sockets: PeerSockets
-    private var disk: Disk
+    private var disk: DiskThread
     private var lookups = NameLookups()
-    private var addresses: AddressWatch?
+    private var addressWatch: AddressWatch?
     /// The most recent cluster file, if it omits this peer or gives it a new address.
     ///
     /// Otherwise, the value is `nil`.
-    private var displacingFile: ClusterConfiguration?
+    private var fileWithoutCurrentAddress: ClusterConfiguration?
     /// An abstract socket name that tells clients on this machine where the peer listens, while the
     /// cluster file does not.
-    private var signpost: LocalName?
-    private var snapshots = Jobs<SnapshotJob, ServerInput> { $0.run() }
-    private var isMemoryUnsaved = false
-    private var isPlaceRefused = false
-    private var lines: [LogLine] = []
-    private var recordSaved: ServerInput?
+    private var redirect: LocalName?
+    private var snapshots = BackgroundJobs<SnapshotJob, ServerInput> { $0.run() }
+    private var didMemorySaveFail = false
+    private var didRebindFail = false
+    private var pendingLogLines: [LogLine] = []
+    private var pendingRecordResult: ServerInput?
 
     /// When to report the wall-clock time to the server again, in case the system clock has been
     /// changed.
@@ -41,13 +41,13 @@ package struct PeerIO: ~Copyable {
 
     package init(
         _ sockets: consuming PeerSockets, _ storage: consuming Storage,
-        watching addresses: AddressWatch? = nil
+        watching addressWatch: AddressWatch? = nil
     ) throws(HostFailure) {
-        let disk = try Disk(storage)
+        let disk = try DiskThread(storage)
         self.sockets = sockets
         self.disk = disk
-        self.addresses = addresses
-        if let file = addresses?.configuration.withoutAddedPeers { putUpSignpost(for: file) }
+        self.addressWatch = addressWatch
+        if let file = addressWatch?.configuration.withoutAddedPeers { updateRedirect(for: file) }
     }
 
     /// Clears the list of watched descriptors, in preparation for the next wait.
@@ -63,61 +63,70 @@ package struct PeerIO: ~Copyable {
         watched.add(snapshots.descriptor)
         for descriptor in lookups.descriptors { watched.add(descriptor) }
         sockets.add(to: &watched)
-        let deadline = sockets.hasArrivals ? .zero : deadline
-        try HostFailure.calling { () throws(SystemError) in try watched.wait(until: deadline) }
+        let deadline = sockets.hasBufferedDatagrams ? .zero : deadline
+        try HostFailure.wrappingSystemError { () throws(SystemError) in
+            try watched.wait(until: deadline)
+        }
     }
 
     /// Whether the last wait found this descriptor ready.
     package func isReady(_ descriptor: CInt?) -> Bool { watched.isReady(descriptor) }
 
-    package mutating func nextFromNetwork() throws(HostFailure) -> ServerInput? {
-        try sockets.next(&watched)
+    package mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
+        try sockets.nextInput(&watched)
     }
 
     /// Returns the results of background work, such as resolved host names, disk events and a
     /// finished snapshot job, as inputs for the server.
     package mutating func collectBackgroundResults() -> [ServerInput] {
         let now = Instant.now
-        let findings = addresses?.poll(lastHeard: sockets.lastHeard, at: now) ?? []
-        var inputs = findings.compactMap { act(on: $0) }
+        let findings = addressWatch?.poll(lastHeard: sockets.lastHeard, at: now) ?? []
+        var inputs = findings.compactMap { handle($0) }
         inputs += lookups.collectResults() + disk.advance(to: now)
-        if let input = recordSaved.take() { inputs.append(input) }
+        if let input = pendingRecordResult.take() { inputs.append(input) }
         if now >= nextWallClock {
             nextWallClock = now + .seconds(10)
             inputs.append(.wallClock(secondsSince2026: WallClock.secondsSince2026))
         }
-        if isReady(snapshots.descriptor), let result = snapshots.next() { inputs.append(result) }
+        if isReady(snapshots.descriptor), let result = snapshots.nextResult() {
+            inputs.append(result)
+        }
         return inputs
     }
 
     /// Updates the peer's addressing after a reload of the cluster file, whose new peers may reach
     /// this machine at a different address.
-    package mutating func follow(_ file: ClusterConfiguration) {
-        addresses?.follow(file)
-        putUpSignpost(for: file)
+    package mutating func updatePeers(from file: ClusterConfiguration) {
+        addressWatch?.updatePeers(from: file)
+        updateRedirect(for: file)
     }
 
     /// Advertises the peer's actual address to clients on this machine, if the given cluster file
     /// omits the peer or lists a different address.
-    private mutating func putUpSignpost(for file: ClusterConfiguration) {
-        displacingFile = nil
-        signpost = nil
-        guard let id = addresses?.id, let address = addresses?.place.addresses.first,
-            file.peer(id)?.address != addresses?.configuration.peer(id)?.address
+    private mutating func updateRedirect(for file: ClusterConfiguration) {
+        fileWithoutCurrentAddress = nil
+        redirect = nil
+        guard let id = addressWatch?.id,
+            let address = addressWatch?.currentAddresses.addresses.first,
+            file.peer(id)?.address != addressWatch?.configuration.peer(id)?.address
         else { return }
-        displacingFile = file
+        fileWithoutCurrentAddress = file
         // A failure is harmless, because clients can still find this peer through the other peers.
-        signpost = try? LocalName(LocalRedirect(id, at: address).socketName(for: file))
+        redirect = try? LocalName(LocalRedirect(id, at: address).socketName(for: file))
     }
 
-    private mutating func act(on finding: AddressWatch.Finding) -> ServerInput? {
+    private mutating func handle(_ finding: AddressWatch.Finding) -> ServerInput? {
         switch finding {
         case .moved(let found):
-            return listen(at: found, isHeard: false, .addressChanged(to: found.shown))
+            return moveSockets(
+                to: found, keepingSourceAddresses: false,
+                logging: .addressChanged(to: found.displayAddresses))
         case .needed(let found):
-            return listen(at: found, isHeard: true, .addressAdded(to: found.shown))
-        case .lost(let address): lines.append(.addressLost(address))
-        case .misconfigured(let sentence): lines.append(.misconfigured(sentence))
+            return moveSockets(
+                to: found, keepingSourceAddresses: true,
+                logging: .addressAdded(to: found.displayAddresses))
+        case .lost(let address): pendingLogLines.append(.addressLost(address))
+        case .misconfigured(let sentence): pendingLogLines.append(.misconfigured(sentence))
         }
         return nil
     }
@@ -125,29 +134,31 @@ package struct PeerIO: ~Copyable {
     /// Moves the sockets to new addresses, and logs the given line on success.
     ///
     /// After a failure, the next address search finds the same addresses, which causes a retry.
-    private mutating func listen(
-        at newAddresses: ListeningPlace, isHeard keepingSourceAddresses: Bool,
-        _ successLine: LogLine
+    private mutating func moveSockets(
+        to newAddresses: ListenAddresses, keepingSourceAddresses: Bool,
+        logging successLine: LogLine
     ) -> ServerInput? {
         do throws(SystemError) {
             try sockets.listen(at: newAddresses.addresses, keepingOrigins: keepingSourceAddresses)
         } catch {
-            if !isPlaceRefused { lines.append(.misconfigured("\(HostFailure.system(error))")) }
-            isPlaceRefused = true
+            if !didRebindFail {
+                pendingLogLines.append(.misconfigured("\(HostFailure.system(error))"))
+            }
+            didRebindFail = true
             return nil
         }
-        addresses?.place = newAddresses
-        if let file = displacingFile { putUpSignpost(for: file) }
-        isPlaceRefused = false
-        lines.append(successLine)
+        addressWatch?.currentAddresses = newAddresses
+        if let file = fileWithoutCurrentAddress { updateRedirect(for: file) }
+        didRebindFail = false
+        pendingLogLines.append(successLine)
         return .socketsReach(newAddresses.family)
     }
 
     /// Removes and returns the log lines that the I/O layer has produced since the last call.
     package mutating func drainLogLines() -> [LogLine] {
-        guard !lines.isEmpty else { return sockets.drainLogLines() }
-        defer { lines = [] }
-        return lines + sockets.drainLogLines()
+        guard !pendingLogLines.isEmpty else { return sockets.drainLogLines() }
+        defer { pendingLogLines = [] }
+        return pendingLogLines + sockets.drainLogLines()
     }
 
     package mutating func send(_ datagrams: [OutgoingDatagram]) -> [ServerInput] {
@@ -166,11 +177,12 @@ package struct PeerIO: ~Copyable {
             switch answer {
             case .saved(let outcome): return outcome
             case .failed(let error): throw .storage(error)
-            case .remembered(let failure): logMemorySaveFailure(failure)
-            case .unrecorded(let error): recordSaved = .recordSaved(failure: error.problem)
-            case .recorded(let copy):
-                if let copy { lines.append(.logSetAside(at: copy)) }
-                recordSaved = .recordSaved(failure: nil)
+            case .memoryWritten(let failure): logMemorySaveFailure(failure)
+            case .recordFailed(let error):
+                pendingRecordResult = .recordSaved(failure: error.problem)
+            case .recordSaved(let copy):
+                if let copy { pendingLogLines.append(.logSetAside(at: copy)) }
+                pendingRecordResult = .recordSaved(failure: nil)
             }
         }
         return nil
@@ -189,8 +201,8 @@ package struct PeerIO: ~Copyable {
         } catch {
             inputs.append(.recordSaved(failure: "\(error)"))
         }
-        if let id = addresses?.id, let record = actions.record.flatMap(MembershipRecord.init) {
-            addresses?.follow(recorded: record.addresses(besides: id))
+        if let id = addressWatch?.id, let record = actions.record.flatMap(MembershipRecord.init) {
+            addressWatch?.updatePeers(recorded: record.addresses(excluding: id))
         }
         if let memory = actions.memory { disk.save(memory) }
         return inputs
@@ -202,15 +214,15 @@ package struct PeerIO: ~Copyable {
     /// Logs a failure to save what this peer remembers about the other peers, unless the previous
     /// attempt also failed.
     private mutating func logMemorySaveFailure(_ failure: SystemError?) {
-        if let failure, !isMemoryUnsaved { lines.append(.memoryUnsaved("\(failure)")) }
-        isMemoryUnsaved = failure != nil
+        if let failure, !didMemorySaveFail { pendingLogLines.append(.memoryUnsaved("\(failure)")) }
+        didMemorySaveFail = failure != nil
     }
 }
 
 /// Runs slow jobs one at a time on a background thread, so that they do not block the event loop.
 ///
 /// A large snapshot, for example, takes 100 ms. The thread is started when the first job arrives.
-package struct Jobs<Job: Sendable, Result: Sendable> {
+package struct BackgroundJobs<Job: Sendable, Result: Sendable> {
     private let run: @Sendable (Job) -> Result
     private var worker: Worker<Job, Result>?
 
@@ -236,7 +248,7 @@ package struct Jobs<Job: Sendable, Result: Sendable> {
     }
 
     /// Returns the result of the next finished job, or `nil` if no job has finished.
-    package func next() -> Result? { try? worker?.nextResult() }
+    package func nextResult() -> Result? { try? worker?.nextResult() }
 }
 
 extension ServerInput {

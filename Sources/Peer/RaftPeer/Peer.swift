@@ -64,7 +64,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         let keyFile = keyFile ?? cluster.keyFile
         try self.init(machine, cluster, at: configuration, id: id, listen, keyFile: keyFile, log) {
             try PeerFiles(
-                id, of: cluster, directory: dataDirectory, keys: PeerFiles.keys(in: keyFile),
+                id, of: cluster, directory: dataDirectory, keys: PeerFiles.loadKeys(from: keyFile),
                 lockTimeout: .zero)
         }
     }
@@ -77,7 +77,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         self.log = log
         readFiles = {
             let file = try ClusterConfiguration.load(configuration)
-            let keys = try PeerFiles.keys(in: keyFile)
+            let keys = try PeerFiles.loadKeys(from: keyFile)
             return ReloadedFiles(
                 configuration: file, change: cluster.change(to: file, for: id), keys: keys)
         }

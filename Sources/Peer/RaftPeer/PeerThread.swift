@@ -52,7 +52,7 @@ struct PeerThread: Host, ~Copyable {
         leaving callers: inout Callers
     ) throws {
         guard
-            let binding = try Binding.bind(
+            let binding = try BoundSockets.bind(
                 files, listening: listening, timeout: .zero, unless: { mailbox.hasStopRequest })
         else { return }
         var settings = files.settings
@@ -65,12 +65,12 @@ struct PeerThread: Host, ~Copyable {
                 RaftServer(
                     settings, restoring: files.storage.state, log: files.storage.log,
                     snapshot: files.storage.snapshot, stateMachine: DetachedStateMachine(),
-                    reaching: binding.place.family, at: .now, using: &generator)))
-        loop.add(.started(files.startup(at: binding)))
+                    reaching: binding.listenAddresses.family, at: .now, using: &generator)))
+        loop.add(.started(files.startupReport(for: binding)))
         let id = files.id
         let level = files.configuration.logLevel ?? .info
         var thread = PeerThread(
-            peerIO: try files.open(with: binding), mailbox: mailbox,
+            peerIO: try files.makeIO(with: binding), mailbox: mailbox,
             stateMachineThread: stateMachineThread, id: id,
             log: log, logLevel: level, wantedLogLevel: level)
         defer {
@@ -101,7 +101,7 @@ struct PeerThread: Host, ~Copyable {
     }
 
     mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
-        try peerIO.nextFromNetwork()
+        try peerIO.nextNetworkInput()
     }
 
     mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [HostedServer
@@ -128,7 +128,7 @@ struct PeerThread: Host, ~Copyable {
     /// A less verbose level takes effect only when the server asks for it, so that the change
     /// itself is still logged.
     private mutating func follow(_ files: consuming ReloadedFiles) -> ReloadedFiles {
-        peerIO.follow(files.configuration)
+        peerIO.updatePeers(from: files.configuration)
         let level = files.configuration.logLevel ?? .info
         files.change.logLevel = level == wantedLogLevel ? nil : level
         wantedLogLevel = level

@@ -28,7 +28,7 @@ extension Preflight {
     }
 
     private mutating func checkPlace(isRunning: Bool) throws(SystemError) {
-        let listenAddresses = try ListeningPlace(
+        let listenAddresses = try ListenAddresses(
             of: run.id, in: run.configuration,
             and: ClusterConfiguration.recordedPeers(in: run.options.directory),
             listening: run.options.listenAddress, lookUp: lookUp)
@@ -43,14 +43,15 @@ extension Preflight {
         }
         if let difference = difference(of: listenAddresses) { checklist.add(.good, difference) }
         // A link-local address without its interface was already reported as a problem above.
-        for address in listenAddresses.shown where !address.isLinkLocal || address.scope != 0 {
+        for address in listenAddresses.displayAddresses
+        where !address.isLinkLocal || address.scope != 0 {
             checkFree(address, isRunning: isRunning)
         }
     }
 
     /// Returns a note for the report if the peer has to listen on an additional address, because
     /// this machine resolves its own name to one that the other peers cannot reach.
-    private func difference(of listenAddresses: ListeningPlace) -> String? {
+    private func difference(of listenAddresses: ListenAddresses) -> String? {
         guard run.options.listenAddress == nil, let own = run.configuration.peer(run.id)?.address,
             let first = lookUp(own).first, listenAddresses.addresses[0] != first
         else { return nil }

@@ -155,7 +155,7 @@ struct Preflight {
     private mutating func checkMembers(_ memory: ClusterMemory) {
         let membership = run.configuration.membership
         guard memory.mismatch(with: membership) != nil,
-            !ClusterConfiguration.hasRecord(in: run.options.directory)
+            !ClusterConfiguration.hasMembershipRecord(in: run.options.directory)
         else { return }
         checklist.add(
             .doubtful,

@@ -36,7 +36,7 @@ package struct Daemon: ~Copyable {
         _ id: NodeID, of configuration: ClusterConfiguration, _ options: DaemonOptions
     ) throws(HostFailure) {
         // Signals that arrive during start-up stay in this pipe until the event loop reads them.
-        let signals = try HostFailure.calling { () throws(SystemError) in
+        let signals = try HostFailure.wrappingSystemError { () throws(SystemError) in
             SignalPipe.ignoreBrokenPipes()
             return try SignalPipe(
                 [.terminate, .interrupt, .hangUp, .user1, .user2, .childChanged], despiteNohup: true
@@ -46,12 +46,12 @@ package struct Daemon: ~Copyable {
         // process's memory, and after a crash systemd lets the guard finish only if no core was
         // dumped.
         if options.keyFile != nil || ServiceManager.isListening {
-            try HostFailure.calling(ThisProcess.forbidCoreDumps)
+            try HostFailure.wrappingSystemError(ThisProcess.forbidCoreDumps)
         }
         // If an earlier `raftd` was killed, its guard keeps the lock until the service has ended.
         let files = try PeerFiles(
             id, of: configuration, directory: options.directory,
-            keys: PeerFiles.keys(in: options.keyFile),
+            keys: PeerFiles.loadKeys(from: options.keyFile),
             lockTimeout: .seconds(2))
         self.files = files
         self.options = options
@@ -88,7 +88,7 @@ package struct Daemon: ~Copyable {
         // If an earlier `raftd` was killed, its guard keeps the port until it has told the other
         // peers about that death.
         guard
-            let binding = try Binding.bind(
+            let binding = try BoundSockets.bind(
                 files, listening: options.listenAddress, timeout: .milliseconds(500),
                 unless: { signals.hasStopSignal() })
         else { return 0 }
@@ -117,25 +117,26 @@ package struct Daemon: ~Copyable {
             ServiceServer(
                 settings, command: options.commandSettings, hasHook: options.onChange != nil,
                 restoring: files.storage.state, log: files.storage.log,
-                snapshot: files.storage.snapshot, machine: Store(), reaching: binding.place.family,
+                snapshot: files.storage.snapshot, machine: Store(),
+                reaching: binding.listenAddresses.family,
                 at: .now, using: &generator))
         let warnings = options.warnings + storeDriver.problems
-        loop.add(.started(files.startup(at: binding, warnings: warnings)))
+        loop.add(.started(files.startupReport(for: binding, warnings: warnings)))
         loop.add([
             .prepared(commandProblem: options.commandProblem, cleanupProblem: cleanup.problem)
         ])
-        var network = try HostFailure.calling { () throws(SystemError) in
+        var network = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try NetworkWatch(options.guardOptions.addresses)
         }
         loop.add(network.checkInterfaces())
         let guardEnvironment = storeDriver.guardEnvironment(from: environment)
-        let guardDriver = try HostFailure.calling { () throws(SystemError) in
+        let guardDriver = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try GuardDriver(
                 options.guardOptions, environment: guardEnvironment, socket: socketDescriptor,
                 lock: lock, resources: resources)
         }
         var host = LocalDaemonHost(
-            peerIO: try files.open(with: binding), signals: signals, guardDriver: guardDriver,
+            peerIO: try files.makeIO(with: binding), signals: signals, guardDriver: guardDriver,
             hook: LeaderChangeHook(
                 command: options.onChange, environment: environment,
                 dropsNetworkRights: !options.guardOptions.addresses.isEmpty),

@@ -15,17 +15,18 @@ struct AddressWatchTests {
         return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
     }
 
-    private static func place(_ text: String) throws -> ListeningPlace {
-        ListeningPlace([try #require(SocketAddress(text: text))])
+    private static func place(_ text: String) throws -> ListenAddresses {
+        ListenAddresses([try #require(SocketAddress(text: text))])
     }
 
     /// The findings of a peer at each of these times, in milliseconds since it last heard another
     /// peer.
     private static func findings(
-        _ configuration: ClusterConfiguration, at place: ListeningPlace, _ times: Int64...
+        _ configuration: ClusterConfiguration, at place: ListenAddresses, _ times: Int64...
     ) -> [AddressWatch.Finding?] {
         var watch = AddressWatch(
-            id: NodeID(1), configuration: configuration, listening: nil, place: place)
+            id: NodeID(1), configuration: configuration, listenAddress: nil, currentAddresses: place
+        )
         let heard = Instant.now
         return times.map { watch.poll(lastHeard: heard, at: heard + .milliseconds($0)).first }
     }
@@ -78,17 +79,17 @@ struct AddressWatchTests {
 
     private static func watch(at place: String) throws -> AddressWatch {
         AddressWatch(
-            id: NodeID(1), configuration: try configuration(here), listening: nil,
-            place: try Self.place(place))
+            id: NodeID(1), configuration: try configuration(here), listenAddress: nil,
+            currentAddresses: try Self.place(place))
     }
 
     @Test("A peer that has grown, by its file or by its record, searches at once and after silence")
     func grown() throws {
         let changes: [(inout AddressWatch) throws -> Void] = [
-            { $0.follow(try Self.configuration(Self.here, Self.other)) },
-            { $0.follow(recorded: [try PeerAddress(Self.other)]) },
+            { $0.updatePeers(from: try Self.configuration(Self.here, Self.other)) },
+            { $0.updatePeers(recorded: [try PeerAddress(Self.other)]) },
             // The peer keeps its own address until a restart.
-            { $0.follow(try Self.configuration("127.0.0.1:7002", Self.other)) },
+            { $0.updatePeers(from: try Self.configuration("127.0.0.1:7002", Self.other)) },
         ]
         for change in changes {
             var watch = try Self.watch(at: Self.gone)
@@ -104,7 +105,7 @@ struct AddressWatchTests {
     func mistakes() throws {
         var watch = try Self.watch(at: Self.here)
         let findings = try [Self.other, "[::1]:7001", "[::1]:7001"].map { other in
-            watch.follow(try Self.configuration(Self.here, other))
+            watch.updatePeers(from: try Self.configuration(Self.here, other))
             return watch.poll(lastHeard: .now, at: .now)
         }
         let sentence =
@@ -117,9 +118,9 @@ struct AddressWatchTests {
         await #expect(processExitsWith: .success) {
             let signals = try SignalPipe([.terminate])
             let configuration = try Self.configuration("localhost:7001", Self.other)
-            var search = try AddressSearch(NodeID(1), of: configuration, listening: nil)
+            var search = try AddressSearch(NodeID(1), of: configuration, listenAddress: nil)
             let outcome = try #require(try search.wait { signals.hasStopSignal() })
-            let addresses = outcome.place.addresses
+            let addresses = outcome.listenAddresses.addresses
             #expect(addresses.allSatisfy { $0.isLoopback && $0.port == 7_001 })
             #expect(outcome.problems == [])
         }
@@ -134,7 +135,8 @@ struct AddressWatchTests {
                 (missing, nil), (Self.here, try PeerAddress(listeningOn: missing)),
             ] {
                 var search = try AddressSearch(
-                    NodeID(1), of: try Self.configuration(own, Self.other), listening: listening)
+                    NodeID(1), of: try Self.configuration(own, Self.other), listenAddress: listening
+                )
                 do throws(HostFailure) {
                     _ = try search.wait { signals.hasStopSignal() }
                     exit(1)

@@ -17,10 +17,10 @@ struct ListeningPlaceTests {
         of own: [String], isName: Bool = true, machine: [String], routes: [String],
         listening: String? = nil, isAlone: Bool = false
     ) -> [String] {
-        AddressFacts(
-            listening: listening.map { [address($0)] }, own: own.map(address), isOwnName: isName,
-            machine: machine.map(address), routes: routes.map(address), isAlone: isAlone
-        ).place.map(\.description)
+        ListenAddressSelector(
+            listening: listening.map { [address($0)] }, own: own.map(address), hasHostName: isName,
+            machineAddresses: machine.map(address), routes: routes.map(address), isAlone: isAlone
+        ).selectedAddresses.map(\.description)
     }
 
     @Test("a name that resolves to the route's source address is used as it is")
@@ -49,7 +49,7 @@ struct ListeningPlaceTests {
         let inner = Self.address("127.0.1.1:7")
         let outer = try #require(Self.outer)
         // The route to an address of this machine begins at that address.
-        let place = try ListeningPlace(of: NodeID(1), in: cluster, listening: nil) { address in
+        let place = try ListenAddresses(of: NodeID(1), in: cluster, listening: nil) { address in
             [address.host == "db1" ? inner : outer]
         }
         #expect(place?.addresses == [outer, inner])
@@ -87,7 +87,7 @@ struct ListeningPlaceTests {
             """
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
         let inside = Self.address("127.0.1.1:7")
-        let problems = ListeningPlace([inside]).problems(of: NodeID(1), in: cluster) { address in
+        let problems = ListenAddresses([inside]).problems(of: NodeID(1), in: cluster) { address in
             [address.literal ?? inside]
         }
         #expect(
@@ -105,7 +105,7 @@ struct ListeningPlaceTests {
             """
         let cluster = try ClusterConfiguration(json: Array(json.utf8), fileName: "test")
         func problems(at addresses: String...) -> [String] {
-            ListeningPlace(addresses.map(Self.address)).problems(of: NodeID(1), in: cluster) {
+            ListenAddresses(addresses.map(Self.address)).problems(of: NodeID(1), in: cluster) {
                 [Self.address($0.host == "db1" ? "127.0.1.1:7" : "10.0.0.2:7")]
             }
         }
@@ -149,24 +149,26 @@ struct ListeningPlaceTests {
             (["10.0.0.1:7", "[::]:7"], ["[::]:7"], .ipv6),
             (["[fd00::1]:7", "0.0.0.0:7"], ["0.0.0.0:7"], .ipv6),
         ])
-    func shown(addresses: [String], shown: [String], family: SocketAddress.Family) {
-        let place = ListeningPlace(addresses.map(Self.address))
-        #expect(place.shown.map(\.description) == shown)
+    func shown(addresses: [String], shown displayAddresses: [String], family: SocketAddress.Family)
+    {
+        let place = ListenAddresses(addresses.map(Self.address))
+        #expect(place.displayAddresses.map(\.description) == displayAddresses)
         #expect(place.family == family)
     }
 
     @Test("a place is on this machine if its first address is, or if that is a wildcard address")
     func isHere() {
         let places = [["10.0.0.1:7"], ["0.0.0.0:7"], ["10.0.0.2:7", "10.0.0.1:7"]]
-            .map { ListeningPlace($0.map(Self.address)) }
+            .map { ListenAddresses($0.map(Self.address)) }
         let machine = [Self.address("10.0.0.1:0")]
-        #expect(places.map { $0.isHere(among: machine) } == [true, true, false])
+        #expect(places.map { $0.isAvailable(among: machine) } == [true, true, false])
     }
 
     @Test("A name can resolve differently on each machine, unlike an address or localhost")
     func names() throws {
         let hosts = ["db1:7", "10.0.0.1:7", "localhost:7"]
-        #expect(try hosts.map { try PeerAddress($0).mayDiffer } == [true, false, false])
+        #expect(
+            try hosts.map { try PeerAddress($0).mayResolveDifferently } == [true, false, false])
     }
 
     @Test("a literal address is used, whatever the routes are")
@@ -203,28 +205,28 @@ struct PeerOriginsTests {
         let one = try address("10.0.0.1")
         let other = try address("10.1.0.1")
         let peer = try address("10.1.0.2")
-        var origins = PeerOrigins([one, other, try address("127.0.1.1")])
-        #expect(origins.origin(for: peer) == one)
+        var origins = SourceAddressSelector([one, other, try address("127.0.1.1")])
+        #expect(origins.sourceAddress(for: peer) == one)
         var hasNext = origins.tryNext(for: peer)
         #expect(hasNext)
-        #expect(origins.origin(for: peer) == other)
+        #expect(origins.sourceAddress(for: peer) == other)
         hasNext = origins.tryNext(for: peer)
         #expect(hasNext)
-        #expect(origins.origin(for: peer) == one)
-        origins.prove(other, for: peer)
+        #expect(origins.sourceAddress(for: peer) == one)
+        origins.confirm(other, for: peer)
         hasNext = origins.tryNext(for: peer)
         #expect(!hasNext)
-        #expect(origins.origin(for: peer) == other)
+        #expect(origins.sourceAddress(for: peer) == other)
     }
 
     @Test("with only a wildcard address, the system chooses the source")
     func wildcard() throws {
         let peer = try address("10.1.0.2")
-        #expect(PeerOrigins([.wildcard(.ipv4, port: 7)]).origin(for: peer) == nil)
+        #expect(SourceAddressSelector([.wildcard(.ipv4, port: 7)]).sourceAddress(for: peer) == nil)
         let known = try address("10.0.0.1")
-        var origins = PeerOrigins([known, .wildcard(.ipv4, port: 7)])
+        var origins = SourceAddressSelector([known, .wildcard(.ipv4, port: 7)])
         let hasNext = origins.tryNext(for: peer)
         #expect(!hasNext)
-        #expect(origins.origin(for: peer) == known)
+        #expect(origins.sourceAddress(for: peer) == known)
     }
 }

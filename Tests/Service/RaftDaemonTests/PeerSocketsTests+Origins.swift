@@ -67,7 +67,7 @@ extension PeerSocketsTests {
         var sockets = PeerSockets(everywhere)
         #expect(stranger.send([1], to: .loopback(.ipv4, port: port)) == .sent)
         var ready = try sockets.wait()
-        let input = try sockets.next(&ready)
+        let input = try sockets.nextInput(&ready)
         guard case .datagram(let datagram)? = input else {
             Issue.record("nothing came in")
             return

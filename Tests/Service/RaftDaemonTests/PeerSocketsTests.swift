@@ -27,7 +27,7 @@ final class PeerSocketsTests {
     func sources(_ sockets: inout PeerSockets, atMost count: Int) throws -> [UInt16] {
         var ready = try sockets.wait()
         var ports: [UInt16] = []
-        while ports.count < count, let input = try sockets.next(&ready) {
+        while ports.count < count, let input = try sockets.nextInput(&ready) {
             guard case .datagram(let datagram) = input else { continue }
             ports.append(datagram.source.port)
         }
@@ -202,7 +202,7 @@ final class PeerSocketsTests {
         let gone = SocketAddress.loopback(.ipv4, port: 1)
         _ = sockets.send(datagram(to: gone))
         var ready = try sockets.wait()
-        let inputs = [try sockets.next(&ready), try sockets.next(&ready)]
+        let inputs = [try sockets.nextInput(&ready), try sockets.nextInput(&ready)]
         #expect(inputs == [.refused(by: gone), nil])
     }
 

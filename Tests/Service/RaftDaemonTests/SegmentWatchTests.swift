@@ -27,7 +27,7 @@ struct SegmentWatchTests {
     private func givesUp(_ batches: [Range<UInt64>], bytes: Int = 1_200, isHeard: Bool = true)
         -> Bool
     {
-        var watch = SegmentWatch()
+        var watch = SegmentLossDetector()
         var now = Instant.zero
         for indexes in batches {
             now = now + .milliseconds(10)

@@ -141,7 +141,7 @@ struct StoreDoorTests {
 
     @Test("Snapshots are taken in the background, and wake the event loop when they are done")
     func snapshots() throws {
-        var jobs = Jobs<Applier, Snapshot> { $0.snapshot() }
+        var jobs = BackgroundJobs<Applier, Snapshot> { $0.snapshot() }
         #expect(jobs.descriptor == nil)
         for count in UInt64(1)...2 {
             let source = try Self.applier(count)
@@ -149,8 +149,8 @@ struct StoreDoorTests {
             let descriptor = try #require(jobs.descriptor)
             let limit = Instant.now + Self.patience
             #expect(try Poll.wait(for: [descriptor], until: limit) == [.readable])
-            #expect(jobs.next() == source.snapshot())
-            #expect(jobs.next() == nil)
+            #expect(jobs.nextResult() == source.snapshot())
+            #expect(jobs.nextResult() == nil)
         }
     }
 }

@@ -15,42 +15,43 @@ struct Connections {
         let peer: NodeID
         let address: SocketAddress
         /// The local address that datagrams are sent from, or `nil` if the kernel chooses it.
-        let origin: SocketAddress?
+        let sourceAddress: SocketAddress?
         let socket: UDPSocket
         /// Whether the other peer is known to accept datagrams from this socket's source address.
-        var isCertain: Bool
+        var isSourceConfirmed: Bool
         var hasHeardFromPeer = false
-        var heard = Instant.now
+        var lastHeard = Instant.now
 
         /// Whether batches of datagrams may be sent with UDP segmentation offload.
         ///
         /// This requires kernel support, and a network path that does not drop such packets.
-        var hasSegments: Bool
-        var segments = SegmentWatch()
+        var usesSegmentation: Bool
+        var lossDetector = SegmentLossDetector()
 
         /// The datagrams that were read from the socket in one batch, and have not been passed to
         /// the server yet.
-        var arrived: ArraySlice<RaftPOSIX.Datagram> = []
+        var bufferedDatagrams: ArraySlice<RaftPOSIX.Datagram> = []
 
         var descriptor: CInt { socket.descriptor }
 
         init(
-            _ peer: NodeID, at address: SocketAddress, from origin: SocketAddress?, isCertain: Bool,
+            _ peer: NodeID, at address: SocketAddress, from sourceAddress: SocketAddress?,
+            isSourceConfirmed: Bool,
             _ socket: consuming UDPSocket
         ) {
             self.peer = peer
             self.address = address
-            self.origin = origin
-            self.isCertain = isCertain
-            hasSegments = socket.prepareForBatches()
+            self.sourceAddress = sourceAddress
+            self.isSourceConfirmed = isSourceConfirmed
+            usesSegmentation = socket.prepareForBatches()
             self.socket = socket
         }
     }
 
     private(set) var all: [Connection] = []
-    private var origins: PeerOrigins
+    private var sourceSelector: SourceAddressSelector
     /// When the connection to each peer last failed, so that reconnecting can be delayed.
-    private var refusedAt: [NodeID: Instant] = [:]
+    private var lastFailureTimes: [NodeID: Instant] = [:]
     private let buffer = ReceiveBuffer()
 
     /// When a datagram last arrived from any other peer.
@@ -64,7 +65,7 @@ struct Connections {
     /// it is replaced.
     private static let retryInterval = Duration.seconds(1)
 
-    init(from addresses: [SocketAddress]) { origins = PeerOrigins(addresses) }
+    init(from addresses: [SocketAddress]) { sourceSelector = SourceAddressSelector(addresses) }
 
     var descriptors: [CInt] { all.map(\.descriptor) }
 
@@ -74,18 +75,20 @@ struct Connections {
     ///
     /// If `keepingConfirmed` is `true`, connections on which the peer has responded stay open and
     /// keep their source address.
-    mutating func move(to addresses: [SocketAddress], keepingOrigins keepingConfirmed: Bool) {
-        origins = PeerOrigins(addresses)
+    mutating func setSourceAddresses(_ addresses: [SocketAddress], keepingConfirmed: Bool) {
+        sourceSelector = SourceAddressSelector(addresses)
         all.removeAll { !keepingConfirmed || !$0.hasHeardFromPeer }
         for connection in all {
-            if let origin = connection.origin { origins.prove(origin, for: connection.address) }
+            if let sourceAddress = connection.sourceAddress {
+                sourceSelector.confirm(sourceAddress, for: connection.address)
+            }
         }
-        refusedAt = [:]
+        lastFailureTimes = [:]
     }
 
     mutating func close(_ connection: Connection) {
         all.removeAll { $0 === connection }
-        refusedAt[connection.peer] = .now
+        lastFailureTimes[connection.peer] = .now
     }
 
     /// Returns the connected socket for a peer, creating or replacing it if necessary.
@@ -93,30 +96,36 @@ struct Connections {
     /// The result is `nil` if there is no usable connection, in which case the caller sends through
     /// a listener socket.
     mutating func connection(
-        to peer: NodeID, at address: SocketAddress, beside listeners: Listeners
+        to peer: NodeID, at address: SocketAddress, sharingPortWith listeners: Listeners
     ) -> Connection? {
         if let known = all.first(where: { $0.peer == peer }) {
             if known.address == address {
-                let isSilent = !known.isCertain && .now >= known.heard + Self.retryInterval
+                let isSilent =
+                    !known.isSourceConfirmed && .now >= known.lastHeard + Self.retryInterval
                 guard isSilent else { return known }
                 // A silent socket probably has the wrong source address, so try the next one. If
                 // the kernel chose the address, let a listener send for a while instead.
-                guard known.origin == nil || origins.tryNext(for: known.address) else {
+                guard known.sourceAddress == nil || sourceSelector.tryNext(for: known.address)
+                else {
                     return known
                 }
             }
             all.removeAll { $0 === known }
-            if known.address == address, known.origin == nil { refusedAt[peer] = .now }
+            if known.address == address, known.sourceAddress == nil {
+                lastFailureTimes[peer] = .now
+            }
         }
-        if let failureTime = refusedAt[peer], .now < failureTime + Self.retryInterval { return nil }
-        return connect(to: peer, at: address, beside: listeners)
+        if let failureTime = lastFailureTimes[peer], .now < failureTime + Self.retryInterval {
+            return nil
+        }
+        return connect(to: peer, at: address, sharingPortWith: listeners)
     }
 
     private mutating func connect(
-        to peer: NodeID, at address: SocketAddress, beside listeners: Listeners
+        to peer: NodeID, at address: SocketAddress, sharingPortWith listeners: Listeners
     ) -> Connection? {
-        let origin = origins.origin(for: address)
-        guard let listener = listeners.all.last(where: { $0.socket.reaches(address.family) }),
+        let origin = sourceSelector.sourceAddress(for: address)
+        guard let listener = listeners.all.last(where: { $0.socket.canSend(to: address.family) }),
             origin != nil || listener.address.isWildcard
         else { return nil }
         do throws(SystemError) {
@@ -125,12 +134,13 @@ struct Connections {
                 listeners.descriptors.filter { $0 != listener.descriptor } + descriptors,
                 at: origin, connectedTo: address)
             let connection = Connection(
-                peer, at: address, from: origin, isCertain: origins.isCertain(for: address),
+                peer, at: address, from: origin,
+                isSourceConfirmed: sourceSelector.isConfirmed(for: address),
                 socket)
             all.append(connection)
             return connection
         } catch {
-            refusedAt[peer] = .now
+            lastFailureTimes[peer] = .now
             return nil
         }
     }
@@ -145,18 +155,20 @@ struct Connections {
     ) {
         guard let connection = self[source] else { return }
         lastHeard = .now
-        guard !connection.isCertain, let origin = connection.origin, origin.host != host else {
+        guard !connection.isSourceConfirmed, let sourceAddress = connection.sourceAddress,
+            sourceAddress.host != host
+        else {
             return
         }
-        origins.prove(SocketAddress(host, port: origin.port), for: source)
+        sourceSelector.confirm(SocketAddress(host, port: sourceAddress.port), for: source)
         all.removeAll { $0 === connection }
     }
 
     /// Returns the next datagram or delivery failure on a connection, or `nil` if there is none.
     ///
     /// If the socket is broken, it is closed, and a listener socket takes over.
-    mutating func next(of connection: Connection, _ ready: inout PollList) -> ServerInput? {
-        if connection.arrived.isEmpty, ready.isReady(connection.descriptor) {
+    mutating func nextInput(from connection: Connection, _ ready: inout PollList) -> ServerInput? {
+        if connection.bufferedDatagrams.isEmpty, ready.isReady(connection.descriptor) {
             if let failure = connection.socket.nextFailure(&ready) { return failure }
             guard
                 let (datagrams, hasMore) = try? connection.socket.receive(
@@ -166,22 +178,26 @@ struct Connections {
                 return nil
             }
             ready.settle(connection.descriptor, isReadable: hasMore)
-            connection.arrived = datagrams[...]
+            connection.bufferedDatagrams = datagrams[...]
             // Before it bootstraps a cluster, a peer queries the other peers like a client. They
             // reply to any source address, so such a reply does not confirm the address.
             if !datagrams.allSatisfy({ DatagramCodec.isForClient($0.bytes) }) {
                 recordResponse(on: connection)
             }
         }
-        return connection.arrived.popFirst().map { connection.socket.input($0) }
+        return connection.bufferedDatagrams.popFirst().map {
+            connection.socket.serverInput(for: $0)
+        }
     }
 
     private mutating func recordResponse(on connection: Connection) {
         lastHeard = .now
-        connection.heard = lastHeard
+        connection.lastHeard = lastHeard
         connection.hasHeardFromPeer = true
-        guard !connection.isCertain, let origin = connection.origin else { return }
-        connection.isCertain = true
-        origins.prove(origin, for: connection.address)
+        guard !connection.isSourceConfirmed, let sourceAddress = connection.sourceAddress else {
+            return
+        }
+        connection.isSourceConfirmed = true
+        sourceSelector.confirm(sourceAddress, for: connection.address)
     }
 }

@@ -62,14 +62,16 @@ struct Listeners {
     /// - Returns: The addresses that datagrams can be sent from.
     /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
     ///   changed.
-    mutating func listen(at addresses: [SocketAddress], beside connected: [CInt])
+    mutating func listen(at addresses: [SocketAddress], sharingPortWith connected: [CInt])
         throws(SystemError) -> [SocketAddress]
     {
         let machine = try SocketAddress.ownAddresses()
-        var next = [try listener(at: addresses[0], beside: connected)]
+        var next = [try findOrOpenListener(at: addresses[0], sharingPortWith: connected)]
         for address in addresses.dropFirst() where !address.isWildcard {
             let others = connected + next.map(\.descriptor)
-            if let listener = try? listener(at: address, beside: others) { next.append(listener) }
+            if let listener = try? findOrOpenListener(at: address, sharingPortWith: others) {
+                next.append(listener)
+            }
         }
         let earlier = all.filter { old in !next.contains { $0 === old } }
         next += earlier.filter { !$0.address.isWildcard && $0.address.isLocal(among: machine) }
@@ -80,7 +82,7 @@ struct Listeners {
         return usable.map(\.address)
     }
 
-    private func listener(at address: SocketAddress, beside others: [CInt])
+    private func findOrOpenListener(at address: SocketAddress, sharingPortWith others: [CInt])
         throws(SystemError) -> Listener
     {
         if let known = all.first(where: { $0.address == address }) { return known }
@@ -94,7 +96,7 @@ struct Listeners {
             return route.listener.socket.send(
                 bytes, to: destination, from: route.destination)
         }
-        let listener = all.first { $0.socket.reaches(destination.family) } ?? all[0]
+        let listener = all.first { $0.socket.canSend(to: destination.family) } ?? all[0]
         return listener.socket.send(bytes, to: destination)
     }
 
@@ -102,7 +104,7 @@ struct Listeners {
     mutating func receive(at listener: Listener, _ ready: inout PollList) throws(HostFailure)
         -> RaftPOSIX.Datagram?
     {
-        let datagram = try HostFailure.calling { () throws(SystemError) in
+        let datagram = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try listener.socket.receive(maximumBytes: Limits.datagramBytes)
         }
         guard let datagram else {

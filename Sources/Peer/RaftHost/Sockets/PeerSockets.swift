@@ -16,7 +16,7 @@ internal import RaftWire
 package struct PeerSockets: ~Copyable {
     private var listeners: Listeners
     private var connections: Connections
-    private var lines: [LogLine] = []
+    private var pendingLogLines: [LogLine] = []
     private var roundRobinIndex = 0
 
     /// Takes over a bound socket, and opens additional listeners on the same port.
@@ -42,8 +42,8 @@ package struct PeerSockets: ~Copyable {
     /// - Throws: `SystemError` if the first address cannot be bound, in which case nothing has
     ///   changed.
     mutating func listen(at addresses: [SocketAddress], keepingOrigins: Bool) throws(SystemError) {
-        let usable = try listeners.listen(at: addresses, beside: connections.descriptors)
-        connections.move(to: usable, keepingOrigins: keepingOrigins)
+        let usable = try listeners.listen(at: addresses, sharingPortWith: connections.descriptors)
+        connections.setSourceAddresses(usable, keepingConfirmed: keepingOrigins)
     }
 
     /// When a datagram last arrived from any other peer.
@@ -68,7 +68,7 @@ package struct PeerSockets: ~Copyable {
     /// Whether datagrams have been read from a socket but not yet passed to the server.
     ///
     /// `poll` does not report such datagrams, so the event loop must not block while there are any.
-    var hasArrivals: Bool { connections.all.contains { !$0.arrived.isEmpty } }
+    var hasBufferedDatagrams: Bool { connections.all.contains { !$0.bufferedDatagrams.isEmpty } }
 
     /// Sends datagrams in order, and returns the outcomes of those that failed.
     ///
@@ -80,15 +80,15 @@ package struct PeerSockets: ~Copyable {
             let end = rest.indices.first { rest[$0].destination != first.destination }
             var batch = rest[..<(end ?? rest.endIndex)]
             rest = rest.dropFirst(batch.count)
-            watchSegments(of: batch, to: first.destination)
+            checkForSegmentLoss(of: batch, to: first.destination)
             if batch.count > 1, let peer = first.envelope?.to,
                 let connection = connections.connection(
-                    to: peer, at: first.destination, beside: listeners)
+                    to: peer, at: first.destination, sharingPortWith: listeners)
             {
                 batch = batch.dropFirst(
                     connection.socket.send(
                         batch.map { $0.bytes }, to: first.destination,
-                        hasSegments: connection.hasSegments))
+                        hasSegments: connection.usesSegmentation))
             }
             for datagram in batch {
                 let outcome = send(datagram)
@@ -100,29 +100,29 @@ package struct PeerSockets: ~Copyable {
 
     /// Turns off UDP segmentation offload for a peer if the network path to that peer drops
     /// segmented packets.
-    private mutating func watchSegments(
+    private mutating func checkForSegmentLoss(
         of batch: ArraySlice<OutgoingDatagram>, to destination: SocketAddress
     ) {
         guard let connection = connections[destination],
-            connection.hasSegments
+            connection.usesSegmentation
         else { return }
-        connection.segments.recordBatch(batch, lastHeard: connection.heard, at: .now)
-        guard connection.segments.areSegmentsLost else { return }
-        connection.hasSegments = false
-        lines.append(.segmentsDropped(to: connection.peer))
+        connection.lossDetector.recordBatch(batch, lastHeard: connection.lastHeard, at: .now)
+        guard connection.lossDetector.areSegmentsLost else { return }
+        connection.usesSegmentation = false
+        pendingLogLines.append(.segmentsDropped(to: connection.peer))
     }
 
     /// Removes and returns the log lines that the sockets have produced since the last call.
     mutating func drainLogLines() -> [LogLine] {
-        defer { lines = [] }
-        return lines
+        defer { pendingLogLines = [] }
+        return pendingLogLines
     }
 
     mutating func send(_ datagram: OutgoingDatagram) -> SendOutcome {
         let destination = datagram.destination
         let known =
             datagram.envelope.flatMap { [listeners] in
-                connections.connection(to: $0.to, at: destination, beside: listeners)
+                connections.connection(to: $0.to, at: destination, sharingPortWith: listeners)
             }
             ?? connections[destination]
         if let connection = known {
@@ -130,7 +130,7 @@ package struct PeerSockets: ~Copyable {
             switch outcome {
             case .sent, .wouldBlock, .tooLong: return outcome
             case .unreachable, .failed:
-                guard connection.origin == nil else { return outcome }
+                guard connection.sourceAddress == nil else { return outcome }
                 connections.close(connection)
             }
         }
@@ -140,21 +140,21 @@ package struct PeerSockets: ~Copyable {
     /// Returns the next datagram or delivery failure, reading the ready sockets round-robin.
     ///
     /// The result is `nil` if nothing is waiting.
-    mutating func next(_ ready: inout PollList) throws(HostFailure) -> ServerInput? {
+    mutating func nextInput(_ ready: inout PollList) throws(HostFailure) -> ServerInput? {
         let count = listeners.all.count + connections.all.count
         for _ in 0..<count {
             roundRobinIndex = (roundRobinIndex + 1) % count
             let input =
                 roundRobinIndex < listeners.all.count
-                ? try next(of: listeners.all[roundRobinIndex], &ready)
-                : connections.next(
-                    of: connections.all[roundRobinIndex - listeners.all.count], &ready)
+                ? try nextInput(from: listeners.all[roundRobinIndex], &ready)
+                : connections.nextInput(
+                    from: connections.all[roundRobinIndex - listeners.all.count], &ready)
             if let input { return input }
         }
         return nil
     }
 
-    private mutating func next(of listener: Listeners.Listener, _ ready: inout PollList)
+    private mutating func nextInput(from listener: Listeners.Listener, _ ready: inout PollList)
         throws(HostFailure) -> ServerInput?
     {
         guard ready.isReady(listener.descriptor) else { return nil }
@@ -162,6 +162,6 @@ package struct PeerSockets: ~Copyable {
         guard let datagram = try listeners.receive(at: listener, &ready) else { return nil }
         connections.learnSourceAddress(
             fromPeer: datagram.source, sentTo: datagram.destination ?? listener.address.host)
-        return listener.socket.input(datagram)
+        return listener.socket.serverInput(for: datagram)
     }
 }

@@ -12,7 +12,7 @@ extension UDPSocket {
         return nil
     }
 
-    borrowing func input(_ datagram: RaftPOSIX.Datagram) -> ServerInput {
+    borrowing func serverInput(for datagram: RaftPOSIX.Datagram) -> ServerInput {
         .datagram(
             ArrivedDatagram(
                 datagram.bytes, from: datagram.source, at: localAddress.family,
@@ -22,7 +22,7 @@ extension UDPSocket {
     /// Returns whether this socket can send to addresses of the given family.
     ///
     /// A socket that is bound to the IPv6 wildcard address can send to IPv4 addresses too.
-    borrowing func reaches(_ family: SocketAddress.Family) -> Bool {
+    borrowing func canSend(to family: SocketAddress.Family) -> Bool {
         localAddress.family == family || (localAddress.isWildcard && localAddress.family == .ipv6)
     }
 }

@@ -68,7 +68,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     let settingsFiles: SettingsFiles
     var log: LogWriter
     var storeDriver: StoreSocketDriver
-    var listingJobs = Jobs<ListingJob, ServiceInput> { $0.run() }
+    var listingJobs = BackgroundJobs<ListingJob, ServiceInput> { $0.run() }
     var settingsReader = SettingsReader()
     var networkWatch = NetworkWatch()
     var serviceWatch = ServiceWatch()
@@ -96,7 +96,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     }
 
     mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
-        try peerIO.nextFromNetwork()
+        try peerIO.nextNetworkInput()
     }
 
     mutating func collectLocalInputs(for server: HostedServer) throws(HostFailure) -> [ServiceInput]
@@ -129,7 +129,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
                 from: { $0.isPrivileged || guardDriver.isDescendantOfGuard($0) },
                 isCommand: { guardDriver.isDescendantOfGuard($0) && $0.isKillable })
         }
-        if peerIO.isReady(listingJobs.descriptor), let result = listingJobs.next() {
+        if peerIO.isReady(listingJobs.descriptor), let result = listingJobs.nextResult() {
             inputs.append(result)
         }
         return inputs
@@ -138,7 +138,7 @@ struct LocalDaemonHost: DaemonHost, ~Copyable {
     /// Converts reloaded settings files into inputs for the server, and passes the new cluster file
     /// to the I/O layer.
     private mutating func reload(_ contents: SettingsFiles.Contents) -> [ServiceInput] {
-        if case .usable(let file)? = contents.configuration { peerIO.follow(file) }
+        if case .usable(let file)? = contents.configuration { peerIO.updatePeers(from: file) }
         let read = settingsFiles.inputs(for: contents, currentLogLevel: log.level)
         // Until the server applies the new level, use the more verbose one, so that the change
         // itself is logged.

@@ -16,7 +16,7 @@ struct ServiceWatch {
     private var inspector: ServiceInspector?
     private var isInspecting = false
     private var nextInspection = Instant.zero
-    private var jobs = Jobs<ServiceInspector, ServiceInspector> { $0.runInspection() }
+    private var jobs = BackgroundJobs<ServiceInspector, ServiceInspector> { $0.runInspection() }
 
     private static let interval = Duration.milliseconds(500)
 
@@ -41,7 +41,7 @@ struct ServiceWatch {
         guard let previous = inspector else { return nil }
         var finished: ServiceInspector?
         if isInspecting {
-            finished = jobs.next()
+            finished = jobs.nextResult()
         } else if now >= nextInspection {
             isInspecting = true
             finished = jobs.start(previous)

@@ -7,7 +7,7 @@ internal import RaftHost
 /// to a parent directory, which a watch on the files would miss. It reads on a separate thread,
 /// because a file system may hang.
 struct SettingsReader {
-    private var jobs = Jobs<SettingsFiles, SettingsFiles.Contents> { $0.read() }
+    private var jobs = BackgroundJobs<SettingsFiles, SettingsFiles.Contents> { $0.read() }
 
     /// The contents of the files at the previous read, which are kept to detect changes.
     ///
@@ -47,7 +47,9 @@ struct SettingsReader {
     /// Starts a read of the settings files if one is due, and returns the changes that a finished
     /// read has found.
     mutating func advance(_ files: SettingsFiles, at now: Instant) -> SettingsFiles.Contents? {
-        if isCurrentReadRequested != nil { return jobs.next().map { finishRead($0, at: now) } }
+        if isCurrentReadRequested != nil {
+            return jobs.nextResult().map { finishRead($0, at: now) }
+        }
         guard let deadline, now >= deadline else { return nil }
         isCurrentReadRequested = hasPendingRequest
         hasPendingRequest = false

@@ -9,9 +9,9 @@ internal import RaftPOSIX
 /// to 192.168.0.1. Peer 1 first sends from 10.0.0.1, and peer 2 ignores those datagrams. After a
 /// second of silence, peer 1 tries 192.168.0.1. Peer 2 now responds, which confirms the address,
 /// and peer 1 keeps using it for peer 2.
-struct PeerOrigins {
+struct SourceAddressSelector {
     private let addresses: [SocketAddress]
-    private var proven: [SocketAddress: SocketAddress] = [:]
+    private var confirmedSources: [SocketAddress: SocketAddress] = [:]
     private var attemptCounts: [SocketAddress: Int] = [:]
 
     /// Creates a selector that chooses among the peer's listen addresses, which are tried in the
@@ -23,8 +23,8 @@ struct PeerOrigins {
 
     /// Returns the local address from which to send datagrams to a peer, or `nil` to let the kernel
     /// choose.
-    func origin(for peer: SocketAddress) -> SocketAddress? {
-        if let known = proven[peer] { return known }
+    func sourceAddress(for peer: SocketAddress) -> SocketAddress? {
+        if let known = confirmedSources[peer] { return known }
         let candidates = candidates(for: peer)
         return candidates.isEmpty
             ? nil : candidates[attemptCounts[peer, default: 0] % candidates.count]
@@ -32,16 +32,18 @@ struct PeerOrigins {
 
     /// Returns whether the source address for a peer is settled, because it was confirmed or
     /// because there is no alternative.
-    func isCertain(for peer: SocketAddress) -> Bool { isFixed || proven[peer] != nil }
+    func isConfirmed(for peer: SocketAddress) -> Bool { isFixed || confirmedSources[peer] != nil }
 
     /// Records that a peer knows this machine by the given address, which is used for that peer
     /// from now on.
-    mutating func prove(_ origin: SocketAddress, for peer: SocketAddress) { proven[peer] = origin }
+    mutating func confirm(_ origin: SocketAddress, for peer: SocketAddress) {
+        confirmedSources[peer] = origin
+    }
 
     /// Switches to the next candidate source address for a peer, and returns `false` if there is no
     /// other candidate to try.
     mutating func tryNext(for peer: SocketAddress) -> Bool {
-        guard !isCertain(for: peer), candidates(for: peer).count > 1 else { return false }
+        guard !isConfirmed(for: peer), candidates(for: peer).count > 1 else { return false }
         attemptCounts[peer, default: 0] += 1
         return true
     }

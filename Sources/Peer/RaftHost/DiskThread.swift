@@ -15,7 +15,7 @@ internal import RaftStorage
 /// If the disk is temporarily unwritable, for example because it was remounted read-only, the
 /// thread keeps the change and retries it with each inspection. To the server, that write is simply
 /// still in progress.
-struct Disk {
+struct DiskThread {
     /// The result of one write to the data directory.
     enum SaveResult: Sendable {
         /// The change to the Raft state is on disk.
@@ -27,19 +27,19 @@ struct Disk {
         /// The write of the `ClusterMemory`, this peer's notes about the other peers, has finished.
         ///
         /// The error is `nil` if the write succeeded.
-        case remembered(SystemError?)
+        case memoryWritten(SystemError?)
         /// The membership record is on disk.
         ///
         /// If a backup of the log was made first, `copy` is its path.
-        case recorded(copy: String?)
+        case recordSaved(copy: String?)
         /// Saving the membership record failed, so the record may not be on disk.
-        case unrecorded(StorageError)
+        case recordFailed(StorageError)
     }
 
     fileprivate enum Job: Sendable {
         case save(DurableChange)
-        case remember(ClusterMemory)
-        case record([UInt8], setsLogAside: Bool)
+        case saveMemory(ClusterMemory)
+        case saveRecord([UInt8], setsLogAside: Bool)
         case inspect
     }
 
@@ -52,9 +52,9 @@ struct Disk {
     private let worker: Worker<Job, Report>
     private var pendingEvents: [DiskEvent] = []
 
-    private enum Inspection: Equatable { case due(Instant), underWay(since: Instant), late }
+    private enum InspectionState: Equatable { case due(Instant), underWay(since: Instant), late }
 
-    private var inspection = Inspection.due(.now + Self.inspectionInterval)
+    private var inspection = InspectionState.due(.now + Self.inspectionInterval)
 
     /// The interval between inspections of the data directory, which is also the interval between
     /// retries while the disk is unwritable.
@@ -62,8 +62,8 @@ struct Disk {
 
     /// Starts the disk thread, which takes ownership of the storage.
     init(_ storage: consuming Storage) throws(HostFailure) {
-        let runner = StorageKeeper(storage)
-        worker = try HostFailure.calling { () throws(SystemError) in
+        let runner = DiskJobRunner(storage)
+        worker = try HostFailure.wrappingSystemError { () throws(SystemError) in
             try Worker { job in runner.run(job) }
         }
     }
@@ -73,19 +73,21 @@ struct Disk {
 
     /// Starts saving a change to the Raft state in the background.
     func save(_ change: DurableChange) throws(HostFailure) {
-        try HostFailure.calling { () throws(SystemError) in try worker.give(.save(change)) }
+        try HostFailure.wrappingSystemError { () throws(SystemError) in
+            try worker.give(.save(change))
+        }
     }
 
     /// Starts saving what this peer remembers about the other peers.
     ///
     /// A failure is tolerable, because no reply to another peer depends on this data.
-    func save(_ memory: ClusterMemory) { try? worker.give(.remember(memory)) }
+    func save(_ memory: ClusterMemory) { try? worker.give(.saveMemory(memory)) }
 
     /// Starts saving the membership record.
     ///
     /// If `settingLogAside` is `true`, a backup copy of the log is made first.
     func save(record: [UInt8], settingLogAside: Bool) throws(SystemError) {
-        try worker.give(.record(record, setsLogAside: settingLogAside))
+        try worker.give(.saveRecord(record, setsLogAside: settingLogAside))
     }
 
     /// Waits for all queued writes to finish, and closes the storage.
@@ -94,7 +96,7 @@ struct Disk {
     /// Returns the result of the next finished write, or `nil` if no write has finished.
     mutating func nextResult() throws(HostFailure) -> SaveResult? {
         let worker = worker
-        while let report = try HostFailure.calling(worker.nextResult) {
+        while let report = try HostFailure.wrappingSystemError(worker.nextResult) {
             pendingEvents += report.events
             if report.isInspection {
                 if inspection == .late { pendingEvents.append(.inspection(isLate: false)) }
@@ -125,14 +127,14 @@ struct Disk {
 /// Runs the jobs of a `DiskThread` against the storage.
 ///
 /// Only the disk thread uses this object, which makes `@unchecked Sendable` safe.
-private final class StorageKeeper: @unchecked Sendable {
+private final class DiskJobRunner: @unchecked Sendable {
     private var storage: Storage
 
     /// The change that could not be saved because the disk is unwritable, and that each inspection
     /// retries.
     ///
     /// The server regards this write as still in progress.
-    private var waiting: DurableChange?
+    private var blockedChange: DurableChange?
 
     /// The reason why the disk is unwritable, as last reported to the server.
     ///
@@ -140,7 +142,7 @@ private final class StorageKeeper: @unchecked Sendable {
     private var reportedWriteError: StorageError?
     /// The shortage of disk space that was last reported to the server, or `nil` if there was
     /// enough space.
-    private var room: DiskRoom?
+    private var reportedSpace: DiskRoom?
 
     /// How long the disk may be idle before it gets a test write, since only a write reveals that a
     /// disk hangs.
@@ -149,32 +151,33 @@ private final class StorageKeeper: @unchecked Sendable {
 
     init(_ storage: consuming Storage) { self.storage = storage }
 
-    func run(_ job: Disk.Job) -> Disk.Report {
+    func run(_ job: DiskThread.Job) -> DiskThread.Report {
         switch job {
         case .save(let change):
             let size = storage.logCapacity
             let answer = save(change)
             // Space runs out only if the log grows or another program writes. Inspections catch the
             // latter.
-            let events = collectEvents(measuringSpace: room != nil || storage.logCapacity != size)
-            return Disk.Report(result: answer, events: events, isInspection: false)
-        case .remember(let memory):
-            return Disk.Report(result: save(memory), events: [], isInspection: false)
-        case .record(let record, let setsLogAside):
+            let events = collectEvents(
+                measuringSpace: reportedSpace != nil || storage.logCapacity != size)
+            return DiskThread.Report(result: answer, events: events, isInspection: false)
+        case .saveMemory(let memory):
+            return DiskThread.Report(result: save(memory), events: [], isInspection: false)
+        case .saveRecord(let record, let setsLogAside):
             let answer = save(record: record, settingLogAside: setsLogAside)
-            return Disk.Report(result: answer, events: [], isInspection: false)
+            return DiskThread.Report(result: answer, events: [], isInspection: false)
         case .inspect:
-            if waiting == nil { storage.inspect() }
+            if blockedChange == nil { storage.inspect() }
             if .now >= lastWrite + Self.probeInterval {
                 storage.probe()
                 lastWrite = .now
             }
-            let answer = waiting.take().flatMap { save($0) }
-            return Disk.Report(result: answer, events: collectEvents(), isInspection: true)
+            let answer = blockedChange.take().flatMap { save($0) }
+            return DiskThread.Report(result: answer, events: collectEvents(), isInspection: true)
         }
     }
 
-    private func save(_ change: DurableChange) -> Disk.SaveResult? {
+    private func save(_ change: DurableChange) -> DiskThread.SaveResult? {
         lastWrite = .now
         do throws(StorageError) {
             try storage.save(change)
@@ -182,22 +185,22 @@ private final class StorageKeeper: @unchecked Sendable {
         } catch {
             if storage.isFull { return .saved(.full(error.problem)) }
             guard storage.saveBlocker != nil else { return .failed(error) }
-            waiting = change
+            blockedChange = change
             return nil
         }
     }
 
-    private func save(_ memory: ClusterMemory) -> Disk.SaveResult {
-        do throws(SystemError) { try storage.save(memory) } catch { return .remembered(error) }
-        return .remembered(nil)
+    private func save(_ memory: ClusterMemory) -> DiskThread.SaveResult {
+        do throws(SystemError) { try storage.save(memory) } catch { return .memoryWritten(error) }
+        return .memoryWritten(nil)
     }
 
-    private func save(record: [UInt8], settingLogAside: Bool) -> Disk.SaveResult {
+    private func save(record: [UInt8], settingLogAside: Bool) -> DiskThread.SaveResult {
         do throws(StorageError) {
-            return .recorded(
+            return .recordSaved(
                 copy: try storage.save(record: record, settingLogAside: settingLogAside))
         } catch {
-            return .unrecorded(error)
+            return .recordFailed(error)
         }
     }
 
@@ -213,8 +216,8 @@ private final class StorageKeeper: @unchecked Sendable {
         }
         guard measuringSpace || storage.isFull else { return events }
         let currentSpace = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }
-        if currentSpace != room { events.append(.room(currentSpace)) }
-        room = currentSpace
+        if currentSpace != reportedSpace { events.append(.room(currentSpace)) }
+        reportedSpace = currentSpace
         return events
     }
 }

@@ -13,7 +13,7 @@ internal import RaftServer
 /// lost. After five such losses in a row, peer 1 sends its datagrams to peer 2 one by one.
 /// Otherwise, every retransmission would be batched and dropped too, and peer 2 would never catch
 /// up.
-struct SegmentWatch {
+struct SegmentLossDetector {
     /// The point in the leader's log or snapshot at which the data of an AppendEntries request
     /// begins.
     private struct Position: Comparable {
@@ -40,20 +40,20 @@ struct SegmentWatch {
     /// The number of consecutive lost packets after which segmentation is turned off.
     ///
     /// On a link with 10% random loss, five packets in a row are lost only once in 100,000 times.
-    static let mostLosses = 5
+    static let lossThreshold = 5
 
     /// The size up to which a segmented packet gets through wherever a single datagram does, which
     /// is the Ethernet MTU.
-    private static let ordinaryBytes = 1_500
+    private static let ethernetMTU = 1_500
 
-    private var newest: Position?
+    private var lastSentPosition: Position?
 
     /// The first large segmented packet since the leader last retransmitted, and when that packet
     /// was sent.
-    private var joined: (position: Position, at: Instant)?
-    private var losses = 0
+    private var trackedPacket: (position: Position, at: Instant)?
+    private var consecutiveLosses = 0
 
-    var areSegmentsLost: Bool { losses >= Self.mostLosses }
+    var areSegmentsLost: Bool { consecutiveLosses >= Self.lossThreshold }
 
     /// Records a batch of datagrams that is about to be sent, and counts a loss if the batch
     /// retransmits the tracked packet.
@@ -63,21 +63,26 @@ struct SegmentWatch {
         _ batch: ArraySlice<OutgoingDatagram>, lastHeard: Instant, at now: Instant
     ) {
         // Nearly all datagrams are sent singly, so keep that case cheap.
-        guard batch.count > 1 || joined != nil else { return }
+        guard batch.count > 1 || trackedPacket != nil else { return }
         guard !areSegmentsLost, let first = batch.lazy.compactMap(Position.init).first else {
             return
         }
-        if let newest, first <= newest, let joined = joined.take() {
+        if let lastSentPosition, first <= lastSentPosition, let trackedPacket = trackedPacket.take()
+        {
             // A silent peer misses single datagrams too, so its losses say nothing about
             // segmentation.
-            if first > joined.position { losses = 0 } else if lastHeard > joined.at { losses += 1 }
+            if first > trackedPacket.position {
+                consecutiveLosses = 0
+            } else if lastHeard > trackedPacket.at {
+                consecutiveLosses += 1
+            }
         }
-        newest = batch.reversed().lazy.compactMap(Position.init).first
-        guard joined == nil else { return }
+        lastSentPosition = batch.reversed().lazy.compactMap(Position.init).first
+        guard trackedPacket == nil else { return }
         let pair = zip(batch, batch.dropFirst()).first { one, next in
             next.bytes.count <= one.bytes.count
-                && one.bytes.count + next.bytes.count > Self.ordinaryBytes
+                && one.bytes.count + next.bytes.count > Self.ethernetMTU
         }
-        joined = pair.flatMap { Position($0.0) }.map { ($0, now) }
+        trackedPacket = pair.flatMap { Position($0.0) }.map { ($0, now) }
     }
 }

@@ -14,7 +14,7 @@ internal import RaftServer
 /// only on 127.0.1.1, the other peers could never reach it. So peer 1 looks up its routes to peers
 /// 2 and 3, finds the source address 10.0.0.1, and listens on 10.0.0.1:7001 as well as on
 /// 127.0.1.1:7001.
-package struct ListeningPlace: Hashable, Sendable {
+package struct ListenAddresses: Hashable, Sendable {
     /// The addresses to listen on, of which there is at least one.
     ///
     /// If a wildcard address is among them, it comes last.
@@ -42,36 +42,38 @@ package struct ListeningPlace: Hashable, Sendable {
         isAlone: Bool = false, lookUp: (PeerAddress) -> [SocketAddress]
     ) throws(SystemError) {
         guard let own = configuration.peer(id)?.address else { return nil }
-        let others = (configuration.addresses(besides: id) + unlisted).flatMap(lookUp)
+        let others = (configuration.addresses(excluding: id) + unlisted).flatMap(lookUp)
         var routes: [SocketAddress] = []
         for other in others where !other.isLoopback {
             guard let origin = other.originHere, !origin.isLoopback, !routes.contains(origin)
             else { continue }
             routes.append(origin)
         }
-        let facts = AddressFacts(
+        let facts = ListenAddressSelector(
             listening: listening.map(lookUp), own: lookUp(own),
-            isOwnName: own.mayDiffer, machineAddresses: try SocketAddress.ownAddresses(),
+            hasHostName: own.mayResolveDifferently,
+            machineAddresses: try SocketAddress.ownAddresses(),
             routes: routes, isAlone: isAlone)
-        guard !facts.place.isEmpty else { return nil }
-        addresses = facts.place
+        guard !facts.selectedAddresses.isEmpty else { return nil }
+        addresses = facts.selectedAddresses
     }
 
     /// Returns whether the first listen address is a wildcard or is one of the machine's addresses.
-    func isHere(among own: [SocketAddress]) -> Bool {
+    func isAvailable(among own: [SocketAddress]) -> Bool {
         addresses[0].isWildcard || addresses[0].isLocal(among: own)
     }
 
     /// The addresses to show in logs and messages.
     ///
     /// If there is a wildcard address, only that one is shown, because it covers the others.
-    package var shown: [SocketAddress] {
+    package var displayAddresses: [SocketAddress] {
         addresses.last.flatMap { $0.isWildcard ? [$0] : nil } ?? addresses
     }
 
     /// The address family that the peer can send to, where `ipv6` means both IPv6 and IPv4.
     package var family: SocketAddress.Family {
-        let reachesBothFamilies = addresses[0].family == .ipv6 || shown[0].family == .ipv6
+        let reachesBothFamilies =
+            addresses[0].family == .ipv6 || displayAddresses[0].family == .ipv6
         return reachesBothFamilies ? .ipv6 : .ipv4
     }
 
@@ -83,10 +85,11 @@ package struct ListeningPlace: Hashable, Sendable {
     ) -> [String] {
         let problems = configuration.addressProblems { peer in
             let known = addresses.filter { !$0.isWildcard }
-            let isFound = peer.id == id && peer.address.mayDiffer
+            let isFound = peer.id == id && peer.address.mayResolveDifferently
             return isFound && !known.isEmpty ? known : lookUp(peer.address)
         }
-        guard !problems.isEmpty, let own = configuration.peer(id)?.address, own.mayDiffer,
+        guard !problems.isEmpty, let own = configuration.peer(id)?.address,
+            own.mayResolveDifferently,
             addresses.allSatisfy(\.isLoopback)
         else { return problems }
         return problems + [
@@ -99,18 +102,18 @@ package struct ListeningPlace: Hashable, Sendable {
 extension PeerAddress {
     /// Whether the host is a name that other machines may resolve to a different address than this
     /// machine does.
-    var mayDiffer: Bool { isName && !isLocalhost }
+    var mayResolveDifferently: Bool { isName && !isLocalhost }
 }
 
 /// Chooses a peer's listen addresses from facts about its machine, without making any system calls.
-struct AddressFacts {
+struct ListenAddressSelector {
     /// The resolved addresses of the `--listen` option, or `nil` if the option was not given.
     var listening: [SocketAddress]?
     /// The peer's address in the cluster file, as this machine resolves it.
     var own: [SocketAddress]
     /// Whether the cluster file gives this peer a host name, which other machines may resolve
     /// differently.
-    var isOwnName: Bool
+    var hasHostName: Bool
     /// The addresses of all network interfaces of this machine, with port 0.
     var machineAddresses: [SocketAddress]
     /// The source addresses of this machine's routes to the other peers, with port 0.
@@ -121,12 +124,12 @@ struct AddressFacts {
     /// The addresses to listen on, with the most likely one first and any wildcard address last.
     ///
     /// The array is empty if no address is known.
-    var place: [SocketAddress] {
-        guard let listening = listening?.first else { return known(isAlone: isAlone) }
+    var selectedAddresses: [SocketAddress] {
+        guard let listening = listening?.first else { return candidateAddresses(isAlone: isAlone) }
         guard listening.isWildcard else { return [listening] }
         // The other peers accept this peer's datagrams only from the address that they know it by,
         // so a wildcard alone is not enough.
-        let here = known(isAlone: true).filter {
+        let here = candidateAddresses(isAlone: true).filter {
             !$0.isWildcard && $0.port == listening.port && $0.isLocal(among: machineAddresses)
         }
         return here + [listening]
@@ -134,11 +137,11 @@ struct AddressFacts {
 
     /// Returns the addresses by which the other peers may know this peer, the most likely one
     /// first.
-    private func known(isAlone: Bool) -> [SocketAddress] {
+    private func candidateAddresses(isAlone: Bool) -> [SocketAddress] {
         guard let first = own.first else { return [] }
         let routes = routes.map { $0.withPort(first.port) }
         let here = own.filter { $0.isLocal(among: machineAddresses) }
-        guard isOwnName, !routes.isEmpty, let any = here.first else { return [first] }
+        guard hasHostName, !routes.isEmpty, let any = here.first else { return [first] }
         // The name resolves to the source address of a route to the other peers, so they use it
         // too.
         if let certain = here.first(where: routes.contains) { return [certain] }
