@@ -109,9 +109,9 @@ extension ClusterConfiguration {
     /// problem in it.
     package init(json: [UInt8], fileName: String) throws(ConfigurationError) {
         let file: ConfigurationValue
-        do throws(JSONProblem) {
+        do throws(JSONSyntaxError) {
             file = ConfigurationValue(
-                file: fileName, keyPath: "", value: try JSONParser.value(of: json))
+                file: fileName, keyPath: "", value: try JSONParser.parseValue(json))
         } catch {
             throw JSONErrorExplainer(file: fileName, bytes: json, problem: error).error
         }

@@ -38,7 +38,7 @@ struct ConfigurationValue {
     /// It is empty if there is no such character.
     private var unusualCharacterHint: String {
         guard !keyPath.isEmpty, case .string(let text) = value,
-            let name = text.unicodeScalars.compactMap(\.inWords).first
+            let name = text.unicodeScalars.compactMap(\.nameWithArticle).first
         else { return "" }
         return ", with \(name) in it"
     }

@@ -9,7 +9,7 @@ internal import RaftJSON
 struct JSONErrorExplainer {
     let file: String
     let bytes: [UInt8]
-    let problem: JSONProblem
+    let problem: JSONSyntaxError
 
     /// The words that an error message shows in place of text that looks like a secret key.
     private static let redactedKey = "a key"
@@ -120,7 +120,7 @@ struct JSONErrorExplainer {
         }
         let word = String(decoding: bytes[offset...].prefix(while: \.isAlphanumeric), as: UTF8.self)
         guard word.isEmpty else { return String(word.prefix(20)).quoted }
-        let name = character.unicodeScalars.first?.inWords.map { ", \($0)" } ?? ""
+        let name = character.unicodeScalars.first?.nameWithArticle.map { ", \($0)" } ?? ""
         return String(character).quoted + name
     }
 

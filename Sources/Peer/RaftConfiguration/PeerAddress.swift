@@ -46,7 +46,7 @@ package struct PeerAddress: Sendable {
     }
 
     private init(_ text: String, ports: ClosedRange<UInt16>) throws(ParseError) {
-        if let scheme = text.parts(around: "://").dropLast().first {
+        if let scheme = text.parts(separatedBy: "://").dropLast().first {
             throw ParseError(expected: "\"host:port\", without \(scheme)://")
         }
         guard let colon = text.lastIndex(of: ":") else {

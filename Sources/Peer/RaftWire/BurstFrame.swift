@@ -27,8 +27,8 @@ package struct BurstFrame {
     /// signature.
     package init?(of datagram: [UInt8], signatureBytes: Int = 0) {
         let text = datagram.span
-        guard let head = text.indices.first(where: { text.has(Word.previousTerm, at: $0) }),
-            let tail = text.indices.last(where: { text.has(Word.commit, at: $0) }), head < tail,
+        guard let head = text.indices.first(where: { text.matches(Word.previousTerm, at: $0) }),
+            let tail = text.indices.last(where: { text.matches(Word.commit, at: $0) }), head < tail,
             tail < text.count - signatureBytes
         else { return nil }
         first = datagram
@@ -46,7 +46,7 @@ package struct BurstFrame {
     {
         let last = entries.last?.position ?? previous
         guard max(last.term.number, last.index.number) <= Limits.number else { return nil }
-        var text = RawText()
+        var text = TextBuffer()
         text.add(first.span.extracting(first: headCount))
         text.add(previous.term.number)
         text.add(Word.previousIndex)
@@ -78,13 +78,13 @@ package struct BurstFrame {
         let frame = first.span
         let end = text.count - signatureBytes - tail.count
         guard end > headCount, var last = entries.last?.position,
-            text.has(frame.extracting(first: headCount), at: 0),
-            text.has(frame.extracting(tail), at: end)
+            text.matches(frame.extracting(first: headCount), at: 0),
+            text.matches(frame.extracting(tail), at: end)
         else { return false }
         let count = entries.count
         var offset = headCount
         func skip(_ word: StaticString) -> Bool {
-            guard text.has(word, at: offset) else { return false }
+            guard text.matches(word, at: offset) else { return false }
             offset += word.utf8CodeUnitCount
             return true
         }
@@ -95,7 +95,7 @@ package struct BurstFrame {
             guard skip(Word.term), let entryTerm = text.number(at: &offset).map({ Term($0) }),
                 entryTerm >= last.term, entryTerm <= term, skip(Word.index),
                 text.number(at: &offset) == last.index.next.number, skip(Word.command),
-                let command = Base64.bytes(in: text, at: &offset), skip(Word.endOfEntry)
+                let command = Base64.decodeJSONString(in: text, at: &offset), skip(Word.endOfEntry)
             else { break }
             last = LogPosition(term: entryTerm, index: last.index.next)
             entries.append(LogEntry(term: entryTerm, index: last.index, command: command))

@@ -118,7 +118,7 @@ extension String {
     /// The hash source by which a content security policy allows an inline style or script with
     /// this text.
     fileprivate var asSource: String {
-        "'sha256-\(Base64.text(of: SHA256.digest(of: Array(utf8)).bytes))'"
+        "'sha256-\(Base64.encode(SHA256.digest(of: Array(utf8)).bytes))'"
     }
 
     /// This JSON text with every `<` escaped, so that it cannot open or close an HTML tag inside a

@@ -12,7 +12,7 @@ package struct PrintedLine: Sendable, CustomStringConvertible {
     /// Parses a log line, or returns `nil` if the bytes are not a JSON object, as with the output
     /// of the peer's service.
     init?(_ bytes: some Collection<UInt8>) {
-        guard let object = try? JSONParser.value(of: Array(bytes)), case .object = object else {
+        guard let object = try? JSONParser.parseValue(Array(bytes)), case .object = object else {
             return nil
         }
         self.object = object

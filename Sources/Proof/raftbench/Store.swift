@@ -102,12 +102,12 @@ private struct Contender {
         processes = etcd.processes
         let path = try etcd.leader()
         clients = try (0..<Self.clientCount).map { _ in try HTTPClient(at: path) }
-        let value = Base64.text(of: [UInt8](repeating: 0x78, count: bytes))
-        let keys = clients.indices.map { Base64.text(of: Array("k\($0)".utf8)) }
+        let value = Base64.encode([UInt8](repeating: 0x78, count: bytes))
+        let keys = clients.indices.map { Base64.encode(Array("k\($0)".utf8)) }
         changes = keys.map {
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"\#($0)","value":"\#(value)"}"#)
         }
-        let short = Base64.text(of: Array(Self.shortValue.utf8))
+        let short = Base64.encode(Array(Self.shortValue.utf8))
         _ = try clients[0].fetch(
             HTTPClient.request(.post, "/v3/kv/put", #"{"key":"read","value":"\#(short)"}"#))
         reads = keys.map { _ in HTTPClient.request(.post, "/v3/kv/range", #"{"key":"read"}"#) }

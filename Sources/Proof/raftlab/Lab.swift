@@ -203,7 +203,7 @@ struct Lab: ~Copyable {
             guard let envelope = datagram.envelope else { continue }
             write("send") {
                 $0.write(envelope.to.number, "to")
-                $0.write(Base64.text(of: datagram.bytes), "datagram")
+                $0.write(Base64.encode(datagram.bytes), "datagram")
                 $0.write(envelope.message.isReply, "isReply")
             }
         }
@@ -214,7 +214,7 @@ struct Lab: ~Copyable {
         write("applied") {
             $0.write(snapshotCount + UInt64(positions.count), "index")
             $0.write(applied.position.term.number, "term")
-            $0.write(Base64.text(of: applied.command), "command")
+            $0.write(Base64.encode(applied.command), "command")
             $0.write(UInt64(storage.logBytes), "logBytes")
         }
     }
@@ -226,7 +226,7 @@ struct Lab: ~Copyable {
         write("installed") {
             $0.write(service.count, "index")
             $0.write(snapshot.last.term.number, "term")
-            $0.write(Base64.text(of: service.data), "data")
+            $0.write(Base64.encode(service.data), "data")
             $0.write(UInt64(storage.logBytes), "logBytes")
         }
     }

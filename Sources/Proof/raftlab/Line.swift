@@ -18,7 +18,7 @@ enum Line {
     case snapshot(index: UInt64, data: [UInt8])
 
     init(_ bytes: [UInt8]) throws {
-        guard case .object(let members)? = try? JSONParser.value(of: bytes),
+        guard case .object(let members)? = try? JSONParser.parseValue(bytes),
             let member = members.first, members.count == 1, case .object = member.value
         else { throw UnreadableLine(description: "expected an object with one key") }
         let fields = member.value
@@ -43,7 +43,7 @@ extension JSONValue {
     }
 
     fileprivate func bytes(_ key: String) throws -> [UInt8] {
-        guard let bytes = self[key]?.text.flatMap({ Base64.bytes(of: $0) })
+        guard let bytes = self[key]?.text.flatMap({ Base64.decode($0) })
         else { throw UnreadableLine(description: "\(key.quoted) has to be padded Base64") }
         return bytes
     }

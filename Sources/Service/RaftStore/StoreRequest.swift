@@ -125,7 +125,7 @@ extension JSONWriter {
         if let text = String(validating: value, as: UTF8.self) {
             write(text, "value")
         } else {
-            write(Base64.text(of: value), "value64")
+            write(Base64.encode(value), "value64")
         }
     }
 }

@@ -12,8 +12,8 @@ extension HTTPStoreRequest.Write {
             throw .json("the content is in UTF-16 or UTF-32: send it in UTF-8")
         }
         let value: JSONValue
-        do throws(JSONProblem) {
-            value = try JSONParser.value(of: bytes.withMarkAsSpaces)
+        do throws(JSONSyntaxError) {
+            value = try JSONParser.parseValue(bytes.withMarkAsSpaces)
         } catch {
             throw .json("\(error.expected) is expected after \(error.offset) bytes")
         }
@@ -61,7 +61,7 @@ extension StoreChange {
         case (let name?, nil, let text?, nil):
             self = .put(try StoreKey(checking: Array(name.utf8)), value: Array(text.utf8))
         case (let name?, nil, nil, let encoded?):
-            guard let value = Base64.bytes(of: encoded) else {
+            guard let value = Base64.decode(encoded) else {
                 throw .json("value64 is padded Base64")
             }
             self = .put(try StoreKey(checking: Array(name.utf8)), value: value)

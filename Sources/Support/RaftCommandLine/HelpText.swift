@@ -86,7 +86,7 @@ extension String {
     ///
     /// An indented paragraph, such as a table, is left unchanged.
     fileprivate var reflowed: String {
-        parts(around: "\n\n").filter { !$0.isEmpty }.map { paragraph in
+        parts(separatedBy: "\n\n").filter { !$0.isEmpty }.map { paragraph in
             guard !paragraph.hasPrefix(" ") else { return String(paragraph) }
             return String(paragraph).wrappedLines(width: ProgramSyntax.helpWidth).joined(
                 separator: "\n")

@@ -14,7 +14,9 @@ extension String {
     package var withEscapes: String {
         unicodeScalars.map { scalar in
             // RaftPOSIX maps each byte that is not valid UTF-8 to a scalar in this range.
-            guard 0x10FF80...0x10FFFF ~= scalar.value else { return String(scalar).visible }
+            guard 0x10FF80...0x10FFFF ~= scalar.value else {
+                return String(scalar).withInvisibleCharactersEscaped
+            }
             return "\\x" + String(scalar.value & 0xFF, radix: 16)
         }.joined()
     }

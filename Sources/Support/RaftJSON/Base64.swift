@@ -18,29 +18,29 @@ package enum Base64 {
     }()
 
     /// Encodes bytes as Base64, padded to a multiple of four characters.
-    package static func text(of bytes: [UInt8]) -> String { text(of: bytes, isPortable: false) }
+    package static func encode(_ bytes: [UInt8]) -> String { encode(bytes, isPortable: false) }
 
     /// Decodes a Base64 string, or returns `nil` unless the string is exactly what ``encode(_:)``
     /// would produce.
-    package static func bytes(of text: String) -> [UInt8]? {
+    package static func decode(_ text: String) -> [UInt8]? {
         let characters = Array(text.utf8)
-        return bytes(of: characters.span)
+        return decode(characters.span)
     }
 
     /// Decodes the Base64 content of a JSON string that starts at `position`, and advances
     /// `position` to the closing quotation mark.
     ///
     /// The result is `nil` if the content is not valid Base64.
-    package static func bytes(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
+    package static func decodeJSONString(in text: Span<UInt8>, at position: inout Int) -> [UInt8]? {
         let start = position
         position = unsafe text.extracting(start...).withUnsafeBufferPointer {
             unsafe start + cbytes_skip_to_quote($0.baseAddress, $0.count)
         }
-        return bytes(of: text.extracting(start..<position))
+        return decode(text.extracting(start..<position))
     }
 
-    static func text(of bytes: [UInt8], isPortable: Bool) -> String {
-        var text = [UInt8](repeating: 0, count: length(of: bytes))
+    static func encode(_ bytes: [UInt8], isPortable: Bool) -> String {
+        var text = [UInt8](repeating: 0, count: encodedLength(of: bytes))
         unsafe text.withUnsafeMutableBufferPointer {
             unsafe write(bytes, into: $0, isPortable: isPortable)
         }
@@ -48,7 +48,7 @@ package enum Base64 {
     }
 
     /// Returns the number of characters that the given bytes take up in Base64.
-    static func length(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
+    static func encodedLength(of bytes: [UInt8]) -> Int { (bytes.count + 2) / 3 * 4 }
 
     /// Encodes bytes into a buffer of exactly `encodedLength(of:)` characters.
     ///
@@ -56,7 +56,7 @@ package enum Base64 {
     static func write(
         _ bytes: [UInt8], into text: UnsafeMutableBufferPointer<UInt8>, isPortable: Bool = false
     ) {
-        precondition(length(of: bytes) == text.count, "the text has room")
+        precondition(encodedLength(of: bytes) == text.count, "the text has room")
         let done =
             isPortable ? 0 : unsafe cbytes_encode_base64(bytes, bytes.count, text.baseAddress)
         let alphabet = Self.alphabet
@@ -76,7 +76,7 @@ package enum Base64 {
     /// Decodes Base64 characters, or returns `nil` if they are invalid.
     ///
     /// If `isPortable` is true, no vector instructions are used.
-    static func bytes(of text: Span<UInt8>, isPortable: Bool = false) -> [UInt8]? {
+    static func decode(_ text: Span<UInt8>, isPortable: Bool = false) -> [UInt8]? {
         guard text.count.isMultiple(of: 4) else { return nil }
         var end = text.count
         while end > max(0, text.count - 2), text[end - 1] == UInt8(ascii: "=") { end -= 1 }

@@ -12,11 +12,11 @@
 /// Use ``JSONValue`` instead if a complete tree is more convenient and speed does not matter.
 package struct JSONDocument: Sendable {
     /// A reference to one of the values in a JSON document.
-    package struct Place: Hashable, Sendable {
+    package struct ValueIndex: Hashable, Sendable {
         fileprivate let index: Int
 
         /// The document's top-level value.
-        package static var root: Place { Place(index: 0) }
+        package static var root: ValueIndex { ValueIndex(index: 0) }
     }
 
     /// The location of a key or a value in the JSON text.
@@ -25,11 +25,11 @@ package struct JSONDocument: Sendable {
     /// contents, with each key before its value.
     struct Token {
         enum Kind {
-            case null, yes, no, number, list, object
+            case null, trueLiteral, falseLiteral, number, list, object
             /// A string of printable ASCII without escapes, whose bytes can be used directly.
             case plainString
             /// A string with escapes or other characters that have to be decoded.
-            case otherString
+            case encodedString
         }
 
         let kind: Kind
@@ -62,14 +62,14 @@ package struct JSONDocument: Sendable {
     let bytes: [UInt8]
     let tokens: [Token]
 
-    package func isNull(_ value: Place) -> Bool { tokens[value.index].kind == .null }
+    package func isNull(_ value: ValueIndex) -> Bool { tokens[value.index].kind == .null }
 
-    package func isObject(_ value: Place) -> Bool { tokens[value.index].kind == .object }
+    package func isObject(_ value: ValueIndex) -> Bool { tokens[value.index].kind == .object }
 
     /// Returns the value of an object's first field with the given name.
     ///
     /// The result is `nil` if there is no such field, or if the value is not an object.
-    package func field(_ name: String, of object: Place) -> Place? {
+    package func field(_ name: String, of object: ValueIndex) -> ValueIndex? {
         guard isObject(object) else { return nil }
         var letters = name
         return letters.withUTF8 { letters in
@@ -82,9 +82,9 @@ package struct JSONDocument: Sendable {
                 let isMatch =
                     token.kind == .plainString
                     ? unsafe token.length == letters.count &+ 2
-                        && text.has(letters, at: token.content.lowerBound)
-                    : spells(name, token)
-                if isMatch { return Place(index: key + 1) }
+                        && text.matches(letters, at: token.content.lowerBound)
+                    : decodedKeyEquals(name, token)
+                if isMatch { return ValueIndex(index: key + 1) }
                 key = tokens[key &+ 1].next
             }
             return nil
@@ -92,30 +92,30 @@ package struct JSONDocument: Sendable {
     }
 
     @inline(never)
-    private func spells(_ name: String, _ token: Token) -> Bool {
+    private func decodedKeyEquals(_ name: String, _ token: Token) -> Bool {
         string(token).utf8.elementsEqual(name.utf8)
     }
 
     /// Returns the elements of an array, or `nil` if the value is not an array.
-    package func elements(of list: Place) -> [Place]? {
+    package func elements(of list: ValueIndex) -> [ValueIndex]? {
         tokens[list.index].kind == .list ? contents(of: list) : nil
     }
 
-    private func contents(of container: Place) -> [Place] {
-        var values: [Place] = []
+    private func contents(of container: ValueIndex) -> [ValueIndex] {
+        var values: [ValueIndex] = []
         var index = container.index + 1
         while index < tokens[container.index].next {
             if isObject(container) { index += 1 }
-            values.append(Place(index: index))
+            values.append(ValueIndex(index: index))
             index = tokens[index].next
         }
         return values
     }
 
     /// Returns the path from the top-level value to the given value, such as `args.entries[0]`.
-    package func path(to target: Place) -> String {
+    package func path(to target: ValueIndex) -> String {
         var path = ""
-        var outer = Place.root
+        var outer = ValueIndex.root
         while outer != target {
             let contents = contents(of: outer)
             guard let number = contents.lastIndex(where: { $0.index <= target.index }) else {
@@ -134,17 +134,17 @@ package struct JSONDocument: Sendable {
 // Accessors that decode individual values.
 extension JSONDocument {
     /// Returns a value as a Boolean, or `nil` if the value is neither `true` nor `false`.
-    package func flag(at position: Place) -> Bool? {
+    package func bool(at position: ValueIndex) -> Bool? {
         switch tokens[position.index].kind {
-        case .yes: true
-        case .no: false
+        case .trueLiteral: true
+        case .falseLiteral: false
         case _: nil
         }
     }
 
     /// Returns a value as an unsigned integer, or `nil` if the value is not an integer that fits in
     /// `UInt64`.
-    package func number(at position: Place) -> UInt64? {
+    package func number(at position: ValueIndex) -> UInt64? {
         let token = tokens[position.index]
         guard token.kind == .number else { return nil }
         var number: UInt64 = 0
@@ -160,28 +160,28 @@ extension JSONDocument {
     }
 
     /// Returns a value as a string, or `nil` if the value is not a string.
-    package func text(at position: Place) -> String? {
+    package func text(at position: ValueIndex) -> String? {
         let token = tokens[position.index]
-        return token.kind == .plainString || token.kind == .otherString ? string(token) : nil
+        return token.kind == .plainString || token.kind == .encodedString ? string(token) : nil
     }
 
     /// Returns the bytes that a Base64 string encodes, or `nil` if the value is not such a string.
-    package func bytes(at position: Place) -> [UInt8]? {
+    package func bytes(at position: ValueIndex) -> [UInt8]? {
         let token = tokens[position.index]
         guard token.kind == .plainString else {
-            return text(at: position).flatMap(Base64.bytes(of:))
+            return text(at: position).flatMap(Base64.decode(_:))
         }
-        return Base64.bytes(of: bytes.span.extracting(token.content))
+        return Base64.decode(bytes.span.extracting(token.content))
     }
 
     /// Decodes a value and everything nested in it.
-    func value(at position: Place) -> JSONValue {
+    func value(at position: ValueIndex) -> JSONValue {
         let token = tokens[position.index]
         return switch token.kind {
         case .null: .null
-        case .yes, .no: .bool(token.kind == .yes)
+        case .trueLiteral, .falseLiteral: .bool(token.kind == .trueLiteral)
         case .number: .number(bytes.text(in: token.range))
-        case .plainString, .otherString: .string(string(token))
+        case .plainString, .encodedString: .string(string(token))
         case .list: .list(contents(of: position).map(value))
         case .object:
             .object(
@@ -194,7 +194,7 @@ extension JSONDocument {
     private func string(_ token: Token) -> String {
         token.kind == .plainString
             ? bytes.text(in: token.content)
-            : JSONParser.string(at: token.range.lowerBound, of: bytes)
+            : JSONParser.decodeString(at: token.range.lowerBound, in: bytes)
     }
 }
 

@@ -1,19 +1,19 @@
 extension JSONParser {
     /// Skips a number, which has the form `-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?`.
-    mutating func skipNumber() throws(JSONProblem) {
+    mutating func skipNumber() throws(JSONSyntaxError) {
         advance(over: "-")
-        if !advance(over: "0") { try digits() }
-        if advance(over: ".") { try digits() }
+        if !advance(over: "0") { try skipDigits() }
+        if advance(over: ".") { try skipDigits() }
         if advance(over: "e") || advance(over: "E") {
             if !advance(over: "+") { advance(over: "-") }
-            try digits()
+            try skipDigits()
         }
     }
 
-    private mutating func digits() throws(JSONProblem) {
+    private mutating func skipDigits() throws(JSONSyntaxError) {
         var end = position
         while end < bytes.count, bytes[end] &- UInt8(ascii: "0") < 10 { end += 1 }
-        guard end > position else { throw problem("a digit") }
+        guard end > position else { throw syntaxError(expected: "a digit") }
         position = end
     }
 }
@@ -21,26 +21,26 @@ extension JSONParser {
 extension JSONParser {
     /// Validates and skips a string, and returns whether it is plain or has to be decoded.
     @inline(__always)
-    mutating func skipString() throws(JSONProblem) -> JSONDocument.Token.Kind {
+    mutating func skipString() throws(JSONSyntaxError) -> JSONDocument.Token.Kind {
         let end = bytes.span.endOfPlainText(from: position + 1)
         guard end < bytes.count, bytes[end] == UInt8(ascii: "\"") else {
-            _ = try string()
-            return .otherString
+            _ = try parseString()
+            return .encodedString
         }
         position = end + 1
         return .plainString
     }
 
-    mutating func string() throws(JSONProblem) -> String {
+    mutating func parseString() throws(JSONSyntaxError) -> String {
         let start = position
         position = bytes.span.endOfPlainText(from: start + 1)
         var content = Array(bytes[(start + 1)..<position])
         while !advance(over: "\"") {
-            guard next >= UInt8(ascii: " ") else {
-                throw problem("a quotation mark at the end of the text")
+            guard currentByte >= UInt8(ascii: " ") else {
+                throw syntaxError(expected: "a quotation mark at the end of the text")
             }
             if advance(over: "\\") {
-                content += try escape().utf8
+                content += try parseEscape().utf8
             } else {
                 content.append(bytes[position])
                 position += 1
@@ -48,15 +48,15 @@ extension JSONParser {
         }
         if let text = String(validating: content, as: UTF8.self) { return text }
         position = start
-        throw problem("text in UTF-8")
+        throw syntaxError(expected: "text in UTF-8")
     }
 
     /// Parses an escape sequence whose backslash has already been consumed.
-    private mutating func escape() throws(JSONProblem) -> Unicode.Scalar {
+    private mutating func parseEscape() throws(JSONSyntaxError) -> Unicode.Scalar {
         let character: Unicode.Scalar
-        switch next {
+        switch currentByte {
         case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"):
-            character = Unicode.Scalar(next)
+            character = Unicode.Scalar(currentByte)
         case UInt8(ascii: "b"): character = "\u{8}"
         case UInt8(ascii: "f"): character = "\u{C}"
         case UInt8(ascii: "n"): character = "\n"
@@ -64,8 +64,8 @@ extension JSONParser {
         case UInt8(ascii: "t"): character = "\t"
         case UInt8(ascii: "u"):
             position += 1
-            return try codePoint()
-        case _: throw problem("an escape that JSON knows")
+            return try parseCodePoint()
+        case _: throw syntaxError(expected: "an escape that JSON knows")
         }
         position += 1
         return character
@@ -73,22 +73,22 @@ extension JSONParser {
 
     /// Parses the four hexadecimal digits of a `\u` escape, along with a second escape if the two
     /// form a surrogate pair.
-    private mutating func codePoint() throws(JSONProblem) -> Unicode.Scalar {
-        let first = try codeUnit()
+    private mutating func parseCodePoint() throws(JSONSyntaxError) -> Unicode.Scalar {
+        let first = try parseCodeUnit()
         if let scalar = Unicode.Scalar(first) { return scalar }
         guard UTF16.isLeadSurrogate(first), advance(over: "\\"), advance(over: "u"),
-            case let second = try codeUnit(), UTF16.isTrailSurrogate(second),
+            case let second = try parseCodeUnit(), UTF16.isTrailSurrogate(second),
             let scalar = Unicode.Scalar(
                 0x1_0000 + (UInt32(first) & 0x3FF) << 10 + UInt32(second) & 0x3FF)
-        else { throw problem("a whole character before this") }
+        else { throw syntaxError(expected: "a whole character before this") }
         return scalar
     }
 
-    private mutating func codeUnit() throws(JSONProblem) -> UInt16 {
+    private mutating func parseCodeUnit() throws(JSONSyntaxError) -> UInt16 {
         var unit: UInt16 = 0
         for index in position..<(position + 4) {
             guard index < bytes.count, let value = bytes[index].hexadecimalValue else {
-                throw problem("four hexadecimal digits")
+                throw syntaxError(expected: "four hexadecimal digits")
             }
             unit = unit << 4 | value
         }

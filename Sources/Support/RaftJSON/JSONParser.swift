@@ -1,5 +1,5 @@
 /// A syntax error in a JSON text, together with its position.
-package struct JSONProblem: Error, Hashable, Sendable {
+package struct JSONSyntaxError: Error, Hashable, Sendable {
     /// The byte offset of the error from the start of the text.
     package let offset: Int
 
@@ -22,11 +22,11 @@ package struct JSONParser {
     ///
     /// It is far more than a configuration file or a datagram needs, but small enough not to
     /// overflow the stack.
-    private static let greatestDepth = 32
+    private static let maximumDepth = 32
 
     /// The number of tokens to reserve space for, which is enough for a datagram with two log
     /// entries.
-    private static let usualTokens = 56
+    private static let initialTokenCapacity = 56
 
     let bytes: [UInt8]
     var position = 0
@@ -35,47 +35,51 @@ package struct JSONParser {
     /// Parses a JSON text into a tree of values, without trapping on any input.
     ///
     /// - Throws: The first syntax error in the text.
-    package static func value(of bytes: [UInt8]) throws(JSONProblem) -> JSONValue {
-        try document(of: bytes).value(at: .root)
+    package static func parseValue(_ bytes: [UInt8]) throws(JSONSyntaxError) -> JSONValue {
+        try parseDocument(bytes).value(at: .root)
     }
 
     /// Validates a JSON text and indexes its values, without trapping on any input.
     ///
     /// - Throws: The first syntax error in the text.
-    package static func document(of bytes: [UInt8]) throws(JSONProblem) -> JSONDocument {
+    package static func parseDocument(_ bytes: [UInt8]) throws(JSONSyntaxError) -> JSONDocument {
         var parser = JSONParser(bytes: bytes)
-        guard bytes.count <= UInt32.max else { throw parser.problem("a shorter text") }
-        parser.tokens.reserveCapacity(usualTokens)
-        try parser.value(depth: 0)
+        guard bytes.count <= UInt32.max else {
+            throw parser.syntaxError(expected: "a shorter text")
+        }
+        parser.tokens.reserveCapacity(initialTokenCapacity)
+        try parser.scanValue(depth: 0)
         parser.skipSpace()
-        guard parser.position == bytes.count else { throw parser.problem("the end of the file") }
+        guard parser.position == bytes.count else {
+            throw parser.syntaxError(expected: "the end of the file")
+        }
         return JSONDocument(bytes: bytes, tokens: parser.tokens)
     }
 
     /// Decodes the string that begins at the given position in a text that has already been
     /// validated.
-    static func string(at position: Int, of bytes: [UInt8]) -> String {
+    static func decodeString(at position: Int, in bytes: [UInt8]) -> String {
         var parser = JSONParser(bytes: bytes)
         parser.position = position
-        return (try? parser.string()) ?? ""
+        return (try? parser.parseString()) ?? ""
     }
 
     private init(bytes: [UInt8]) { self.bytes = bytes }
 }
 
 extension JSONParser {
-    private mutating func value(depth: Int) throws(JSONProblem) {
+    private mutating func scanValue(depth: Int) throws(JSONSyntaxError) {
         skipSpace()
-        guard depth <= Self.greatestDepth else { throw problem("no deeper nesting") }
+        guard depth <= Self.maximumDepth else { throw syntaxError(expected: "no deeper nesting") }
         let start = position
-        switch next {
-        case UInt8(ascii: "{"): try members(depth: depth)
-        case UInt8(ascii: "["): try elements(depth: depth)
+        switch currentByte {
+        case UInt8(ascii: "{"): try scanObject(depth: depth)
+        case UInt8(ascii: "["): try scanArray(depth: depth)
         case UInt8(ascii: "\""): appendToken(try skipString(), from: start)
         case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
             try skipNumber()
             appendToken(.number, from: start)
-        case _: appendToken(try word(), from: start)
+        case _: appendToken(try scanLiteral(), from: start)
         }
     }
 
@@ -85,30 +89,30 @@ extension JSONParser {
         tokens.append(.init(kind, from: start, to: position, next: tokens.count + 1))
     }
 
-    private mutating func members(depth: Int) throws(JSONProblem) {
-        try sequence(.object, closedBy: "}") { parser throws(JSONProblem) in
-            guard parser.next == UInt8(ascii: "\"") else {
-                throw parser.problem("a key in quotation marks")
+    private mutating func scanObject(depth: Int) throws(JSONSyntaxError) {
+        try scanContainer(.object, closedBy: "}") { parser throws(JSONSyntaxError) in
+            guard parser.currentByte == UInt8(ascii: "\"") else {
+                throw parser.syntaxError(expected: "a key in quotation marks")
             }
             let start = parser.position
             parser.appendToken(try parser.skipString(), from: start)
-            guard parser.skip(":") else { throw parser.problem("a colon") }
-            try parser.value(depth: depth + 1)
+            guard parser.skip(":") else { throw parser.syntaxError(expected: "a colon") }
+            try parser.scanValue(depth: depth + 1)
         }
     }
 
-    private mutating func elements(depth: Int) throws(JSONProblem) {
-        try sequence(.list, closedBy: "]") { parser throws(JSONProblem) in
-            try parser.value(depth: depth + 1)
+    private mutating func scanArray(depth: Int) throws(JSONSyntaxError) {
+        try scanContainer(.list, closedBy: "]") { parser throws(JSONSyntaxError) in
+            try parser.scanValue(depth: depth + 1)
         }
     }
 
     /// Parses the comma-separated contents of an array or an object, including its brackets.
     @inline(__always)
-    private mutating func sequence(
+    private mutating func scanContainer(
         _ kind: JSONDocument.Token.Kind, closedBy bracket: Unicode.Scalar,
-        _ element: (inout JSONParser) throws(JSONProblem) -> Void
-    ) throws(JSONProblem) {
+        _ element: (inout JSONParser) throws(JSONSyntaxError) -> Void
+    ) throws(JSONSyntaxError) {
         let index = tokens.count
         let start = position
         appendToken(kind, from: start)
@@ -119,14 +123,14 @@ extension JSONParser {
             skipSpace()
             try element(&self)
         } while skip(",")
-        guard skip(bracket) else { throw problem("a comma or \(bracket)") }
+        guard skip(bracket) else { throw syntaxError(expected: "a comma or \(bracket)") }
     }
 
-    private mutating func word() throws(JSONProblem) -> JSONDocument.Token.Kind {
-        if advance(overWord: "true") { return .yes }
-        if advance(overWord: "false") { return .no }
+    private mutating func scanLiteral() throws(JSONSyntaxError) -> JSONDocument.Token.Kind {
+        if advance(overWord: "true") { return .trueLiteral }
+        if advance(overWord: "false") { return .falseLiteral }
         if advance(overWord: "null") { return .null }
-        throw problem("a JSON value")
+        throw syntaxError(expected: "a JSON value")
     }
 
     private mutating func advance(overWord word: String) -> Bool {
@@ -141,12 +145,12 @@ extension JSONParser {
     /// The byte at the current position.
     ///
     /// At the end of the text it is zero, which is never valid in JSON.
-    var next: UInt8 { position < bytes.count ? bytes[position] : 0 }
+    var currentByte: UInt8 { position < bytes.count ? bytes[position] : 0 }
 
     @inline(__always)
     private mutating func skipSpace() {
-        while next <= UInt8(ascii: " ") {
-            switch next {
+        while currentByte <= UInt8(ascii: " ") {
+            switch currentByte {
             case UInt8(ascii: " "), UInt8(ascii: "\n"), UInt8(ascii: "\r"), UInt8(ascii: "\t"):
                 position += 1
             case _: return
@@ -158,7 +162,7 @@ extension JSONParser {
     @discardableResult
     @inline(__always)
     mutating func advance(over character: Unicode.Scalar) -> Bool {
-        guard next == UInt8(ascii: character) else { return false }
+        guard currentByte == UInt8(ascii: character) else { return false }
         position += 1
         return true
     }
@@ -173,7 +177,7 @@ extension JSONParser {
     /// Creates a syntax error at the current position.
     ///
     /// This has to be cheap, because anybody can send invalid datagrams.
-    func problem(_ expected: String) -> JSONProblem {
-        JSONProblem(offset: position, expected: expected)
+    func syntaxError(expected: String) -> JSONSyntaxError {
+        JSONSyntaxError(offset: position, expected: expected)
     }
 }

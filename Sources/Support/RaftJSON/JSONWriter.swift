@@ -1,11 +1,11 @@
 /// Builds a JSON object without whitespace, with the fields in the order in which they are written.
 package struct JSONWriter: Sendable {
     /// The JSON that has been written so far, which still lacks its closing brackets.
-    private var text = RawText()
+    private var text = TextBuffer()
 
     /// Whether the innermost open object or array is still empty, so that the next item needs no
     /// comma.
-    private var isFirst = true
+    private var isFirstItem = true
 
     package init() { text.add(byte: UInt8(ascii: "{")) }
 
@@ -27,21 +27,21 @@ package struct JSONWriter: Sendable {
     /// Writes a field with an integer, or with `null` if the number is `nil`.
     package mutating func write(_ number: UInt64?, _ key: String) {
         guard let number else { return writeNull(key) }
-        begin(key)
+        beginValue(key: key)
         text.add(number)
     }
 
     /// Writes a field with a string, or with `null` if the string is `nil`.
     package mutating func write(_ value: String?, _ key: String) {
         guard let value else { return writeNull(key) }
-        guard value.standsForItself else { return write(json: value.quoted, key) }
-        begin(key)
+        guard value.isPlainJSONText else { return write(json: value.quoted, key) }
+        beginValue(key: key)
         quote { $0.add(text: value) }
     }
 
     /// Writes a field with a Base64 string that encodes the given bytes.
     package mutating func write(base64 bytes: [UInt8], _ key: String) {
-        begin(key)
+        beginValue(key: key)
         quote { $0.add(base64: bytes) }
     }
 
@@ -83,35 +83,35 @@ package struct JSONWriter: Sendable {
     ///
     /// The key is `nil` if the new value is an element of an array.
     package mutating func open(_ bracket: Unicode.Scalar, _ key: String? = nil) {
-        begin(key)
+        beginValue(key: key)
         text.add(byte: UInt8(ascii: bracket))
-        isFirst = true
+        isFirstItem = true
     }
 
     /// Writes the closing bracket of the innermost object or array.
     package mutating func close(_ bracket: Unicode.Scalar) {
         text.add(byte: UInt8(ascii: bracket))
-        isFirst = false
+        isFirstItem = false
     }
 
     private mutating func write(json: String, _ key: String) {
-        begin(key)
+        beginValue(key: key)
         text.add(text: json)
     }
 
     /// Writes the comma and the key that precede a value.
     ///
     /// Keys are fixed names from the source code, so they are not escaped.
-    private mutating func begin(_ key: String?) {
-        if !isFirst { text.add(byte: UInt8(ascii: ",")) }
-        isFirst = false
+    private mutating func beginValue(key: String?) {
+        if !isFirstItem { text.add(byte: UInt8(ascii: ",")) }
+        isFirstItem = false
         guard let key else { return }
         quote { $0.add(text: key) }
         text.add(byte: UInt8(ascii: ":"))
     }
 
     @inline(__always)
-    private mutating func quote(_ body: (inout RawText) -> Void) {
+    private mutating func quote(_ body: (inout TextBuffer) -> Void) {
         text.add(byte: UInt8(ascii: "\""))
         body(&text)
         text.add(byte: UInt8(ascii: "\""))

@@ -9,16 +9,16 @@ extension String {
     }
 
     /// Whether the text is printable ASCII that needs no escapes in a JSON string.
-    var standsForItself: Bool {
+    var isPlainJSONText: Bool {
         var text = self
-        return text.withUTF8 { unsafe $0.allSatisfy { $0.standsForItself } }
+        return text.withUTF8 { unsafe $0.allSatisfy { $0.isPlainJSONText } }
     }
 
     /// The text with escapes for all characters that would break a line, control a terminal or be
     /// invisible.
-    package var visible: String {
+    package var withInvisibleCharactersEscaped: String {
         var bytes: [UInt8] = []
-        for scalar in unicodeScalars { bytes.append(visible: scalar) }
+        for scalar in unicodeScalars { bytes.append(escapingIfInvisible: scalar) }
         return String(decoding: bytes, as: UTF8.self)
     }
 }
@@ -29,14 +29,14 @@ extension [UInt8] {
         append(UInt8(ascii: "\""))
         for scalar in text.unicodeScalars {
             if scalar == "\"" || scalar == "\\" { append(UInt8(ascii: "\\")) }
-            append(visible: scalar)
+            append(escapingIfInvisible: scalar)
         }
         append(UInt8(ascii: "\""))
     }
 
     /// Appends a Unicode scalar, escaped if necessary so that it is valid in a JSON string and
     /// harmless on a terminal.
-    fileprivate mutating func append(visible scalar: Unicode.Scalar) {
+    fileprivate mutating func append(escapingIfInvisible scalar: Unicode.Scalar) {
         switch scalar {
         case " "..."~": append(UInt8(ascii: scalar))
         case "\n": self += "\\n".utf8
@@ -62,14 +62,14 @@ extension Span<UInt8> {
         var end = unsafe extracting(start...).withUnsafeBufferPointer {
             unsafe start + cbytes_skip_plain_text($0.baseAddress, $0.count)
         }
-        while end < count, self[end].standsForItself { end += 1 }
+        while end < count, self[end].isPlainJSONText { end += 1 }
         return end
     }
 }
 
 extension UInt8 {
     /// Whether the byte is a printable ASCII character that needs no escape in a JSON string.
-    var standsForItself: Bool {
+    var isPlainJSONText: Bool {
         UInt8(ascii: " ")...UInt8(ascii: "~") ~= self && self != UInt8(ascii: "\"")
             && self != UInt8(ascii: "\\")
     }
@@ -92,7 +92,7 @@ extension Unicode.Scalar {
     /// The character's Unicode name with an article, such as `a no-break space`.
     ///
     /// It is `nil` for an ASCII character, or for a character without a name.
-    package var inWords: String? {
+    package var nameWithArticle: String? {
         guard !isASCII, let name = properties.name?.lowercased() else { return nil }
         return ("aeiou".contains { $0 == name.first } ? "an " : "a ") + name
     }

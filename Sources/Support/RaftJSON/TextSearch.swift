@@ -2,7 +2,7 @@
 // expression code into each program.
 extension StringProtocol {
     /// Splits the text at every occurrence of a separator, and keeps the empty parts.
-    package func parts(around separator: String) -> [SubSequence] {
+    package func parts(separatedBy separator: String) -> [SubSequence] {
         precondition(!separator.isEmpty, "a separator has a character")
         var parts: [SubSequence] = []
         var start = startIndex
@@ -19,7 +19,7 @@ extension StringProtocol {
         return parts + [self[start...]]
     }
 
-    package func contains(text: String) -> Bool { parts(around: text).count > 1 }
+    package func contains(text: String) -> Bool { parts(separatedBy: text).count > 1 }
 
     /// Replaces every occurrence of a text, comparing bytes so that the result is safe to use for
     /// escaping.

@@ -21,7 +21,7 @@ struct JSONTests {
         "what is quoted is read as what it was",
         arguments: ["", "\u{1F}\"\\/", "𝄞\u{9F}\u{2029}", "\u{10FFFF}\u{E0001}\u{A0}"])
     func roundTrip(_ text: String) throws {
-        #expect(try JSONParser.value(of: Array(text.quoted.utf8)) == .string(text))
+        #expect(try JSONParser.parseValue(Array(text.quoted.utf8)) == .string(text))
     }
 
     @Test("there is a comma between two fields, whatever they are, and nowhere else")

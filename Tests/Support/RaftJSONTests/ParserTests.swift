@@ -36,7 +36,7 @@ struct ParserTests {
             ),
         ] as [(String, JSONValue)])
     func values(_ text: String, _ value: JSONValue) throws {
-        #expect(try JSONParser.value(of: Array(text.utf8)) == value)
+        #expect(try JSONParser.parseValue(Array(text.utf8)) == value)
     }
 
     @Test(
@@ -59,8 +59,8 @@ struct ParserTests {
             Refused(deep, 97, "no deeper nesting"),
         ])
     func refusals(_ refused: Refused) {
-        let problem = #expect(throws: JSONProblem.self) {
-            try JSONParser.value(of: Array(refused.text.utf8))
+        let problem = #expect(throws: JSONSyntaxError.self) {
+            try JSONParser.parseValue(Array(refused.text.utf8))
         }
         #expect(problem?.offset == refused.offset)
         #expect(problem?.expected == refused.expected)
@@ -68,8 +68,8 @@ struct ParserTests {
 
     @Test("a text that is not UTF-8 is refused where it begins")
     func notUTF8() {
-        let problem = #expect(throws: JSONProblem.self) {
-            try JSONParser.value(of: [0x5B, 0x22, 0xFF, 0x22, 0x5D])
+        let problem = #expect(throws: JSONSyntaxError.self) {
+            try JSONParser.parseValue([0x5B, 0x22, 0xFF, 0x22, 0x5D])
         }
         #expect(problem?.offset == 1)
         #expect(problem?.expected == "text in UTF-8")
@@ -77,7 +77,7 @@ struct ParserTests {
 
     @Test("a field gives its first value, as a text or a whole number only if it is one")
     func fields() throws {
-        let value = try JSONParser.value(of: Array(#"{"a":"1","b":2,"b":3,"c":-1}"#.utf8))
+        let value = try JSONParser.parseValue(Array(#"{"a":"1","b":2,"b":3,"c":-1}"#.utf8))
         #expect(["a", "b", "c", "d"].map { value[$0]?.text } == ["1", nil, nil, nil])
         #expect(["a", "b", "c", "d"].map { value[$0]?.number } == [nil, 2, nil, nil])
         #expect(value["a"]?["a"] == nil)

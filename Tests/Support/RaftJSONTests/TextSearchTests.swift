@@ -9,7 +9,7 @@ struct TextSearchTests {
         ["a", "aa", "ab", "e", "\u{e9}"])
     func agrees(_ text: String, _ wanted: String) {
         let parts = text.split(separator: wanted, omittingEmptySubsequences: false)
-        #expect(text.parts(around: wanted) == parts)
+        #expect(text.parts(separatedBy: wanted) == parts)
         #expect(text.contains(text: wanted) == (parts.count > 1))
     }
 

@@ -6,9 +6,9 @@ internal import Raft
 /// If two fields have the same name, the first one is used.
 struct FieldReader {
     private let document: JSONDocument
-    private let object: JSONDocument.Place
+    private let object: JSONDocument.ValueIndex
 
-    init(_ document: JSONDocument, at object: JSONDocument.Place = .root) throws(WireError) {
+    init(_ document: JSONDocument, at object: JSONDocument.ValueIndex = .root) throws(WireError) {
         guard document.isObject(object) else {
             throw object == .root ? .notJSON : .malformed(field: document.path(to: object))
         }
@@ -16,7 +16,9 @@ struct FieldReader {
         self.object = object
     }
 
-    private subscript(field: String) -> JSONDocument.Place? { document.field(field, of: object) }
+    private subscript(field: String) -> JSONDocument.ValueIndex? {
+        document.field(field, of: object)
+    }
 
     /// Returns whether the field is present and not null.
     private func hasValue(_ field: String) -> Bool {
@@ -94,7 +96,7 @@ extension FieldReader {
     }
 
     func flag(_ field: String) throws(WireError) -> Bool {
-        guard let isTrue = self[field].flatMap(document.flag) else { throw malformed(field) }
+        guard let isTrue = self[field].flatMap(document.bool) else { throw malformed(field) }
         return isTrue
     }
 

@@ -36,7 +36,7 @@ extension DatagramCodec {
     /// This order ensures that a datagram of another version or cluster is reported as such,
     /// whatever else it contains.
     func datagram(in bytes: [UInt8]) throws(WireError) -> Datagram {
-        guard let document = try? JSONParser.document(of: bytes) else { throw .notJSON }
+        guard let document = try? JSONParser.parseDocument(bytes) else { throw .notJSON }
         let fields = try FieldReader(document)
         let version: UInt64 = try fields.number("v")
         guard version == Self.version else { throw .otherVersion(version) }

@@ -13,7 +13,7 @@ extension MembershipRecord: WireObject {
     ///
     /// This initializer never traps, whatever the input.
     package init?(bytes: [UInt8]) {
-        guard let document = try? JSONParser.document(of: bytes),
+        guard let document = try? JSONParser.parseDocument(bytes),
             let record = try? MembershipRecord(FieldReader(document))
         else { return nil }
         self = record

@@ -33,8 +33,8 @@ extension BackupLine {
     /// Parses one line of a backup, ignoring any JSON fields that the import does not need.
     init(_ line: LineReader.Line) throws(ParseError) {
         let object: JSONValue
-        do throws(JSONProblem) {
-            object = try JSONParser.value(of: line.bytes)
+        do throws(JSONSyntaxError) {
+            object = try JSONParser.parseValue(line.bytes)
         } catch {
             throw ParseError(error, in: line)
         }
@@ -59,7 +59,7 @@ extension BackupLine {
         case (_?, _?): throw .invalidLine("the line has both value and value64: remove one")
         case (let text?, nil): value = Array(text.utf8)
         case (nil, let encoded?):
-            guard let bytes = Base64.bytes(of: encoded) else {
+            guard let bytes = Base64.decode(encoded) else {
                 throw .invalidLine("value64 is padded Base64")
             }
             value = bytes
@@ -75,7 +75,7 @@ extension BackupLine {
 extension BackupLine.ParseError {
     /// Turns a JSON syntax error into a message that names the likely cause, such as a truncated
     /// file or the wrong encoding.
-    fileprivate init(_ error: JSONProblem, in line: LineReader.Line) {
+    fileprivate init(_ error: JSONSyntaxError, in line: LineReader.Line) {
         let bytes = line.bytes
         let offset = error.offset
         let nonBlank = bytes.filter { $0 != 0x20 && $0 != 0x09 }
@@ -137,7 +137,7 @@ extension JSONValue {
         switch self["value"] {
         case nil, .null?: return names.allSatisfy(["flags", "value"].contains)
         case .string(let text)?:
-            return names == ["flags", "value"] && Base64.bytes(of: text) != nil
+            return names == ["flags", "value"] && Base64.decode(text) != nil
         case .number?, .bool?, .list?, .object?: return false
         }
     }

@@ -35,7 +35,7 @@ struct ClusterFileEditor {
     /// Like `formerPeersKey`, it is a comment to version 0.3.0.
     private static let originalPriorityKey = "_priority"
 
-    init(_ text: String) { json = (try? JSONParser.value(of: text.systemBytes)) ?? .null }
+    init(_ text: String) { json = (try? JSONParser.parseValue(text.systemBytes)) ?? .null }
 
     private var peers: [JSONValue] {
         get { json["peers"]?.elements ?? [] }

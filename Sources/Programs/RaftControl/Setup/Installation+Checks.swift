@@ -106,7 +106,7 @@ extension Installation {
         }
         let check = try CompletedProcess(raftd, arguments + service.raftdArguments)
         let report = check.output.split(separator: "\n")
-            .compactMap { try? JSONParser.value(of: String($0).systemBytes) }.last
+            .compactMap { try? JSONParser.parseValue(String($0).systemBytes) }.last
         func sentences(_ key: String) -> [String] {
             (report?[key]?.texts ?? []).map { $0.replacing(text: file, with: paths.clusterFile) }
         }

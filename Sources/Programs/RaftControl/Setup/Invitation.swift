@@ -161,7 +161,7 @@ extension Invitation {
         }
         let part =
             starts.count == 1 ? text[starts[0]...].prefix { $0 != 0x0a } : text.drop { $0 != open }
-        return part.lastIndex(of: close).flatMap { try? JSONParser.value(of: Array(part[...$0])) }
+        return part.lastIndex(of: close).flatMap { try? JSONParser.parseValue(Array(part[...$0])) }
     }
 }
 

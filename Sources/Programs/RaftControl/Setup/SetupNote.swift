@@ -83,7 +83,7 @@ extension SetupNote {
 
     /// Parses the content of a note file, and returns `nil` if it is not a valid note.
     init?(_ bytes: [UInt8]) {
-        guard let json = try? JSONParser.value(of: bytes),
+        guard let json = try? JSONParser.parseValue(bytes),
             let histories = json["histories"]?.numbers, let digest = json["sha256"]?.text,
             let changed = json["changed"]?.timestamp, let issued = json["issued"]?.timestamp,
             let service = json["arguments"]?.texts

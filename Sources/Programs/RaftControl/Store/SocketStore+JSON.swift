@@ -15,7 +15,7 @@ extension ReceivedResponse {
         guard status != 0 else {
             return StoreProblem(.unknown, "the answer on RAFT_SOCKET is too long, or is not HTTP")
         }
-        let object = try? JSONParser.value(of: body)
+        let object = try? JSONParser.parseValue(body)
         guard let word = object?["error"]?.text, let kind = StoreProblem.Kind(rawValue: word) else {
             return StoreProblem(.unknown, "raftd answered with status \(status)")
         }
@@ -34,14 +34,14 @@ extension JSONValue {
     /// It is `nil` if neither field holds a valid value.
     var storedValue: [UInt8]? {
         self["value"]?.text.map { Array($0.utf8) }
-            ?? self["value64"]?.text.flatMap { Base64.bytes(of: $0) }
+            ?? self["value64"]?.text.flatMap { Base64.decode($0) }
     }
 }
 
 extension StoreListing {
     /// Parses the JSON body of a response that lists keys, or returns `nil` if it is not valid.
     init?(json: [UInt8]) {
-        guard let object = try? JSONParser.value(of: json),
+        guard let object = try? JSONParser.parseValue(json),
             let revision = object["revision"]?.number,
             case .list(let keys)? = object["keys"]
         else { return nil }
@@ -70,7 +70,7 @@ extension StoreTransaction {
             switch change {
             case .put(let key, let value):
                 writer.write("\(key)", "put")
-                writer.write(Base64.text(of: value), "value64")
+                writer.write(Base64.encode(value), "value64")
             case .delete(let key): writer.write("\(key)", "delete")
             }
         }

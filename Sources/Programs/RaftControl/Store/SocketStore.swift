@@ -51,7 +51,7 @@ struct SocketStore: StoreAccess {
         let request = StoreTransaction(term: nil, conditions: conditions, changes: changes)
         if let problem = request.problem { throw problem }
         let response = try sendWithRetries(.post, "/store", request.json)
-        guard response.status == 200, let object = try? JSONParser.value(of: response.body),
+        guard response.status == 200, let object = try? JSONParser.parseValue(response.body),
             let number = object["revision"]?.number
         else { throw response.problem }
         return LogIndex(number)
@@ -62,7 +62,7 @@ struct SocketStore: StoreAccess {
     func waitForLease() throws -> Term {
         let closed = StoreProblem(.fenced, "raftd has closed its socket, so this run cannot lead")
         guard let response = try? sendOnce(.post, "/lead", [], until: nil) else { throw closed }
-        guard response.status == 200, let object = try? JSONParser.value(of: response.body),
+        guard response.status == 200, let object = try? JSONParser.parseValue(response.body),
             let term = object["term"]?.number
         else { throw StoreProblem(.fenced, response.problem.message) }
         return Term(term)

@@ -13,12 +13,12 @@ extension RealProcesses {
             let peer = lab.peers[0]
             while try lab.ask(peer, "state", "{}", "state")["isLeader"] != .bool(true) {}
             for (index, command) in ["one", "two", "three"].enumerated() {
-                let text = Base64.text(of: Array(command.utf8))
+                let text = Base64.encode(Array(command.utf8))
                 let answer = try lab.ask(peer, "propose", #"{"command":"\#(text)"}"#, "proposed")
                 #expect(answer["index"] == .number("\(index + 1)"))
             }
             try lab.run { peer.events == ["applied 1 one", "applied 2 two", "applied 3 three"] }
-            let state = Base64.text(of: Array("one and two".utf8))
+            let state = Base64.encode(Array("one and two".utf8))
             _ = try lab.ask(peer, "snapshot", #"{"index":2,"data":"\#(state)"}"#, "snapshot")
             try peer.start()
             try lab.run { peer.events == ["installed 2 one and two", "applied 3 three"] }
@@ -27,7 +27,7 @@ extension RealProcesses {
         @Test("peers form a cluster when their datagrams are relayed to each other")
         func cluster() throws {
             let lab = try Lab(peers: 3)
-            let command = Base64.text(of: Array("same".utf8))
+            let command = Base64.encode(Array("same".utf8))
             while !lab.peers.allSatisfy({ $0.events.first == "applied 1 same" }) {
                 for peer in lab.peers {
                     _ = try lab.ask(peer, "propose", #"{"command":"\#(command)"}"#, "proposed")
@@ -152,7 +152,7 @@ private final class LabPeer {
         unread += bytes
         var datagrams: [JSONValue] = []
         while let end = unread.firstIndex(of: UInt8(ascii: "\n")) {
-            let line = try JSONParser.value(of: Array(unread[..<end]))
+            let line = try JSONParser.parseValue(Array(unread[..<end]))
             unread.removeFirst(end + 1)
             if let datagram = line["send"] {
                 datagrams.append(datagram)
@@ -172,7 +172,7 @@ extension JSONValue {
     /// The index of an event, and its bytes as text.
     fileprivate func text(_ key: String) -> String {
         guard case .string(let text)? = self[key], case .number(let index)? = self["index"],
-            let bytes = Base64.bytes(of: text)
+            let bytes = Base64.decode(text)
         else { return "\(self)" }
         return "\(index) \(String(decoding: bytes, as: UTF8.self))"
     }

@@ -3,16 +3,16 @@ internal import CRaftBytes
 /// A fast, append-only buffer for UTF-8 text.
 ///
 /// It escapes nothing, so the caller is responsible for the syntax.
-package struct RawText: Sendable {
+package struct TextBuffer: Sendable {
     /// The storage, in which the first `count` bytes are the text and the rest is spare capacity.
     private var buffer: [UInt8]
     private var count = 0
 
     /// The initial size of the buffer in bytes, which holds most datagrams but is small enough for
     /// the allocator's fast path.
-    private static let usualBytes = 984
+    private static let initialCapacity = 984
 
-    package init() { buffer = Self.room(for: Self.usualBytes) }
+    package init() { buffer = Self.uninitializedBytes(count: Self.initialCapacity) }
 
     /// Returns the bytes of the text without copying them.
     package consuming func finish() -> [UInt8] {
@@ -49,7 +49,7 @@ package struct RawText: Sendable {
     }
 
     package mutating func add(base64 bytes: [UInt8]) {
-        unsafe extend(by: Base64.length(of: bytes)) { unsafe Base64.write(bytes, into: $0) }
+        unsafe extend(by: Base64.encodedLength(of: bytes)) { unsafe Base64.write(bytes, into: $0) }
     }
 
     @inline(__always)
@@ -75,25 +75,25 @@ package struct RawText: Sendable {
     }
 
     @inline(never)
-    private mutating func grow() { buffer += Self.room(for: count) }
+    private mutating func grow() { buffer += Self.uninitializedBytes(count: count) }
 
-    private static func room(for count: Int) -> [UInt8] {
+    private static func uninitializedBytes(count: Int) -> [UInt8] {
         unsafe [UInt8](unsafeUninitializedCapacity: count) { _, filled in filled = count }
     }
 }
 
 extension Span<UInt8> {
     /// Returns whether the given bytes appear at the given offset.
-    package func has(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
-        unsafe bytes.withUnsafeBufferPointer { unsafe has($0, at: offset) }
+    package func matches(_ bytes: Span<UInt8>, at offset: Int) -> Bool {
+        unsafe bytes.withUnsafeBufferPointer { unsafe matches($0, at: offset) }
     }
 
-    package func has(_ word: StaticString, at offset: Int) -> Bool {
-        word.withUTF8Buffer { unsafe has($0, at: offset) }
+    package func matches(_ word: StaticString, at offset: Int) -> Bool {
+        word.withUTF8Buffer { unsafe matches($0, at: offset) }
     }
 
     @inline(__always)
-    func has(_ bytes: UnsafeBufferPointer<UInt8>, at offset: Int) -> Bool {
+    func matches(_ bytes: UnsafeBufferPointer<UInt8>, at offset: Int) -> Bool {
         guard offset >= 0, bytes.count <= count - offset else { return false }
         guard let other = bytes.baseAddress, !bytes.isEmpty else { return true }
         return unsafe self[offset] == other.pointee
