@@ -1,12 +1,12 @@
 package import Raft
 
 /// The leader's next step towards changing the members, as computed by `MembershipPlanner`.
-struct ChangeStep: Hashable {
+struct MembershipChangeStep: Hashable {
     /// The action to take now, or `nil` if there is none.
-    var decision: Decision?
+    var decision: PolicyDecision?
 
     /// The reason why a change cannot proceed yet, or `nil` if nothing is blocked.
-    var wait: String?
+    var blocker: String?
 
     /// Whether a leader that is leaving the cluster should keep leading for now.
     ///
@@ -18,18 +18,20 @@ struct ChangeStep: Hashable {
 
 extension MembersPolicy {
     /// How long a change may be blocked for the same reason before that reason is logged.
-    private static let quietWait = Duration.seconds(3)
+    private static let blockerReportDelay = Duration.seconds(3)
 
     /// Updates the policy's state from a planned step, and returns the step's decision together
     /// with any report that is due.
-    mutating func follow(_ step: ChangeStep) -> [Decision] {
+    mutating func apply(_ step: MembershipChangeStep) -> [PolicyDecision] {
         keepsLeading = step.keepsLeading ?? keepsLeading
         var decisions = step.decision.map { [$0] } ?? []
-        if step.wait != wait?.reason {
-            wait = step.wait.map { Wait(reason: $0, reportAt: step.now + Self.quietWait) }
-        } else if let reason = step.wait, let due = wait?.reportAt, step.now >= due {
-            wait?.reportAt = nil
-            decisions.append(.report(.wait(reason)))
+        if step.blocker != blockedChange?.reason {
+            blockedChange = step.blocker.map {
+                BlockedChange(reason: $0, reportAt: step.now + Self.blockerReportDelay)
+            }
+        } else if let reason = step.blocker, let due = blockedChange?.reportAt, step.now >= due {
+            blockedChange?.reportAt = nil
+            decisions.append(.report(.changeBlocked(reason)))
         }
         return decisions
     }
@@ -40,7 +42,9 @@ extension MembersPolicy {
     /// Differences in addresses and priorities count only if a majority of the peers has the same
     /// values as the leader in their files. The result is nearly always true, so this check has to
     /// be cheap.
-    func isAsWished(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest) -> Bool {
+    func membersMatchFile(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
+        -> Bool
+    {
         let peers = file.peers
         let members = node.record?.members ?? []
         guard node.learners.isEmpty, node.membership.members.count == peers.count,
@@ -58,13 +62,13 @@ extension MembersPolicy {
         if isSame { return true }
         // Behind NAT routers, each peer's cluster file permanently has different addresses.
         let layout = digest.layout
-        let agreeingPeers = 1 + contacts.values.count { $0.file?.layout == layout }
+        let agreeingPeers = 1 + contacts.values.count { $0.digest?.layout == layout }
         return agreeingPeers <= peers.count / 2
     }
 
     /// Returns whether the leader can write the first membership record, because every peer is
     /// replying with a disk id and has no record yet.
-    func hasDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
+    func knowsDiskOfEveryPeer(_ node: RaftNode, at now: Instant) -> Bool {
         node.others.allSatisfy { peer in
             guard let header = contacts[peer]?.membershipHeader else { return false }
             return header.clusterID == nil && node.isFollowerResponsive(peer, at: now)
@@ -76,18 +80,18 @@ extension MembersPolicy {
     ///
     /// Such a peer needs a record and a cluster id before it meets any newcomers, because they may
     /// have bootstrapped a cluster of their own.
-    package func needsSoleRecord(_ node: RaftNode, remembered members: [NodeID]) -> Bool {
+    package func needsSingleMemberRecord(_ node: RaftNode, remembered members: [NodeID]) -> Bool {
         !node.hasRecord && node.disk != nil && members == [node.id]
             && node.durable.votingRights != nil && node.storage == .writable
     }
 
     /// Returns a first membership record that lists this peer as the only member.
-    package func soleRecord(
+    package func makeSingleMemberRecord(
         of node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
         let own = context.file.peers.filter { $0.id == node.id }
-        return MembershipPlanner(self, node, context).firstRecord(of: own, using: &generator)
+        return MembershipPlanner(self, node, context).makeFirstRecord(of: own, using: &generator)
     }
 }
 
@@ -98,63 +102,66 @@ extension MembershipPlanner {
     private static let probation = Duration.seconds(2)
 
     /// Returns a cluster's first membership record, with a new random cluster id.
-    func firstRecord(
+    func makeFirstRecord(
         of peers: [ClusterFile.Peer], using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
         MembershipRecord(
             clusterID: .random(in: MembershipRecord.idRange, using: &generator),
             version: .init(node.durable.term, 1),
-            members: peers.compactMap(member).sorted { $0.id < $1.id })
+            members: peers.compactMap(makeMember).sorted { $0.id < $1.id })
     }
 
     /// Returns the step that starts to bring the members in line with the cluster file, or that
     /// says why the change has to wait.
-    func nextChange() -> ChangeStep {
-        guard let record = node.record else { return ChangeStep(now: now) }
+    func planNextChange() -> MembershipChangeStep {
+        guard let record = node.record else { return MembershipChangeStep(now: now) }
         var next = record
-        var reason = followFile(&next)
+        var reason = applyFileSettings(&next)
         if Set(file.ids) != Set(record.ids) {
             let idBlocker = memberChangeBlocker(after: record)
             if idBlocker == nil {
                 let newcomers = file.peers.filter { !record.ids.contains($0.id) }
-                next.replaceMembers(keeping: file.ids, adding: newcomers.compactMap(member))
+                next.replaceMembers(keeping: file.ids, adding: newcomers.compactMap(makeMember))
             }
             reason = idBlocker ?? reason
         }
-        guard next != record else { return ChangeStep(wait: reason, now: now) }
-        return stepToCommit(record) ?? ChangeStep(decision: .write(next), wait: reason, now: now)
+        guard next != record else { return MembershipChangeStep(blocker: reason, now: now) }
+        return stepToCommit(record)
+            ?? MembershipChangeStep(decision: .write(next), blocker: reason, now: now)
     }
 
     /// Returns the step that completes a joint consensus or a recovery from a lost majority, or
     /// that says why it cannot be completed yet.
-    func endOfChange() -> ChangeStep {
-        guard let record = node.record else { return ChangeStep(now: now) }
+    func planEndOfChange() -> MembershipChangeStep {
+        guard let record = node.record else { return MembershipChangeStep(now: now) }
         if let step = stepToCommit(record) { return step }
         let stays = record.nextIDs.contains(node.id)
-        guard !stays, !haveFilesGoneBack(from: record) else {
-            return ChangeStep(decision: .write(record.settled(keepingNew: stays)), now: now)
+        guard !stays, !isRemovalReverted(from: record) else {
+            return MembershipChangeStep(
+                decision: .write(record.settled(keepingNew: stays)), now: now)
         }
         let hasSuccessor = !node.successors(at: now).isEmpty
         // Keep leading while the successors lag. A leader that gave up its priority too early could
         // not run the service after another election.
         if hasSuccessor, !node.mustHandOver, node.upToDateSuccessor(at: now) == nil {
             let reason = "peer \(node.id) leaves, but the peers that stay lag behind its log"
-            return ChangeStep(wait: reason, keepsLeading: true, now: now)
+            return MembershipChangeStep(blocker: reason, keepsLeading: true, now: now)
         }
         let reason = "peer \(node.id) leaves, and no peer that stays has taken over yet"
-        return ChangeStep(
-            wait: hasSuccessor ? reason : noSuccessorReason, keepsLeading: !hasSuccessor, now: now)
+        return MembershipChangeStep(
+            blocker: hasSuccessor ? reason : noSuccessorReason, keepsLeading: !hasSuccessor,
+            now: now)
     }
 
     /// Returns the step that is needed to commit the current membership record, or `nil` if the
     /// record is committed and may be replaced.
-    private func stepToCommit(_ record: MembershipRecord) -> ChangeStep? {
+    private func stepToCommit(_ record: MembershipRecord) -> MembershipChangeStep? {
         guard !node.mayReplaceRecord(at: now) else { return nil }
-        let rewrite: Decision =
+        let rewrite: PolicyDecision =
             record.phase == .recovering ? .skipAhead(andWrite: record) : .write(record)
-        return ChangeStep(
+        return MembershipChangeStep(
             decision: node.hasOwnRecord ? nil : rewrite,
-            wait: "a majority has not saved the members and the log yet", now: now)
+            blocker: "a majority has not saved the members and the log yet", now: now)
     }
 
     private var noSuccessorReason: String {
@@ -165,15 +172,15 @@ extension MembershipPlanner {
     ///
     /// That is the case if the leader's cluster file lists the leader again, and a majority of the
     /// old members has the same ids in their files.
-    private func haveFilesGoneBack(from record: MembershipRecord) -> Bool {
-        file.lists(node.id) && record.ids.count(where: agrees) > record.ids.count / 2
+    private func isRemovalReverted(from record: MembershipRecord) -> Bool {
+        file.lists(node.id) && record.ids.count(where: agreesOnIDs) > record.ids.count / 2
     }
 
     /// Updates `record` with replacement disks, and with the addresses and priorities that a
     /// majority of the cluster files agrees on.
     ///
     /// Returns the reason why a replacement disk has to wait, or `nil` if none has to.
-    private func followFile(_ record: inout MembershipRecord) -> String? {
+    private func applyFileSettings(_ record: inout MembershipRecord) -> String? {
         // Ignore the files of peers whose disks are not members. Otherwise a machine that was
         // replaced could vote itself back in.
         let vacancies = node.membership.vacancies
@@ -192,7 +199,7 @@ extension MembershipPlanner {
                 if hasMoved { record.members[index].formerAddress = old.address }
                 record.members[index].address = listed.address
             }
-            guard vacancies.contains(old.id), let new = member(listed) else { continue }
+            guard vacancies.contains(old.id), let new = makeMember(listed) else { continue }
             // Behind NAT routers, each file has different addresses. Then no majority contradicts
             // this file, and the address is not disputed.
             let isDisputed =
@@ -208,8 +215,8 @@ extension MembershipPlanner {
     /// Returns the reason why a member's new disk cannot be given the member's vote yet, or `nil`
     /// if it can.
     private func diskReplacementBlocker(for peer: NodeID, isDisputed: Bool) -> String? {
-        if let reason = lack(of: peer) { return reason }
-        guard !isDisputed, !context.misplaced.contains(peer) else {
+        if let reason = catchUpBlocker(for: peer) { return reason }
+        guard !isDisputed, !context.peersAtOldAddress.contains(peer) else {
             return "most files have another address for the new disk of peer \(peer)"
         }
         return node.membership.isQuorum(where: isResponsive)
@@ -226,10 +233,11 @@ extension MembershipPlanner {
         let wanted = file.ids
         let old = record.ids
         let new = wanted.filter { !old.contains($0) }
-        if let reason = new.lazy.compactMap(lack).first { return reason }
-        let staying = wanted.count { agrees($0) && !node.membership.vacancies.contains($0) }
-        guard node.membership.isQuorum(where: agrees), staying > wanted.count / 2 else {
-            guard let peer = (old + wanted).filter({ isResponsive($0) && !agrees($0) }).min() else {
+        if let reason = new.lazy.compactMap(catchUpBlocker).first { return reason }
+        let staying = wanted.count { agreesOnIDs($0) && !node.membership.vacancies.contains($0) }
+        guard node.membership.isQuorum(where: agreesOnIDs), staying > wanted.count / 2 else {
+            guard let peer = (old + wanted).filter({ isResponsive($0) && !agreesOnIDs($0) }).min()
+            else {
                 return "too few peers answer to decide on the file of peer \(node.id)"
             }
             return "peer \(peer) has other ids in its file than peer \(node.id), the leader"
@@ -246,15 +254,16 @@ extension MembershipPlanner {
 
     private func isOnProbation(_ peer: NodeID) -> Bool {
         guard let contact = policy.contacts[peer] else { return true }
-        return now < contact.since + Self.probation || now >= contact.heard + node.shortestBreak
+        return now < contact.heardSince + Self.probation
+            || now >= contact.lastHeardTime + node.probationSilenceLimit
     }
 
     /// Returns the reason why a peer has not caught up with the leader's log, or `nil` if it has
     /// caught up.
-    private func lack(of peer: NodeID) -> String? {
+    private func catchUpBlocker(for peer: NodeID) -> String? {
         guard !node.hasCaughtUp(peer, at: now) else { return nil }
-        if context.mistimed.contains(peer) { return "peer \(peer) has another timing" }
-        guard policy.wasHeard(peer, by: node, at: now) else {
+        if context.peersWithOtherTiming.contains(peer) { return "peer \(peer) has another timing" }
+        guard policy.wasHeardRecently(peer, by: node, at: now) else {
             return "peer \(peer) does not answer"
         }
         guard let header = digest(of: peer)?.membershipHeader else {
@@ -266,7 +275,7 @@ extension MembershipPlanner {
 
     /// Returns whether a peer is responsive and its cluster file lists the same ids as this peer's
     /// file.
-    private func agrees(_ peer: NodeID) -> Bool {
+    private func agreesOnIDs(_ peer: NodeID) -> Bool {
         isResponsive(peer) && digest(of: peer)?.hasSameIDs(as: context.digest) == true
     }
 

@@ -18,7 +18,7 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
     }
 
     /// The entries, ordered from the least recently heard to the most recently heard.
-    private var all: [Entry] = []
+    private var entries: [Entry] = []
 
     /// The maximum number of entries, so that datagrams with forged addresses cannot exhaust the
     /// memory.
@@ -28,12 +28,12 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
 
     /// Returns the entries that have not expired, in the order in which their machines were first
     /// heard.
-    func current(at now: Instant) -> [Entry] {
-        all.isEmpty ? [] : all.filter { now < $0.until }.sorted { $0.since < $1.since }
+    func activeEntries(at now: Instant) -> [Entry] {
+        entries.isEmpty ? [] : entries.filter { now < $0.until }.sorted { $0.since < $1.since }
     }
 
     func entry(for id: NodeID, at source: SocketAddress, _ now: Instant) -> Entry? {
-        all.first { $0.id == id && $0.source == source && now < $0.until }
+        entries.first { $0.id == id && $0.source == source && now < $0.until }
     }
 
     /// Returns the value that is stored for a machine, or `nil` if the machine has not been heard
@@ -44,14 +44,14 @@ package struct ForeignPeerTable<Value: Hashable & Sendable>: Hashable, Sendable 
 
     /// Stores the value for a machine that was just heard, evicting the least recently heard
     /// machine if the table is full.
-    package mutating func keep(
-        _ value: Value, on id: NodeID, at source: SocketAddress, _ now: Instant
+    package mutating func store(
+        _ value: Value, for id: NodeID, at source: SocketAddress, _ now: Instant
     ) {
         let since = entry(for: id, at: source, now)?.since ?? now
-        all.removeAll { now >= $0.until }
-        all.removeAll { $0.id == id && $0.source == source }
-        if all.count == Self.capacity { all.removeFirst() }
+        entries.removeAll { now >= $0.until }
+        entries.removeAll { $0.id == id && $0.source == source }
+        if entries.count == Self.capacity { entries.removeFirst() }
         let until = now + MembersPolicy.observationLifetime
-        all.append(Entry(id: id, source: source, since: since, until: until, value: value))
+        entries.append(Entry(id: id, source: source, since: since, until: until, value: value))
     }
 }

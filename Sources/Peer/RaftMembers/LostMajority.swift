@@ -3,9 +3,9 @@ package import Raft
 /// The reply to an operator's request to recover from a lost majority.
 package enum RecoveryReply: Hashable, Sendable {
     /// The recovery starts with this membership record.
-    case begins(MembershipRecord)
+    case started(MembershipRecord)
     /// A recovery is already in progress, or has already been started for this same request.
-    case underWay
+    case alreadyStarted
     /// The recovery is not possible, for the given reason.
     case refused(String)
 }
@@ -21,16 +21,16 @@ extension MembersPolicy {
     mutating func recoverUnattended(
         _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
-    ) -> [Decision] {
+    ) -> [PolicyDecision] {
         let file = context.file
-        guard hasListened(node, at: context.now), node.mayVote, file.ids.min() == node.id,
+        guard hasListenedLongEnough(node, at: context.now), node.mayVote, file.ids.min() == node.id,
             let old = node.record, case let planner = MembershipPlanner(self, node, context),
-            let (isLossless, isNoneSilent) = planner.lostMajority(of: old),
+            let (isLossless, isNoneSilent) = planner.assessLostMajority(of: old),
             isLossless || isNoneSilent
         else { return [] }
-        guard file.mayBootstrap else { return reportRestraint(.awaitsRecover) }
+        guard file.mayBootstrap else { return reportBootstrapWaitOnce(.awaitsManualRecovery) }
         // A member that is merely silent may have continued on its own and reached later terms.
-        let record = planner.recovery(
+        let record = planner.makeRecoveryRecord(
             from: old, as: isLossless ? .regrouping : .recovering,
             jumpsTerms: !(isLossless && isNoneSilent), using: &generator)
         return [.recover(record)]
@@ -57,27 +57,28 @@ extension MembersPolicy {
     ) -> RecoveryReply {
         guard let old = node.record else {
             return .refused(
-                Phase(of: node) == .empty
+                PeerPhase(of: node) == .empty
                     ? "it has no data to recover from; see raftctl state"
                     : "its cluster is fixed; see raftctl members")
         }
-        guard request != recoveryRequest else { return .underWay }
+        guard request != recoveryRequest else { return .alreadyStarted }
         updateSearchIdleState(of: node, context.file, at: context.now)
         let planner = MembershipPlanner(self, node, context)
         if let reason = planner.removalBlocker(gone: gone, of: old) { return .refused(reason) }
-        guard !canElect(node, at: context.now) else {
-            return old.requiresUnanimity ? .underWay : .refused("a majority is left")
+        guard !canElectLeader(node, at: context.now) else {
+            return old.requiresUnanimity ? .alreadyStarted : .refused("a majority is left")
         }
         recoveryRequest = request
-        return .begins(
-            planner.recovery(from: old, as: .recovering, jumpsTerms: true, using: &generator))
+        return .started(
+            planner.makeRecoveryRecord(
+                from: old, as: .recovering, jumpsTerms: true, using: &generator))
     }
 
     /// Returns whether the responsive members are certain to be able to elect a leader.
     ///
     /// A peer that has lost its log does not count. It votes only for a log that is as up to date
     /// as the one it is waiting for, and that log may have been lost with the majority.
-    func canElect(_ node: RaftNode, at now: Instant) -> Bool {
+    func canElectLeader(_ node: RaftNode, at now: Instant) -> Bool {
         node.record?.membership().isQuorum { peer in
             isPresent(peer, to: node, at: now) && hasWholeLog(peer, node)
         } ?? true
@@ -87,19 +88,21 @@ extension MembersPolicy {
     ///
     /// For another peer, this is assumed unless its latest probe reply says otherwise.
     fileprivate func hasWholeLog(_ peer: NodeID, _ node: RaftNode) -> Bool {
-        peer == node.id ? node.hasWholeLog : contacts[peer]?.probed?.reply.hasWholeLog != false
+        peer == node.id
+            ? node.hasWholeLog : contacts[peer]?.lastProbeResult?.reply.hasWholeLog != false
     }
 
     /// Adds to a probe reply the facts that its receiver needs before starting a recovery or
     /// discarding a damaged log.
-    package func complete(_ reply: inout Probe.Reply, of node: RaftNode, at now: Instant) {
+    package func annotateProbeReply(_ reply: inout Probe.Reply, of node: RaftNode, at now: Instant)
+    {
         guard let record = node.record else { return }
         // During a recovery, a new disk becomes a member before it has received the log.
         if record.requiresUnanimity, reply.hasWholeLog != nil { reply.hasWholeLog = false }
         guard reply.isLeaderless else { return }
         if !node.hasWholeLog { reply.hasWholeLog = false }
-        let hearsMissingMember = livingMember(node, at: now) != nil
-        let isStillListening = node.isMember && !hasListened(node, at: now)
+        let hearsMissingMember = memberAtUnknownAddress(node, at: now) != nil
+        let isStillListening = node.isMember && !hasListenedLongEnough(node, at: now)
         reply.opposesRecovery = hearsMissingMember || isStillListening
     }
 }
@@ -108,11 +111,11 @@ extension MembershipPlanner {
     /// The maximum number of earlier cluster ids that a membership record lists.
     ///
     /// A peer that has missed more recoveries than this is treated as part of a different cluster.
-    private static let mostAncestors = 32
+    private static let maximumAncestors = 32
 
     /// The maximum number of lost members that a membership record lists, which equals the maximum
     /// number of peers in a cluster file.
-    private static let mostLost = 101
+    private static let maximumLostMembers = 101
 
     /// Assesses the risks of recovering, if the responsive members are not a majority.
     ///
@@ -120,7 +123,7 @@ extension MembershipPlanner {
     /// `isLossless` means that the missing disks are too few to have committed an entry on their
     /// own. `isNoneSilent` means that a different disk is replying at the address of each missing
     /// one.
-    fileprivate func lostMajority(of record: MembershipRecord)
+    fileprivate func assessLostMajority(of record: MembershipRecord)
         -> (isLossless: Bool, isNoneSilent: Bool)?
     {
         func isPresent(_ peer: NodeID) -> Bool { policy.isPresent(peer, to: node, at: now) }
@@ -141,7 +144,7 @@ extension MembershipPlanner {
             guard file.lists(peer) else { return false }
             let isInPlace =
                 file[peer]?.address == record[peer]?.address
-                && !context.misplaced.contains(peer)
+                && !context.peersAtOldAddress.contains(peer)
             return isKept(peer) || isBehindRouters || isInPlace
         }
         return (isLossless, (record.ids + record.nextIDs).allSatisfy(isAccountedFor))
@@ -152,7 +155,7 @@ extension MembershipPlanner {
     fileprivate func removalBlocker(gone: [NodeID]?, of record: MembershipRecord) -> String? {
         let missing = record.members.filter { $0.isVoting && !file.lists($0.id) }.map(\.id)
         if let peer = gone?.first(where: file.lists) {
-            return context.refusal.map { "it has refused its new file: \($0)" }
+            return context.reloadRefusal.map { "it has refused its new file: \($0)" }
                 ?? "its file still has peer \(peer); write the new file, and reload"
         }
         if let peer = gone?.first(where: { record[$0] == nil }) {
@@ -162,7 +165,7 @@ extension MembershipPlanner {
             let ids = missing.prefix(9).map(\.description).joined(separator: ", ")
             return "--gone must name all members that its file lacks: \(ids)"
         }
-        let alive = missing.first { policy.wasHeard($0, by: node, at: now) }
+        let alive = missing.first { policy.wasHeardRecently($0, by: node, at: now) }
         return recoveryBlocker ?? alive.map { "peer \($0) answers" }
     }
 
@@ -177,11 +180,11 @@ extension MembershipPlanner {
         }
         guard !context.isStateTooLarge else { return "its state is too large for a snapshot" }
         if let error = file.validationError(against: nil) { return error }
-        if let member = policy.livingMember(node, at: now) {
+        if let member = policy.memberAtUnknownAddress(node, at: now) {
             return "peer \(member.id) runs at \(member.address)"
         }
         if let reason = file.ids.lazy.compactMap(readinessBlocker).first { return reason }
-        return policy.hasListened(node, at: now)
+        return policy.hasListenedLongEnough(node, at: now)
             ? nil : "it has only just lost its leader, or started"
     }
 
@@ -189,14 +192,14 @@ extension MembershipPlanner {
     /// `nil` if it is ready.
     private func readinessBlocker(for peer: NodeID) -> String? {
         guard peer != node.id else { return nil }
-        guard let contact = policy.contacts[peer], let probed = contact.probed,
-            now < probed.at + node.contactTimeout
+        guard let contact = policy.contacts[peer], let lastProbeResult = contact.lastProbeResult,
+            now < lastProbeResult.arrivalTime + node.contactTimeout
         else { return "peer \(peer) does not answer" }
-        guard probed.reply.isLeaderless else { return "peer \(peer) hears a leader" }
-        guard !probed.reply.opposesRecovery else {
+        guard lastProbeResult.reply.isLeaderless else { return "peer \(peer) hears a leader" }
+        guard !lastProbeResult.reply.opposesRecovery else {
             return "peer \(peer) hears a missing member, or has only just started"
         }
-        guard contact.file?.hasSameIDs(as: context.digest) == true else {
+        guard contact.digest?.hasSameIDs(as: context.digest) == true else {
             return "peer \(peer) has other ids in its file; reload it"
         }
         let isSame =
@@ -216,11 +219,11 @@ extension MembershipPlanner {
 
     /// Returns the membership record that starts a recovery, with a new cluster id and the peers of
     /// the cluster file as its members.
-    fileprivate func recovery(
+    fileprivate func makeRecoveryRecord(
         from old: MembershipRecord, as phase: MembershipRecord.Phase, jumpsTerms: Bool,
         using generator: inout some RandomNumberGenerator
     ) -> MembershipRecord {
-        let highest = policy.contacts.values.compactMap(\.probed?.reply.term)
+        let highest = policy.contacts.values.compactMap(\.lastProbeResult?.reply.term)
             .reduce(node.durable.term, max)
         let term = Term(min(highest.number + (jumpsTerms ? termJump : 0), Term.last.number))
         var lost = old.members.filter { !file.lists($0.id) }.sorted { $0.isVoting && !$1.isVoting }
@@ -228,9 +231,9 @@ extension MembershipPlanner {
         var record = MembershipRecord(
             clusterID: .random(in: MembershipRecord.idRange, using: &generator),
             version: .init(term, old.version.number + 1),
-            members: (file.peers.compactMap(member) + lost.prefix(Self.mostLost))
+            members: (file.peers.compactMap(makeMember) + lost.prefix(Self.maximumLostMembers))
                 .sorted { $0.id < $1.id })
-        record.ancestors = Array((old.ancestors + [old.clusterID]).suffix(Self.mostAncestors))
+        record.ancestors = Array((old.ancestors + [old.clusterID]).suffix(Self.maximumAncestors))
         record.phase = phase
         return record
     }

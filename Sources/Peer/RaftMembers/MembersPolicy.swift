@@ -23,7 +23,7 @@ package import Raft
 /// result of ``reconfigurations(for:_:at:)`` to the node, and carries out what
 /// ``decide(_:_:using:)`` returns.
 package struct MembersPolicy: Hashable, Sendable {
-    package internal(set) var contacts: [NodeID: Contact] = [:]
+    package internal(set) var contacts: [NodeID: PeerContact] = [:]
 
     /// The peers among the contacts that have shown a membership record from a different cluster.
     var conflicts: [NodeID: ClusterConflict] = [:]
@@ -32,10 +32,10 @@ package struct MembersPolicy: Hashable, Sendable {
     var foreignPeerTable = ForeignPeerTable<ForeignPeerState>()
 
     /// The state of this peer's search for a leader, or `nil` while it has a leader.
-    var search: Search?
+    var search: LeaderSearch?
 
     /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
-    var wait: Wait?
+    var blockedChange: BlockedChange?
 
     /// Whether this leader, if it is leaving the cluster, keeps running the service until a
     /// successor can take over.
@@ -45,7 +45,7 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// The time until which a peer that started as the only member waits to hear from the other
     /// peers in its cluster file.
-    let unsureUntil: Instant
+    let startupWaitEnd: Instant
 
     /// The id of the request that started the last recovery, so that a retransmitted request does
     /// not start another one.
@@ -54,7 +54,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Whether this peer has already logged that `"bootstrap": false` is making it wait.
     ///
     /// The flag is reset when the peer finds a leader or gets a new membership record.
-    var hasReportedRestraint = false
+    var hasReportedBootstrapWait = false
 
     /// The next time at which the policy has to run even without new input, or `nil` if there is
     /// none.
@@ -65,7 +65,7 @@ package struct MembersPolicy: Hashable, Sendable {
     package static let observationLifetime = Duration.seconds(3)
 
     /// The state of a peer that is not the leader and has no contact with one.
-    struct Search: Hashable {
+    struct LeaderSearch: Hashable {
         let since: Instant
 
         /// The time since which the peer has been listening without being suspended or idle.
@@ -87,7 +87,7 @@ package struct MembersPolicy: Hashable, Sendable {
         static let maximumIterationInterval = Duration.milliseconds(250)
     }
 
-    struct Wait: Hashable {
+    struct BlockedChange: Hashable {
         let reason: String
 
         /// When to log the reason, or `nil` if it has already been logged.
@@ -97,16 +97,16 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Creates the policy for a node that has just started.
     package init(for node: RaftNode, at now: Instant) {
         let isAlone = node.record?.ids == [node.id] && !node.learners.isEmpty
-        unsureUntil = isAlone ? now + node.contactTimeout : .zero
+        startupWaitEnd = isAlone ? now + node.contactTimeout : .zero
     }
 
     /// The reason why this leader cannot change the members yet, or `nil` if no change is blocked.
-    package var waitingFor: String? { wait?.reason }
+    package var waitingFor: String? { blockedChange?.reason }
 
     /// Returns whether a change of the members is in progress, or whether this peer is the leader
     /// and is waiting to start one.
     package func isChanging(_ node: RaftNode) -> Bool {
-        wait != nil || node.record?.isChanging == true
+        blockedChange != nil || node.record?.isChanging == true
     }
 
     var isLeaderless: Bool { search != nil }
@@ -115,7 +115,7 @@ package struct MembersPolicy: Hashable, Sendable {
     ///
     /// A newcomer is not a member either, so the result becomes true only after the peer has been
     /// without a leader for several election timeouts.
-    package func isDismissed(_ node: RaftNode) -> Bool {
+    package func isExcludedFromCluster(_ node: RaftNode) -> Bool {
         search?.isLong == true && node.record?.hasVoter(node.id, disk: node.disk) == false
     }
 
@@ -124,7 +124,7 @@ package struct MembersPolicy: Hashable, Sendable {
     ///
     /// The cluster was recovered without this peer, so its log may hold the last copy of a
     /// committed entry.
-    package func setsLogAside(_ node: RaftNode) -> Bool {
+    package func needsLogBackup(_ node: RaftNode) -> Bool {
         node.awaitsRecordSave && node.record?.ancestors.isEmpty == false && node.log.last != .zero
     }
 
@@ -137,19 +137,20 @@ package struct MembersPolicy: Hashable, Sendable {
     /// datagrams are stale, so the time for which it has listened for other members starts again.
     package mutating func beginIteration(at now: Instant) {
         guard let last = search?.lastIterationTime else { return }
-        if now > last + Search.maximumIterationInterval * 2 { search?.listeningSince = now }
+        if now > last + LeaderSearch.maximumIterationInterval * 2 { search?.listeningSince = now }
         search?.lastIterationTime = now
     }
 
     /// Starts, continues or ends the search for a leader, depending on whether the node has one.
-    package mutating func watch(_ node: RaftNode, at now: Instant) {
+    package mutating func updateLeaderSearch(_ node: RaftNode, at now: Instant) {
         if !node.hasOwnRecord { keepsLeading = nil }
         guard node.isLeaderless(at: now) else {
             search = nil
-            hasReportedRestraint = false
+            hasReportedBootstrapWait = false
             return
         }
-        var current = search ?? Search(since: now, listeningSince: now, lastIterationTime: now)
+        var current =
+            search ?? LeaderSearch(since: now, listeningSince: now, lastIterationTime: now)
         current.isLong = now >= current.since + node.contactTimeout * 3
         search = current
     }
@@ -157,7 +158,7 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Updates the policy after the node has switched from the membership record `old` to a new
     /// one.
     package mutating func handleRecordChange(of node: RaftNode, after old: MembershipRecord?) {
-        hasReportedRestraint = false
+        hasReportedBootstrapWait = false
         // After a real change, keep leading for now. A successor that has only just become a member
         // has not said yet whether it is willing to lead.
         keepsLeading = node.hasOwnRecord ? node.record?.version.number != old?.version.number : nil
@@ -172,17 +173,17 @@ package struct MembersPolicy: Hashable, Sendable {
     /// Returns the requests that bring the node's settings in line with this policy.
     ///
     /// The result is nearly always empty.
-    package func orders(for node: RaftNode, _ file: ClusterFile, at now: Instant)
+    package func reconfigurations(for node: RaftNode, _ file: ClusterFile, at now: Instant)
         -> [Reconfiguration]
     {
         var requests: [Reconfiguration] = []
-        let mustQuarantine = isBarred(node, at: now)
+        let mustQuarantine = needsQuarantine(node, at: now)
         if mustQuarantine != node.isQuarantined { requests.append(.quarantined(mustQuarantine)) }
         if !file.mayBootstrap {
             // A peer for which the operator has vouched can be bootstrapping even without
             // permission.
             if node.mayBootstrap || node.isBootstrapping { requests.append(.bootstrap(false)) }
-        } else if node.mayBootstrap == mustQuarantine, Phase(of: node) == .empty {
+        } else if node.mayBootstrap == mustQuarantine, PeerPhase(of: node) == .empty {
             requests.append(.bootstrap(!mustQuarantine))
         }
         guard node.disk != nil else { return requests }
@@ -197,12 +198,16 @@ package struct MembersPolicy: Hashable, Sendable {
     ///
     /// That is the case if this peer follows a live leader, or if it is the leader and the members
     /// match its cluster file.
-    package func isAtRest(_ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest)
+    package func hasNothingToDecide(
+        _ node: RaftNode, _ file: ClusterFile, _ digest: ConfigurationDigest
+    )
         -> Bool
     {
-        guard search == nil, wait == nil, deadline == nil, !node.isQuarantined else { return false }
+        guard search == nil, blockedChange == nil, deadline == nil, !node.isQuarantined else {
+            return false
+        }
         guard node.isLeader else { return true }
-        return Phase(of: node) == .member && isAsWished(node, file, digest)
+        return PeerPhase(of: node) == .member && membersMatchFile(node, file, digest)
     }
 
     /// Returns the actions that the server should take next, and updates ``deadline``.
@@ -211,25 +216,26 @@ package struct MembersPolicy: Hashable, Sendable {
     package mutating func decide(
         _ node: RaftNode, _ context: PolicyContext,
         using generator: inout some RandomNumberGenerator
-    ) -> [Decision] {
+    ) -> [PolicyDecision] {
         defer { deadline = nextDeadline(of: node, context.file, at: context.now) }
         let leads = node.isLeader && node.storage == .writable
-        if !leads { wait = nil }
+        if !leads { blockedChange = nil }
         updateSearchIdleState(of: node, context.file, at: context.now)
-        switch Phase(of: node) {
+        switch PeerPhase(of: node) {
         case .empty:
-            let waits = !context.file.mayBootstrap && hasListened(node, at: context.now)
-            return waits ? reportRestraint(.awaitsCluster) : []
+            let waits = !context.file.mayBootstrap && hasListenedLongEnough(node, at: context.now)
+            return waits ? reportBootstrapWaitOnce(.awaitsCluster) : []
         case .fixed:
-            guard leads, hasDiskOfEveryPeer(node, at: context.now) else { return [] }
+            guard leads, knowsDiskOfEveryPeer(node, at: context.now) else { return [] }
             let planner = MembershipPlanner(self, node, context)
-            return [.write(planner.firstRecord(of: context.file.peers, using: &generator))]
-        case .member where leads && isAsWished(node, context.file, context.digest):
-            wait = nil
+            return [.write(planner.makeFirstRecord(of: context.file.peers, using: &generator))]
+        case .member where leads && membersMatchFile(node, context.file, context.digest):
+            blockedChange = nil
             return []
-        case .member where leads: return follow(MembershipPlanner(self, node, context).nextChange())
+        case .member where leads:
+            return apply(MembershipPlanner(self, node, context).planNextChange())
         case .changing where leads, .recovering where leads:
-            return follow(MembershipPlanner(self, node, context).endOfChange())
+            return apply(MembershipPlanner(self, node, context).planEndOfChange())
         case .joining, .member, .changing, .recovering, .removed:
             return recoverUnattended(node, context, using: &generator)
         }
@@ -249,14 +255,14 @@ package struct MembersPolicy: Hashable, Sendable {
 
     /// Returns a decision to log that `"bootstrap": false` is making this peer wait, unless that
     /// has already been logged.
-    mutating func reportRestraint(_ event: MembershipEvent) -> [Decision] {
-        defer { hasReportedRestraint = true }
-        return hasReportedRestraint ? [] : [.report(event)]
+    mutating func reportBootstrapWaitOnce(_ event: MembershipEvent) -> [PolicyDecision] {
+        defer { hasReportedBootstrapWait = true }
+        return hasReportedBootstrapWait ? [] : [.report(event)]
     }
 
     /// Returns whether this peer has been listening without a leader for so long that it would have
     /// heard from any live member.
-    package func hasListened(_ node: RaftNode, at now: Instant) -> Bool {
+    package func hasListenedLongEnough(_ node: RaftNode, at now: Instant) -> Bool {
         search.map { now >= $0.listeningSince + node.contactTimeout } ?? false
     }
 
@@ -275,15 +281,17 @@ package struct MembersPolicy: Hashable, Sendable {
     /// A leader that is waiting for its followers needs no deadline, because its heartbeats wake it
     /// regularly.
     private func nextDeadline(of node: RaftNode, _ file: ClusterFile, at now: Instant) -> Instant? {
-        var deadline = wait?.reportAt
+        var deadline = blockedChange?.reportAt
         func consider(_ instant: Instant?) {
             if let instant, instant > now { deadline = instant.orEarlier(deadline) }
         }
-        if node.isQuarantined { consider(endOfBar(at: now)) }
+        if node.isQuarantined { consider(nextQuarantineExpiry(at: now)) }
         guard let search else { return deadline }
         consider(search.since + node.contactTimeout * 3)
-        let isListening = isSearching(node, file) || !hasListened(node, at: now)
-        if isListening { consider(search.lastIterationTime + Search.maximumIterationInterval) }
+        let isListening = isSearching(node, file) || !hasListenedLongEnough(node, at: now)
+        if isListening {
+            consider(search.lastIterationTime + LeaderSearch.maximumIterationInterval)
+        }
         consider(search.listeningSince + node.contactTimeout)
         return deadline
     }

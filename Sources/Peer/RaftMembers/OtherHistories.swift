@@ -17,7 +17,7 @@ extension MembersPolicy {
 
         /// The kind under which the foreign peer was last logged, or `nil` if it has not been
         /// logged.
-        var reported: ForeignPeer.Kind?
+        var reportedKind: ForeignPeer.Kind?
     }
 
     /// How long a foreign peer must have been heard before it is logged.
@@ -30,7 +30,7 @@ extension MembersPolicy {
     ///
     /// `isAnswer` says whether the datagram is the reply to a query that was sent to an address in
     /// the cluster file.
-    package mutating func sight(
+    package mutating func observeForeignPeer(
         _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
         _ node: RaftNode, _ now: Instant
     ) -> MembershipEvent? {
@@ -38,17 +38,19 @@ extension MembersPolicy {
         var state = known?.value ?? ForeignPeerState()
         state.membershipHeader = header
         if isAnswer { state.confirmedUntil = now + Self.observationLifetime }
-        defer { foreignPeerTable.keep(state, on: id, at: source, now) }
-        guard let kind = kind(of: id, state, node, at: now), kind != state.reported else {
+        defer { foreignPeerTable.store(state, for: id, at: source, now) }
+        guard let kind = foreignPeerKind(of: id, state, node, at: now), kind != state.reportedKind
+        else {
             return nil
         }
         let firstHeard = known?.since ?? now
         guard now < state.confirmedUntil || now >= firstHeard + Self.foreignPeerReportDelay else {
             return nil
         }
-        state.reported = kind
+        state.reportedKind = kind
         return kind == .elder && node.hasEntries
-            ? .otherCluster(id, yields: true) : .heard(ForeignPeer(kind, id: id, at: "\(source)"))
+            ? .otherCluster(id, yields: true)
+            : .foreignPeerHeard(ForeignPeer(kind, id: id, at: "\(source)"))
     }
 
     /// Forgets all foreign peers, because their datagrams were authenticated with keys that have
@@ -56,7 +58,9 @@ extension MembersPolicy {
     package mutating func forgetForeignPeers() { foreignPeerTable = ForeignPeerTable() }
 
     /// Returns why a foreign peer matters to this node, or `nil` if it does not matter.
-    private func kind(of id: NodeID, _ state: ForeignPeerState, _ node: RaftNode, at now: Instant)
+    private func foreignPeerKind(
+        of id: NodeID, _ state: ForeignPeerState, _ node: RaftNode, at now: Instant
+    )
         -> ForeignPeer.Kind?
     {
         guard let record = node.record else {
@@ -75,8 +79,8 @@ extension MembersPolicy {
     /// Returns the foreign peers that matter to this node, in the order in which they were first
     /// heard.
     package func foreignPeers(_ node: RaftNode, at now: Instant) -> [ForeignPeer] {
-        foreignPeerTable.current(at: now).compactMap { entry in
-            kind(of: entry.id, entry.value, node, at: now).map {
+        foreignPeerTable.activeEntries(at: now).compactMap { entry in
+            foreignPeerKind(of: entry.id, entry.value, node, at: now).map {
                 ForeignPeer($0, id: entry.id, at: "\(entry.source)")
             }
         }
@@ -84,7 +88,7 @@ extension MembersPolicy {
 
     /// Returns the foreign peers whose existing cluster keeps this peer from bootstrapping, or from
     /// continuing a cluster that has no membership record.
-    private func elders(_ node: RaftNode, at now: Instant) -> [NodeID] {
+    private func peersOfExistingCluster(_ node: RaftNode, at now: Instant) -> [NodeID] {
         node.hasRecord ? [] : foreignPeers(node, at: now).map(\.id)
     }
 
@@ -92,7 +96,7 @@ extension MembersPolicy {
     /// unknown address.
     ///
     /// The result is `nil` if no such member has been heard.
-    func livingMember(_ node: RaftNode, at now: Instant) -> ForeignPeer? {
+    func memberAtUnknownAddress(_ node: RaftNode, at now: Instant) -> ForeignPeer? {
         foreignPeers(node, at: now).first { $0.kind == .member }
     }
 
@@ -118,7 +122,7 @@ extension MembersPolicy {
         let until: Instant
 
         /// Whether this peer must stop voting and leading in favour of the other cluster.
-        let isRival: Bool
+        let mustYield: Bool
     }
 
     /// Records that a peer belongs to a different cluster, and returns an event to log if the
@@ -149,13 +153,13 @@ extension MembersPolicy {
             } ?? true
         defer {
             conflicts[peer] = ClusterConflict(
-                until: now + Self.observationLifetime, isRival: mustYield)
+                until: now + Self.observationLifetime, mustYield: mustYield)
         }
-        return isForeign(peer, at: now) ? nil : .otherCluster(peer, yields: mustYield)
+        return hasConflict(with: peer, at: now) ? nil : .otherCluster(peer, yields: mustYield)
     }
 
     /// Returns whether `peer` has recently shown a membership record from a different cluster.
-    package func isForeign(_ peer: NodeID, at now: Instant) -> Bool {
+    package func hasConflict(with peer: NodeID, at now: Instant) -> Bool {
         guard let conflict = conflicts[peer] else { return false }
         return now < conflict.until
     }
@@ -163,27 +167,30 @@ extension MembersPolicy {
     /// Returns the peers that belong to a different cluster, so that an operator has to choose
     /// which cluster to keep.
     package func peersOfOtherClusters(_ node: RaftNode, at now: Instant) -> [NodeID] {
-        Set(foreignPeers(at: now) + (node.hasEntries ? elders(node, at: now) : [])).sorted()
+        Set(
+            conflictingPeers(at: now)
+                + (node.hasEntries ? peersOfExistingCluster(node, at: now) : [])
+        ).sorted()
     }
 
-    func foreignPeers(at now: Instant) -> [NodeID] {
+    func conflictingPeers(at now: Instant) -> [NodeID] {
         conflicts.isEmpty ? [] : conflicts.filter { now < $0.value.until }.keys.sorted()
     }
 
     /// Returns whether the node must neither vote nor lead, because its cluster may not be the only
     /// one.
-    func isBarred(_ node: RaftNode, at now: Instant) -> Bool {
-        !elders(node, at: now).isEmpty || mayBeOutgrown(node, at: now)
-            || conflicts.values.contains { $0.isRival && now < $0.until }
+    func needsQuarantine(_ node: RaftNode, at now: Instant) -> Bool {
+        !peersOfExistingCluster(node, at: now).isEmpty || soleMembershipMayBeOutdated(node, at: now)
+            || conflicts.values.contains { $0.mustYield && now < $0.until }
     }
 
     /// Returns the next time at which one of the reasons for a quarantine expires, or `nil` if none
     /// is pending.
-    func endOfBar(at now: Instant) -> Instant? {
-        let ends = foreignPeerTable.current(at: now).flatMap {
+    func nextQuarantineExpiry(at now: Instant) -> Instant? {
+        let ends = foreignPeerTable.activeEntries(at: now).flatMap {
             [$0.until, $0.value.confirmedUntil]
         }
-        return (ends + conflicts.values.map(\.until) + [unsureUntil]).filter { $0 > now }.min()
+        return (ends + conflicts.values.map(\.until) + [startupWaitEnd]).filter { $0 > now }.min()
     }
 
     /// Returns whether this peer has just started as the only member, while other peers in its
@@ -191,8 +198,8 @@ extension MembersPolicy {
     ///
     /// Without this check, a data directory that was restored from the time when the cluster had
     /// one member would become the leader immediately, and undo the other peers' changes.
-    package func mayBeOutgrown(_ node: RaftNode, at now: Instant) -> Bool {
-        guard now < unsureUntil, let record = node.record, record.ids == [node.id],
+    package func soleMembershipMayBeOutdated(_ node: RaftNode, at now: Instant) -> Bool {
+        guard now < startupWaitEnd, let record = node.record, record.ids == [node.id],
             record.phase == .settled
         else { return false }
         return node.learners.contains { peer in

@@ -2,7 +2,7 @@ package import Raft
 internal import RaftAddress
 
 /// What a peer does with a cluster file that it has reloaded.
-package enum FileOutcome: Hashable, Sendable {
+package enum ReloadOutcome: Hashable, Sendable {
     /// The file takes effect immediately.
     case applied
 
@@ -23,7 +23,7 @@ extension MembersPolicy {
     ///
     /// `address` returns the address that is currently in use for a member, including this peer
     /// itself.
-    package func displacements(
+    package func reassignedAddresses(
         by file: ClusterFile, _ node: RaftNode, address: (NodeID) -> String?
     ) -> [(owner: NodeID, by: ClusterFile.Peer)] {
         func occupiesAddress(_ id: NodeID, of listed: ClusterFile.Peer) -> Bool {
@@ -39,14 +39,14 @@ extension MembersPolicy {
 
     /// Decides whether to apply, postpone or refuse a reloaded cluster file that differs from the
     /// one in use.
-    package func outcome(
+    package func reloadOutcome(
         of file: ClusterFile, _ node: RaftNode, address: (NodeID) -> String?, at now: Instant
-    ) -> FileOutcome {
+    ) -> ReloadOutcome {
         // Do not validate against the record of a peer without a leader, because that record may be
         // outdated.
         let known = node.isLeaderless(at: now) ? nil : node.record
-        let running = displacements(by: file, node, address: address).first {
-            $0.owner == node.id || wasHeard($0.owner, by: node, at: now)
+        let running = reassignedAddresses(by: file, node, address: address).first {
+            $0.owner == node.id || wasHeardRecently($0.owner, by: node, at: now)
         }
         let renumbering = running.map { owner, peer in
             "the file gives \(peer.address) to peer \(peer.id), but peer \(owner) runs there; "
@@ -63,8 +63,8 @@ extension MembersPolicy {
 extension MembersPolicy {
     /// Returns the peers to probe in order to find a leader, or to learn whether a conflict with
     /// another cluster has ended.
-    package func soughtPeers(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID] {
-        isSearching(node, file) ? node.others + node.learners : foreignPeers(at: now)
+    package func peersToProbe(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID] {
+        isSearching(node, file) ? node.others + node.learners : conflictingPeers(at: now)
     }
 
     /// Returns the silent members that this peer, which is not a member, should query before it
@@ -73,20 +73,21 @@ extension MembersPolicy {
     /// Members ignore probes from a peer that they do not know, so this peer has to query them as a
     /// client. A removed peer that now runs at a different address is assumed to be a rescued copy.
     /// It queries no members, because they would not adopt its record anyway.
-    package func omittedMembers(_ node: RaftNode, _ file: ClusterFile, at now: Instant) -> [NodeID]
+    package func omittedMembersToQuery(_ node: RaftNode, _ file: ClusterFile, at now: Instant)
+        -> [NodeID]
     {
         guard !node.isMember, isSearching(node, file), let record = node.record,
             !record.membership().isQuorum(where: file.lists),
             !node.isRemoved || record[node.id]?.address == file[node.id]?.address
         else { return [] }
-        return node.others.filter { !file.lists($0) && !wasHeard($0, by: node, at: now) }
+        return node.others.filter { !file.lists($0) && !wasHeardRecently($0, by: node, at: now) }
     }
 
     /// Returns whether this peer has no reason to probe for other disks or clusters.
     ///
     /// That is the case if it has a membership record and a leader, and knows of no learner,
     /// replaced disk, lost member or conflicting cluster.
-    package func seeksNobody(_ node: RaftNode) -> Bool {
+    package func hasNoPeersToProbe(_ node: RaftNode) -> Bool {
         search == nil && conflicts.isEmpty && node.learners.isEmpty
             && node.membership.vacancies.isEmpty
             && node.record?.members.allSatisfy { $0.status != .lost } == true

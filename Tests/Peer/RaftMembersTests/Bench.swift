@@ -40,7 +40,7 @@ struct Bench {
 
     var circumstances: PolicyContext {
         var circumstances = PolicyContext(file, file.digest(with: node.timing), at: now)
-        circumstances.misplaced = misplaced
+        circumstances.peersAtOldAddress = misplaced
         return circumstances
     }
 
@@ -55,9 +55,9 @@ struct Bench {
         policy.beginIteration(at: now)
     }
 
-    mutating func decide() -> [Decision] {
-        policy.watch(node, at: now)
-        for next in policy.orders(for: node, file, at: now) { order(next) }
+    mutating func decide() -> [PolicyDecision] {
+        policy.updateLeaderSearch(node, at: now)
+        for next in policy.reconfigurations(for: node, file, at: now) { order(next) }
         return policy.decide(node, circumstances, using: &generator)
     }
 
@@ -73,7 +73,7 @@ struct Bench {
         var digest = (file ?? self.file).digest(with: node.timing)
         digest.membershipHeader = node.membershipHeader
         digest.membershipHeader?.disk = disk ?? id
-        _ = policy.meet(NodeID(id), with: digest, at: Self.address(id), node, now)
+        _ = policy.updateContact(NodeID(id), with: digest, at: Self.address(id), node, now)
         policy.observeMessage(message, from: NodeID(id), digest.membershipHeader, node, now)
         save(
             node.receive(
@@ -89,10 +89,10 @@ struct Bench {
     }
 
     /// Goes without a leader for a second, in which these disks answer; returns what is decided.
-    mutating func search(among disks: [UInt64: UInt64]) -> [Decision] {
+    mutating func search(among disks: [UInt64: UInt64]) -> [PolicyDecision] {
         let reply = Probe.Reply(
             term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero, isLeaderless: true)
-        var decisions: [Decision] = []
+        var decisions: [PolicyDecision] = []
         for _ in 1...10 where decisions.isEmpty {
             for (id, disk) in disks { hear(.probeReply(reply), from: id, disk: disk) }
             decisions = decide()

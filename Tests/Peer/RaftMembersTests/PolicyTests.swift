@@ -51,14 +51,15 @@ struct PolicyTests {
         bench.lead([2: bench.file, 3: bench.file])
         #expect(bench.decide() == [])
         #expect(bench.policy.deadline == nil)
-        #expect(Phase(of: bench.node) == .member)
+        #expect(PeerPhase(of: bench.node) == .member)
     }
 
     @Test("an empty peer founds nothing for 3 s after it has heard of any history")
     func founding() {
         var bench = Bench(isEmpty: true)
         let elder = MembershipHeader(disk: 9, clusterID: 8)
-        _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+        _ = bench.policy.observeForeignPeer(
+            NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         let end = bench.now + .seconds(3)
         while bench.now < end {
             #expect(bench.decide() == [])
@@ -79,7 +80,8 @@ struct PolicyTests {
         bench.file.mayBootstrap = isAllowed
         if hearsHistory {
             let elder = MembershipHeader(disk: 9, clusterID: 8)
-            _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+            _ = bench.policy.observeForeignPeer(
+                NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         }
         #expect(bench.search(among: [:]) == (isAllowed ? [] : [.report(.awaitsCluster)]))
         #expect(bench.node.mayBootstrap == (isAllowed && !hearsHistory))
@@ -91,7 +93,7 @@ struct PolicyTests {
     func reloadedFile(_ ids: [UInt64], _ isApplied: Bool) {
         var bench = Bench()
         bench.lead([2: bench.file, 3: bench.file])
-        let outcome = bench.policy.outcome(
+        let outcome = bench.policy.reloadOutcome(
             of: Bench.file(ids), bench.node, address: { bench.file[$0]?.address }, at: bench.now)
         #expect((outcome == .applied) == isApplied)
     }
@@ -105,7 +107,8 @@ struct PolicyTests {
         ] as [(MembershipHeader, ForeignPeer.Kind?)])
     func strangers(_ standing: MembershipHeader, _ kind: ForeignPeer.Kind?) {
         var bench = Bench()
-        _ = bench.policy.sight(NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
+        _ = bench.policy.observeForeignPeer(
+            NodeID(2), at: Bench.address(9), standing, bench.node, bench.now)
         #expect(bench.policy.foreignPeers(bench.node, at: bench.now).first?.kind == kind)
         #expect(bench.decide() == [])
         #expect(bench.node.abstention == nil)
@@ -142,18 +145,19 @@ struct PolicyTests {
     func restraint() {
         var bench = Bench()
         bench.file.mayBootstrap = false
-        #expect(bench.search(among: [2: 12, 3: 13]) == [.report(.awaitsRecover)])
+        #expect(bench.search(among: [2: 12, 3: 13]) == [.report(.awaitsManualRecovery)])
         #expect(bench.search(among: [2: 12, 3: 13]) == [])
     }
 
     @Test(
         "vouching for the file recovers only if the majority is lost",
-        arguments: [([:], .recovers), ([2: 2], .changesNothing)] as [([UInt64: UInt64], Vouching)])
-    func vouchForFile(_ disks: [UInt64: UInt64], _ expected: Vouching) {
+        arguments: [([:], .startsRecovery), ([2: 2], .changesNothing)]
+            as [([UInt64: UInt64], VouchOutcome)])
+    func vouchForFile(_ disks: [UInt64: UInt64], _ expected: VouchOutcome) {
         var bench = Bench()
         #expect(bench.search(among: disks) == [])
         #expect(
-            bench.policy.vouching(isForFile: true, bench.node, bench.file, at: bench.now)
+            bench.policy.vouchOutcome(isForFile: true, bench.node, bench.file, at: bench.now)
                 == expected)
     }
 
@@ -163,7 +167,7 @@ struct PolicyTests {
         #expect(bench.search(among: [:]) == [])
         bench.file.mayBootstrap = false
         #expect(
-            bench.policy.vouching(isForFile: true, bench.node, bench.file, at: bench.now)
+            bench.policy.vouchOutcome(isForFile: true, bench.node, bench.file, at: bench.now)
                 == .refused("bootstrap is false; see raftctl recover"))
     }
 
@@ -173,11 +177,11 @@ struct PolicyTests {
             (false, true, .allowsVoting),
             (true, true, .refused("its disk was empty or rolled back")),
             (false, false, .refused("it has heard no cluster, and may found none")),
-        ] as [(Bool, Bool, Vouching)])
-    func vouchForEmpty(isForFile: Bool, mayBootstrap: Bool, _ expected: Vouching) {
+        ] as [(Bool, Bool, VouchOutcome)])
+    func vouchForEmpty(isForFile: Bool, mayBootstrap: Bool, _ expected: VouchOutcome) {
         var bench = Bench(isEmpty: true)
         bench.file.mayBootstrap = mayBootstrap
-        let outcome = bench.policy.vouching(
+        let outcome = bench.policy.vouchOutcome(
             isForFile: isForFile, bench.node, bench.file, at: bench.now)
         #expect(outcome == expected)
     }
@@ -190,7 +194,7 @@ struct PolicyTests {
         #expect(
             bench.recover(gone: [2, 3]) == .refused("it has only just lost its leader, or started"))
         #expect(bench.search(among: [:]) == [])
-        guard case .begins(let record) = bench.recover(gone: [2, 3]) else {
+        guard case .started(let record) = bench.recover(gone: [2, 3]) else {
             Issue.record("no recovery begins")
             return
         }
@@ -202,7 +206,8 @@ struct PolicyTests {
     func vouchedFounding() {
         var bench = Bench(isEmpty: true)
         let elder = MembershipHeader(disk: 9, clusterID: 8)
-        _ = bench.policy.sight(NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
+        _ = bench.policy.observeForeignPeer(
+            NodeID(9), at: Bench.address(9), elder, bench.node, bench.now)
         #expect(bench.decide() == [])
         bench.vouch()
         #expect(bench.decide() == [])
@@ -217,7 +222,8 @@ struct PolicyTests {
         var bench = Bench(Bench.file([1]))
         #expect(bench.search(among: [:]) == [])
         let member = MembershipHeader(disk: 2, clusterID: 7)
-        _ = bench.policy.sight(NodeID(2), at: Bench.address(9), member, bench.node, bench.now)
+        _ = bench.policy.observeForeignPeer(
+            NodeID(2), at: Bench.address(9), member, bench.node, bench.now)
         #expect(bench.recover(gone: [2, 3]) == .refused("peer 2 runs at 0.0.0.9:1"))
     }
 
@@ -226,12 +232,12 @@ struct PolicyTests {
         var bench = Bench()
         var reply = Probe.Reply(term: Term(5), isLeader: false, isEmpty: false, lastLog: .zero)
         reply.hasWholeLog = true
-        bench.policy.complete(&reply, of: bench.node, at: bench.now)
+        bench.policy.annotateProbeReply(&reply, of: bench.node, at: bench.now)
         #expect(reply.hasWholeLog == true)
         for case .recover(let record) in bench.search(among: [2: 12, 3: 13]) {
             bench.order(.adopt(record))
         }
-        bench.policy.complete(&reply, of: bench.node, at: bench.now)
+        bench.policy.annotateProbeReply(&reply, of: bench.node, at: bench.now)
         #expect(reply.hasWholeLog == false)
     }
 }

@@ -35,9 +35,9 @@ extension RaftServer {
     /// Collects the server state that the membership policy needs for a decision.
     func policyContext(at now: Instant) -> PolicyContext {
         var context = PolicyContext(settings.file, digest, at: now)
-        context.refusal = reloads.refusal
-        context.misplaced = peers.misplaced
-        context.mistimed = mismatches.configurations
+        context.reloadRefusal = reloads.refusal
+        context.peersAtOldAddress = peers.misplaced
+        context.peersWithOtherTiming = mismatches.configurations
         context.isStateTooLarge = isSnapshotTooLarge
         context.secondsSince2026 =
             wallClock.seconds + UInt64((now - wallClock.read).milliseconds / 1_000)
@@ -48,10 +48,10 @@ extension RaftServer {
     /// has changed.
     mutating func advanceMembers(_ turn: inout ServerStep) {
         guard node.disk != nil else { return }
-        members.watch(node, at: turn.now)
+        members.updateLeaderSearch(node, at: turn.now)
         followOrders(&turn)
         let decisions =
-            members.isAtRest(node, settings.file, digest)
+            members.hasNothingToDecide(node, settings.file, digest)
             ? [] : members.decide(node, policyContext(at: turn.now), using: &turn.generator)
         for decision in decisions { carryOut(decision, &turn) }
         if members.isChanging(node) { followOrders(&turn) }
@@ -60,10 +60,12 @@ extension RaftServer {
 
     /// Passes the Raft node the reconfigurations that bring it in line with the membership policy.
     mutating func followOrders(_ turn: inout ServerStep) {
-        for order in members.orders(for: node, settings.file, at: turn.now) { step(order, &turn) }
+        for order in members.reconfigurations(for: node, settings.file, at: turn.now) {
+            step(order, &turn)
+        }
     }
 
-    mutating func carryOut(_ decision: Decision, _ turn: inout ServerStep) {
+    mutating func carryOut(_ decision: PolicyDecision, _ turn: inout ServerStep) {
         switch decision {
         case .write(let record):
             use(.write(record), &turn)
@@ -86,8 +88,8 @@ extension RaftServer {
         switch members.recover(
             gone: gone, request: request, node, policyContext(at: turn.now), using: &turn.generator)
         {
-        case .begins(let record): carryOut(.recover(record), &turn)
-        case .underWay: break
+        case .started(let record): carryOut(.recover(record), &turn)
+        case .alreadyStarted: break
         case .refused(let reason): return reason
         }
         return nil
@@ -143,7 +145,7 @@ extension RaftServer {
         else { return }
         saving.current = node.record
         turn.output.actions.record = node.record?.bytes
-        turn.output.actions.setsLogAside = members.setsLogAside(node)
+        turn.output.actions.setsLogAside = members.needsLogBackup(node)
     }
 
     /// Handles the end of a save of the membership record.
@@ -166,7 +168,7 @@ extension RaftServer {
     mutating func updateDirectory(_ turn: inout ServerStep) {
         peers.update(listed: settings.peers, node.record, without: node.id, at: turn.now)
         let ids = peers.ids
-        members.keepContacts(with: ids)
+        members.removeContacts(except: ids)
         exchange.partners = exchange.partners.filter { ids.contains($0.key) }
         trust.authenticator?.replacePeers(ids.map(\.number), using: &turn.secrets)
     }
@@ -180,7 +182,7 @@ extension RaftServer {
     func movedPeers(at now: Instant) -> [MovedPeer] {
         let moved = settings.peers.compactMap { peer -> MovedPeer? in
             guard let contact = members.contacts[peer.id], contact.source != peer.endpoint,
-                members.wasHeard(peer.id, by: node, at: now),
+                members.wasHeardRecently(peer.id, by: node, at: now),
                 !peers.resolves(peer, to: contact.source),
                 node.record?.hasVoter(peer.id, disk: contact.membershipHeader?.disk) ?? true
             else { return nil }

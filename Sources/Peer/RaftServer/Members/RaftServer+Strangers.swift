@@ -48,7 +48,7 @@ extension RaftServer {
                 offerRecord(to: from, at: datagram.source, over: &link, &turn)
             }
         }
-        exchange.foreignPeers.keep(link, on: from, at: datagram.source, turn.now)
+        exchange.foreignPeers.store(link, for: from, at: datagram.source, turn.now)
         sight(from, at: datagram.source, header, &turn)
     }
 
@@ -61,7 +61,8 @@ extension RaftServer {
         _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
         _ turn: inout ServerStep
     ) {
-        let event = members.sight(id, at: source, header, isAnswer: isAnswer, node, turn.now)
+        let event = members.observeForeignPeer(
+            id, at: source, header, isAnswer: isAnswer, node, turn.now)
         turn.log(event.map(LogLine.init))
     }
 

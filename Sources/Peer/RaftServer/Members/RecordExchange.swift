@@ -59,7 +59,7 @@ extension RaftServer {
         _ turn: inout ServerStep
     ) throws(DropReason) {
         guard node.disk != nil else { return }
-        switch members.meet(peer, with: file, at: source, node, turn.now) {
+        switch members.updateContact(peer, with: file, at: source, node, turn.now) {
         case .sameDisk: break
         case .otherDisk:
             exchange.partners[peer] = .init()
@@ -77,8 +77,10 @@ extension RaftServer {
     /// The cluster needs a cluster id before it meets new peers, which may have bootstrapped a
     /// cluster of their own.
     mutating func recordSoleMembership(_ turn: inout ServerStep) {
-        guard members.needsSoleRecord(node, remembered: memory.memory.members) else { return }
-        let record = members.soleRecord(
+        guard members.needsSingleMemberRecord(node, remembered: memory.memory.members) else {
+            return
+        }
+        let record = members.makeSingleMemberRecord(
             of: node, policyContext(at: turn.now), using: &turn.generator)
         use(node.isLeader ? .write(record) : .adopt(record), &turn)
     }
@@ -100,7 +102,7 @@ extension RaftServer {
                 sight(peer, at: source, standing, &turn)
             }
             requestRecord(of: peer, &turn)
-            return isAdmitted && !members.isForeign(peer, at: turn.now)
+            return isAdmitted && !members.hasConflict(with: peer, at: turn.now)
         }
         guard !node.awaitsRecordSave else { return isAdmitted }
         guard let standing else {

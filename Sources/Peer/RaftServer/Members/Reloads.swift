@@ -70,7 +70,7 @@ extension RaftServer {
         reloads.held = nil
         let displaced =
             file == settings.file
-            ? [] : members.displacements(by: file, node, address: address).map(\.owner)
+            ? [] : members.reassignedAddresses(by: file, node, address: address).map(\.owner)
         guard !displaced.isEmpty, !displaced.contains(node.id) else {
             return apply(file, of: change, &turn)
         }
@@ -102,7 +102,7 @@ extension RaftServer {
             settings.peers.contains { $0.address == new.address }
         }
         reloads.hurriesUntil = isAllNew ? turn.now + .seconds(600) : .zero
-        switch members.outcome(of: file, node, address: address, at: turn.now) {
+        switch members.reloadOutcome(of: file, node, address: address, at: turn.now) {
         case .applied: use(file, &turn)
         case .postponed:
             reloads.nextFile = file

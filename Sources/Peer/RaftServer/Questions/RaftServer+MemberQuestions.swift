@@ -15,7 +15,7 @@ extension RaftServer {
     /// machines to contact.
     var knowsEveryMachine: Bool {
         guard case .none = reloads.unwanted, case .none = reloads.held else { return false }
-        return members.seeksNobody(node) && peers.moving.isEmpty && peers.renamed.isEmpty
+        return members.hasNoPeersToProbe(node) && peers.moving.isEmpty && peers.renamed.isEmpty
     }
 
     /// Returns the interval between two rounds of `queryRecords(_:)`, or `nil` if there is no
@@ -41,7 +41,7 @@ extension RaftServer {
     }
 
     private func soughtPeers(at now: Instant) -> [NodeID] {
-        members.soughtPeers(node, settings.file, at: now) + renamedMembers
+        members.peersToProbe(node, settings.file, at: now) + renamedMembers
             + (reloads.held?.displaced ?? [])
     }
 
@@ -69,10 +69,10 @@ extension RaftServer {
     private func unknownPlaces(at now: Instant) -> [Place] {
         guard node.hasRecord else { return peers.places(of: unheardPeers) }
         guard node.isLeader else {
-            let omitted = members.omittedMembers(node, settings.file, at: now)
+            let omitted = members.omittedMembersToQuery(node, settings.file, at: now)
             return peers.places(of: renamedMembers + omitted)
         }
-        let silent = node.learners.filter { !members.wasHeard($0, by: node, at: now) }
+        let silent = node.learners.filter { !members.wasHeardRecently($0, by: node, at: now) }
         return peers.places(of: silent + peers.moving + renamedMembers) + unwantedPlaces
     }
 

@@ -6,10 +6,10 @@ extension LogLine {
     init(_ event: MembershipEvent) {
         self =
             switch event {
-            case .wait(let reason): .membersWait(reason)
+            case .changeBlocked(let reason): .membersWait(reason)
             case .awaitsCluster: .awaitsCluster
-            case .awaitsRecover: .awaitsRecover
-            case .heard(let stranger): .heard(stranger)
+            case .awaitsManualRecovery: .awaitsRecover
+            case .foreignPeerHeard(let stranger): .heard(stranger)
             case .otherCluster(let peer, let yields): .clusterIDMismatch(peer, yields: yields)
             }
     }

@@ -93,7 +93,7 @@ extension RaftServer {
         }
         if node.hasRecord { reportStorage(&turn) }
         requestMemory(&turn)
-        if members.mayBeOutgrown(node, at: turn.now) {
+        if members.soleMembershipMayBeOutdated(node, at: turn.now) {
             for peer in node.learners { probe(peer, &turn) }
         }
         if isPaused { turn.log(.paused) }

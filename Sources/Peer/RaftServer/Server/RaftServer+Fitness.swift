@@ -24,7 +24,7 @@ extension RaftServer {
 
     /// Whether this peer has been left out of the cluster: the membership record does not list its
     /// disk as a member, and no leader is replicating the log to it.
-    package var isDismissed: Bool { members.isDismissed(node) }
+    package var isDismissed: Bool { members.isExcludedFromCluster(node) }
 
     /// Whether this peer has no service configured although another member has one.
     ///

@@ -228,9 +228,9 @@ extension RaftServer {
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout ServerStep)
         -> String?
     {
-        switch members.vouching(isForFile: isForFile, node, settings.file, at: turn.now) {
+        switch members.vouchOutcome(isForFile: isForFile, node, settings.file, at: turn.now) {
         case .refused(let reason): return reason
-        case .recovers: return recover(gone: nil, request: request, &turn)
+        case .startsRecovery: return recover(gone: nil, request: request, &turn)
         case .allowsVoting: step(.firstRunVouched, &turn)
         case .changesNothing: break
         }

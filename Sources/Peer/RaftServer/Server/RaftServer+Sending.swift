@@ -77,7 +77,7 @@ extension RaftServer {
             probe.hasCommand = settings.hasCommand == true
             return .probe(probe)
         case .probeReply(var reply):
-            members.complete(&reply, of: node, at: now)
+            members.annotateProbeReply(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
             return .probeReply(reply)
         case .appendEntriesReply(var reply) where disk.isFull:

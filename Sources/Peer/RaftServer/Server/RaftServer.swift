@@ -139,7 +139,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             settings.memory, restoring: durable, others: peers.ids, at: now)
         promise = SavedPromiseDuration(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
-        for order in members.orders(for: node, settings.file, at: now) {
+        for order in members.reconfigurations(for: node, settings.file, at: now) {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
         node.restoreEarlierPromise(savedTimeout: settings.promiseDuration, at: now)

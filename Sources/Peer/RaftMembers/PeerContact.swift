@@ -5,45 +5,45 @@ package import RaftAddress
 ///
 /// The policy keeps a contact for each peer in the cluster file or the membership record that it
 /// has heard from.
-package struct Contact: Hashable, Sendable {
+package struct PeerContact: Hashable, Sendable {
     /// The digest of the peer's cluster file, including the peer's membership header.
     ///
     /// The value is `nil` if the peer runs the earliest release, which sends no digest.
-    var file: ConfigurationDigest?
+    var digest: ConfigurationDigest?
 
     /// The address from which the peer's latest datagram came.
     package internal(set) var source: SocketAddress
 
     /// When a datagram from the peer last arrived.
-    var heard: Instant
+    var lastHeardTime: Instant
 
     /// The time since which the peer has been heard without a long silence.
-    var since: Instant
+    var heardSince: Instant
 
     /// The peer's latest reply to a probe, or `nil` if it has not replied to one.
-    var probed: Probed?
+    var lastProbeResult: ProbeResult?
 
     /// The time until which the peer is assumed to be a leader, whether of this cluster or of
     /// another one.
     var leadsUntil = Instant.zero
 
-    struct Probed: Hashable {
+    struct ProbeResult: Hashable {
         let reply: Probe.Reply
-        let at: Instant
+        let arrivalTime: Instant
     }
 
-    package var membershipHeader: MembershipHeader? { file?.membershipHeader }
+    package var membershipHeader: MembershipHeader? { digest?.membershipHeader }
 
     /// Updates the contact from a datagram that has just arrived.
     ///
     /// An AppendEntries request carries no record version, so the previously reported version is
     /// kept in that case.
-    fileprivate mutating func hear(
+    fileprivate mutating func update(
         _ reported: ConfigurationDigest?, at source: SocketAddress, _ now: Instant, _ gap: Duration
     ) {
-        if now >= heard + gap { since = now }
+        if now >= lastHeardTime + gap { heardSince = now }
         self.source = source
-        heard = now
+        lastHeardTime = now
         var reported = reported
         if reported?.membershipHeader?.version == nil,
             reported?.membershipHeader?.clusterID == membershipHeader?.clusterID,
@@ -51,13 +51,13 @@ package struct Contact: Hashable, Sendable {
         {
             reported?.membershipHeader = membershipHeader
         }
-        file = reported
+        digest = reported
     }
 }
 
 /// The result of comparing the disk id in a datagram with the disk id that was last seen for its
 /// sender.
-package enum Meeting: Hashable, Sendable {
+package enum SenderCheckResult: Hashable, Sendable {
     /// The datagram comes from the same disk as the sender's previous datagram.
     case sameDisk
     /// This is the first datagram from the peer, or the peer now has a different disk.
@@ -71,23 +71,25 @@ package enum Meeting: Hashable, Sendable {
 extension MembersPolicy {
     /// Records the digest and the source address of a datagram from a peer, and returns whether the
     /// peer's disk has changed.
-    package mutating func meet(
-        _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress, _ node: RaftNode,
+    package mutating func updateContact(
+        _ peer: NodeID, with digest: ConfigurationDigest?, at source: SocketAddress,
+        _ node: RaftNode,
         _ now: Instant
-    ) -> Meeting {
+    ) -> SenderCheckResult {
         if let index = contacts.index(forKey: peer),
-            contacts.values[index].membershipHeader?.disk == file?.membershipHeader?.disk
+            contacts.values[index].membershipHeader?.disk == digest?.membershipHeader?.disk
         {
-            contacts.values[index].hear(file, at: source, now, node.shortestBreak)
+            contacts.values[index].update(digest, at: source, now, node.probationSilenceLimit)
             return .sameDisk
         }
         if let known = contacts[peer], known.source != source,
-            now < known.heard + node.contactTimeout,
+            now < known.lastHeardTime + node.contactTimeout,
             node.record?.hasVoter(peer, disk: known.membershipHeader?.disk) == true
         {
             return .duplicate
         }
-        contacts[peer] = Contact(file: file, source: source, heard: now, since: now)
+        contacts[peer] = PeerContact(
+            digest: digest, source: source, lastHeardTime: now, heardSince: now)
         conflicts[peer] = nil
         return .otherDisk
     }
@@ -107,20 +109,20 @@ extension MembersPolicy {
         else { return }
         if !conflicts.isEmpty { conflicts[peer] = nil }
         if case .probeReply(let reply) = message {
-            contacts[peer]?.probed = .init(reply: reply, at: now)
+            contacts[peer]?.lastProbeResult = .init(reply: reply, arrivalTime: now)
         }
     }
 
     /// Forgets every peer except those in `ids`, which are the peers of the cluster file and the
     /// membership record.
-    package mutating func keepContacts(with ids: [NodeID]) {
+    package mutating func removeContacts(except ids: [NodeID]) {
         contacts = contacts.filter { ids.contains($0.key) }
         conflicts = conflicts.filter { ids.contains($0.key) }
     }
 
     /// Returns whether a datagram from `peer` has arrived within the maximum election timeout.
-    package func wasHeard(_ peer: NodeID, by node: RaftNode, at now: Instant) -> Bool {
-        contacts[peer].map { now < $0.heard + node.contactTimeout } ?? false
+    package func wasHeardRecently(_ peer: NodeID, by node: RaftNode, at now: Instant) -> Bool {
+        contacts[peer].map { now < $0.lastHeardTime + node.contactTimeout } ?? false
     }
 
     /// Returns whether a member is responsive and has the disk that the membership record lists for
@@ -131,7 +133,7 @@ extension MembersPolicy {
         let isOwn = peer == node.id
         let disk = isOwn ? node.disk : contacts[peer]?.membershipHeader?.disk
         guard node.record?.hasVoter(peer, disk: disk) == true else { return false }
-        return isOwn ? node.mayVote : wasHeard(peer, by: node, at: now)
+        return isOwn ? node.mayVote : wasHeardRecently(peer, by: node, at: now)
     }
 }
 
@@ -144,7 +146,7 @@ extension RaftNode {
     /// A new peer must reply for a probation period before it gets a vote. The silence is limited
     /// to six heartbeat intervals, because a long election timeout would exceed that whole period,
     /// and then even a dead peer would pass.
-    var shortestBreak: Duration {
+    var probationSilenceLimit: Duration {
         // This runs for every datagram, and multiplying a `Duration` directly is slow.
         min(contactTimeout, Duration(attoseconds: timing.heartbeatInterval.attoseconds * 6))
     }

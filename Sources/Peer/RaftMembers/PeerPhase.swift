@@ -1,7 +1,7 @@
 package import Raft
 
 /// The stage that a peer has reached in becoming, being or ceasing to be a member of its cluster.
-package enum Phase: Hashable, Sendable {
+package enum PeerPhase: Hashable, Sendable {
     /// The peer has no term, vote or membership record, so it will either bootstrap a cluster or
     /// join one.
     case empty
@@ -50,14 +50,14 @@ package struct PolicyContext: Hashable, Sendable {
 
     /// The reason why the last reload of the configuration was refused, or `nil` if it was
     /// accepted.
-    package var refusal: String?
+    package var reloadRefusal: String?
 
     /// The peers that have been given a new address, but were last heard at their old one.
-    package var misplaced: [NodeID] = []
+    package var peersAtOldAddress: [NodeID] = []
 
     /// The peers whose messages are ignored because they have a different heartbeat interval or
     /// election timeout.
-    package var mistimed: Set<NodeID> = []
+    package var peersWithOtherTiming: Set<NodeID> = []
 
     /// Whether the state machine is too large for a snapshot.
     package var isStateTooLarge = false
@@ -74,7 +74,7 @@ package struct PolicyContext: Hashable, Sendable {
 }
 
 /// An action that ``MembersPolicy`` asks the server to carry out.
-package enum Decision: Hashable, Sendable {
+package enum PolicyDecision: Hashable, Sendable {
     /// The leader should write this membership record and send it to every peer.
     case write(MembershipRecord)
     /// The leader should replace its log with a snapshot at a much higher index, and then write
@@ -92,15 +92,15 @@ package enum Decision: Hashable, Sendable {
 /// An event concerning the cluster's members that is logged for the operator.
 package enum MembershipEvent: Hashable, Sendable {
     /// A change of the members has been blocked for a while, for the given reason.
-    case wait(String)
+    case changeBlocked(String)
     /// The peer is waiting to join a cluster, because `"bootstrap": false` forbids creating one.
     case awaitsCluster
     /// The peer is waiting for `raftctl recover`, because `"bootstrap": false` forbids recovering
     /// automatically.
-    case awaitsRecover
+    case awaitsManualRecovery
     /// This peer has heard from a machine that uses the cluster's name but is not accepted as a
     /// peer.
-    case heard(ForeignPeer)
+    case foreignPeerHeard(ForeignPeer)
     /// The given peer belongs to a different cluster.
     ///
     /// If `yields` is true, this peer stops voting and leading in favour of that cluster.
@@ -128,14 +128,14 @@ struct MembershipPlanner {
 
     /// Returns the digest of a peer's cluster file, or `nil` if the peer has not reported one.
     func digest(of peer: NodeID) -> ConfigurationDigest? {
-        peer == node.id ? context.digest : policy.contacts[peer]?.file
+        peer == node.id ? context.digest : policy.contacts[peer]?.digest
     }
 
     /// Returns the entry in a membership record for a peer from the cluster file, using the disk
     /// that is replying for that peer.
     ///
     /// The result is `nil` if the peer's disk id is not known.
-    func member(_ peer: ClusterFile.Peer) -> MembershipRecord.Member? {
+    func makeMember(_ peer: ClusterFile.Peer) -> MembershipRecord.Member? {
         let disk = peer.id == node.id ? node.disk : policy.contacts[peer.id]?.membershipHeader?.disk
         return disk.map { .init(peer.id, disk: $0, address: peer.address, priority: peer.priority) }
     }

@@ -1,13 +1,13 @@
 package import Raft
 
 /// The effect that `raftctl vouch` has on a peer.
-package enum Vouching: Hashable, Sendable {
+package enum VouchOutcome: Hashable, Sendable {
     /// The peer may vote, because the operator has ruled out the risk that kept it from voting.
     case allowsVoting
     /// The peer is able to vote and its cluster can elect a leader, so there is nothing to do.
     case changesNothing
     /// The peer recovers the cluster without the members that its cluster file omits.
-    case recovers
+    case startsRecovery
     /// The request is refused for the given reason.
     case refused(String)
 }
@@ -18,16 +18,18 @@ extension MembersPolicy {
     /// The operator vouches either that the cluster file is current (`isForFile`), or that no
     /// process has ever run under this peer's id. Each statement removes only its own reason for
     /// not voting.
-    package func vouching(isForFile: Bool, _ node: RaftNode, _ file: ClusterFile, at now: Instant)
-        -> Vouching
+    package func vouchOutcome(
+        isForFile: Bool, _ node: RaftNode, _ file: ClusterFile, at now: Instant
+    )
+        -> VouchOutcome
     {
         guard node.storage == .writable else { return .refused("it cannot write its files") }
         if node.hasRecord, isForFile, node.mayVote {
-            guard isLeaderless, !canElect(node, at: now) else { return .changesNothing }
+            guard isLeaderless, !canElectLeader(node, at: now) else { return .changesNothing }
             return file.mayBootstrap
-                ? .recovers : .refused("bootstrap is false; see raftctl recover")
+                ? .startsRecovery : .refused("bootstrap is false; see raftctl recover")
         }
-        guard file.mayBootstrap || Phase(of: node) != .empty else {
+        guard file.mayBootstrap || PeerPhase(of: node) != .empty else {
             return .refused("it has heard no cluster, and may found none")
         }
         guard node.isMember else { return .refused("it is no member yet; see raftctl members") }
