@@ -44,7 +44,7 @@ extension ClusterConfiguration {
     package static func fallbackPath(
         takesOnlyCluster: Bool, in directory: String = systemDirectory
     ) throws(ConfigurationError) -> String {
-        let paths = WholeFile.paths(matching: "\(directory)/*.json").sorted()
+        let paths = FileUtilities.paths(matching: "\(directory)/*.json").sorted()
         guard paths.count > (takesOnlyCluster ? 1 : 0) else { return paths.first ?? localPath }
         let choices = paths.map { "--config \($0)" }.joined(separator: " or ")
         throw ConfigurationError(file: directory, found: "choose a cluster with \(choices)")
@@ -57,7 +57,7 @@ extension ClusterConfiguration {
     /// was specified and neither of the two default files exists.
     package static func usualPath(given path: String?) -> String? {
         self.path(given: path, variable: Environment.inherited["RAFT_CONFIG"]) {
-            WholeFile.exists($0)
+            FileUtilities.exists($0)
         }
     }
 

@@ -33,7 +33,7 @@ package struct LocalRedirect: Hashable, Sendable {
     /// cluster file.
     package static func all(for file: ClusterConfiguration) -> [LocalRedirect] {
         let own = (try? SocketAddress.ownAddresses()) ?? []
-        return LocalName.endings(after: prefix(for: file)).sorted().compactMap { ending in
+        return AbstractSocketName.suffixes(after: prefix(for: file)).sorted().compactMap { ending in
             let words = ending.split(separator: "/")
             guard words.count == 2, let number = UInt64(words[0]), number <= Term.last.number,
                 let address = SocketAddress(text: String(words[1])), address.isLocal(among: own)

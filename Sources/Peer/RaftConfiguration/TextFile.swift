@@ -21,9 +21,9 @@ struct TextFile {
         _ path: String, atMost maximumBytes: Int, ifMissing advice: String,
         ifDenied remedy: String? = nil
     ) throws(ConfigurationError) {
-        let content: WholeFile.Content
+        let content: FileUtilities.Content
         do {
-            content = try WholeFile.content(of: path, atMost: maximumBytes + 1)
+            content = try FileUtilities.content(of: path, atMost: maximumBytes + 1)
         } catch {
             let found =
                 switch error.number {
@@ -103,7 +103,7 @@ extension KeyFile {
     /// permission to read it.
     package static func loadIfReadable(_ path: String) throws(ConfigurationError) -> KeyRing? {
         do throws(SystemError) {
-            _ = try WholeFile.read(path, atMost: 1)
+            _ = try FileUtilities.read(path, atMost: 1)
         } catch  where error.number == .accessDenied {
             return nil
         } catch {

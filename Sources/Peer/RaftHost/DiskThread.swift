@@ -49,7 +49,7 @@ struct DiskThread {
         let isInspection: Bool
     }
 
-    private let worker: Worker<Job, Report>
+    private let worker: WorkerThread<Job, Report>
     private var pendingEvents: [DiskEvent] = []
 
     private enum InspectionState: Equatable { case due(Instant), underWay(since: Instant), late }
@@ -64,7 +64,7 @@ struct DiskThread {
     init(_ storage: consuming Storage) throws(HostFailure) {
         let runner = DiskJobRunner(storage)
         worker = try HostFailure.wrappingSystemError { () throws(SystemError) in
-            try Worker { job in runner.run(job) }
+            try WorkerThread { job in runner.run(job) }
         }
     }
 
@@ -74,20 +74,20 @@ struct DiskThread {
     /// Starts saving a change to the Raft state in the background.
     func save(_ change: DurableChange) throws(HostFailure) {
         try HostFailure.wrappingSystemError { () throws(SystemError) in
-            try worker.give(.save(change))
+            try worker.submit(.save(change))
         }
     }
 
     /// Starts saving what this peer remembers about the other peers.
     ///
     /// A failure is tolerable, because no reply to another peer depends on this data.
-    func save(_ memory: ClusterMemory) { try? worker.give(.saveMemory(memory)) }
+    func save(_ memory: ClusterMemory) { try? worker.submit(.saveMemory(memory)) }
 
     /// Starts saving the membership record.
     ///
     /// If `settingLogAside` is `true`, a backup copy of the log is made first.
     func save(record: [UInt8], settingLogAside: Bool) throws(SystemError) {
-        try worker.give(.saveRecord(record, setsLogAside: settingLogAside))
+        try worker.submit(.saveRecord(record, setsLogAside: settingLogAside))
     }
 
     /// Waits for all queued writes to finish, and closes the storage.
@@ -113,7 +113,7 @@ struct DiskThread {
     /// Call this method in every iteration of the event loop. It needs no deadline, because the
     /// server's own timers wake the loop often enough.
     mutating func advance(to now: Instant) -> [ServerInput] {
-        if case .due(let next) = inspection, now >= next, (try? worker.give(.inspect)) != nil {
+        if case .due(let next) = inspection, now >= next, (try? worker.submit(.inspect)) != nil {
             inspection = .underWay(since: now)
         } else if case .underWay(let since) = inspection, now - since >= Timing.longestTimeout {
             inspection = .late

@@ -45,7 +45,8 @@ package struct ListenAddresses: Hashable, Sendable {
         let others = (configuration.addresses(excluding: id) + unlisted).flatMap(lookUp)
         var routes: [SocketAddress] = []
         for other in others where !other.isLoopback {
-            guard let origin = other.originHere, !origin.isLoopback, !routes.contains(origin)
+            guard let origin = other.localSourceAddress, !origin.isLoopback,
+                !routes.contains(origin)
             else { continue }
             routes.append(origin)
         }

@@ -115,7 +115,7 @@ package struct PeerFiles: ~Copyable {
                 if case .locked = error { true } else { false }
             } _: { () throws(StorageError) in
                 try Storage.open(
-                    directory, of: owner, in: LocalFiles(), keepingDamagedLog: true,
+                    directory, of: owner, in: LocalFileSystem(), keepingDamagedLog: true,
                     newDisk: .random(in: MembershipRecord.idRange))
             }
         } catch {

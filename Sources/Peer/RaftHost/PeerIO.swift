@@ -25,7 +25,7 @@ package struct PeerIO: ~Copyable {
     private var fileWithoutCurrentAddress: ClusterConfiguration?
     /// An abstract socket name that tells clients on this machine where the peer listens, while the
     /// cluster file does not.
-    private var redirect: LocalName?
+    private var redirect: AbstractSocketName?
     private var snapshots = BackgroundJobs<SnapshotJob, ServerInput> { $0.run() }
     private var didMemorySaveFail = false
     private var didRebindFail = false
@@ -112,7 +112,7 @@ package struct PeerIO: ~Copyable {
         else { return }
         fileWithoutCurrentAddress = file
         // A failure is harmless, because clients can still find this peer through the other peers.
-        redirect = try? LocalName(LocalRedirect(id, at: address).socketName(for: file))
+        redirect = try? AbstractSocketName(LocalRedirect(id, at: address).socketName(for: file))
     }
 
     private mutating func handle(_ finding: AddressWatch.Finding) -> ServerInput? {
@@ -224,7 +224,7 @@ package struct PeerIO: ~Copyable {
 /// A large snapshot, for example, takes 100 ms. The thread is started when the first job arrives.
 package struct BackgroundJobs<Job: Sendable, Result: Sendable> {
     private let run: @Sendable (Job) -> Result
-    private var worker: Worker<Job, Result>?
+    private var worker: WorkerThread<Job, Result>?
 
     package init(_ run: @escaping @Sendable (Job) -> Result) { self.run = run }
 
@@ -239,8 +239,8 @@ package struct BackgroundJobs<Job: Sendable, Result: Sendable> {
     ///   returns the result later.
     package mutating func start(_ job: Job) -> Result? {
         do throws(SystemError) {
-            if worker == nil { worker = try Worker(run) }
-            try worker?.give(job)
+            if worker == nil { worker = try WorkerThread(run) }
+            try worker?.submit(job)
             return nil
         } catch {
             return run(job)

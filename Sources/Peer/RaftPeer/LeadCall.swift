@@ -28,7 +28,7 @@ final class LeadCall: Sendable {
     let term = Promise<Term>()
 
     private let state = Locked(State())
-    private let wakeup = Wakeup()
+    private let wakeup = WakeupCondition()
 
     /// Sets the time at which the watchdog cancels the leader's work, replacing any earlier
     /// setting.
@@ -37,7 +37,7 @@ final class LeadCall: Sendable {
             defer { state.cancelAt = instant }
             return instant < state.cancelAt
         }
-        if isEarlier { wakeup.ring() }
+        if isEarlier { wakeup.wake() }
     }
 
     /// Starts the watchdog thread, or returns `false` if the time to cancel the work has already

@@ -64,11 +64,11 @@ final class Mailbox: Sendable {
 
     private let state: Locked<State>
     private let files: Locked<PeerFiles?>
-    private let bell: Bell
+    private let bell: WakeupPipe
 
     init(_ files: consuming PeerFiles) throws {
         let status = PeerStatus(term: files.storage.state.term)
-        bell = try Bell()
+        bell = try WakeupPipe()
         state = Locked(State(status: status))
         self.files = Locked(files)
     }
@@ -107,7 +107,7 @@ final class Mailbox: Sendable {
             state.requests.append(request)
             return (state.phase, state.requests.count == 1)
         }
-        if isFirst { bell.ring() }
+        if isFirst { bell.wake() }
         return phase
     }
 

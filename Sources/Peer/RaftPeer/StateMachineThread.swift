@@ -53,7 +53,7 @@ final class StateMachineThread: Sendable {
     }
 
     private let state: Locked<State>
-    private let wakeup = Wakeup()
+    private let wakeup = WakeupCondition()
 
     /// Starts the thread, which first restores the state machine from the snapshot, if there is
     /// one.
@@ -71,7 +71,7 @@ final class StateMachineThread: Sendable {
 
     deinit {
         state.withLock { $0.isReleased = true }
-        wakeup.ring()
+        wakeup.wake()
     }
 
     /// The thread's current progress, from which the server detects a blocked state machine.
@@ -81,12 +81,12 @@ final class StateMachineThread: Sendable {
 
     func add(_ jobs: [Job]) {
         state.withLock { $0.jobs += jobs }
-        wakeup.ring()
+        wakeup.wake()
     }
 
     func readLocally(_ reader: @escaping @Sendable (any StateMachine) -> Void) {
         state.withLock { $0.localReaders.append(reader) }
-        wakeup.ring()
+        wakeup.wake()
     }
 
     /// Abandons all queued jobs, and calls `body` on the thread once the current job has finished.
@@ -122,7 +122,7 @@ final class StateMachineThread: Sendable {
         ///
         /// The result is `false` when the thread should exit, because nothing is queued and the
         /// peer has been released.
-        mutating func work(on state: Locked<State>, _ wakeup: Wakeup) -> Bool {
+        mutating func work(on state: Locked<State>, _ wakeup: WakeupCondition) -> Bool {
             if let snapshot = saved.take() { restore(snapshot, from: "in the data directory") }
             activity.call += 1
             let (reader, job, isReleased) = state.withLock { state in

@@ -141,7 +141,7 @@ extension DataDirectory {
     private mutating func rewriteStaleFiles() throws(SystemError) {
         guard !stale.isEmpty else { return }
         // A deleted log file keeps its disk space for as long as it is open.
-        if let log = logFile?.handle, try !log.status().hasName { try log.truncate(to: 0) }
+        if let log = logFile?.handle, try !log.status().isLinked { try log.truncate(to: 0) }
         if stale.contains(.identity) {
             _ = try replace(.identity, by: IdentityImage(owner: place.owner).encoded(with: record))
         }

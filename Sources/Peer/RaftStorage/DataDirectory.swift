@@ -2,7 +2,7 @@ package import RaftPOSIX
 package import Raft
 
 /// A peer's data directory on the real file system of this machine.
-package typealias Storage = DataDirectory<LocalFiles>
+package typealias Storage = DataDirectory<LocalFileSystem>
 
 extension Storage {
     /// The file descriptor that holds the lock on the data directory.
@@ -43,7 +43,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     /// The size of the file `log` in bytes, including the zeros that are preallocated at its end.
     package var logCapacity: Int {
-        @_specialize(where Files == LocalFiles) get { logFile?.capacity ?? 0 }
+        @_specialize(where Files == LocalFileSystem) get { logFile?.capacity ?? 0 }
     }
 
     package var log: Log { logFile?.log ?? Log() }
@@ -169,7 +169,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// - Throws: ``StorageError``. If ``isFull`` or ``saveBlocker`` is set afterwards, the change
     ///   can be saved again later. Otherwise every later call throws the same error, and only
     ///   reopening the directory shows what is on the disk.
-    @_specialize(where Files == LocalFiles)
+    @_specialize(where Files == LocalFileSystem)
     package mutating func save(_ durableChange: DurableChange) throws(StorageError) {
         if let failure { throw failure }
         isFull = false

@@ -1,5 +1,5 @@
 import RaftPOSIX
 import RaftControl
 
-StandardStream.openMissing()
+StandardStream.reserveClosedDescriptors()
 ThisProcess.exit(Raftctl.run(ThisProcess.arguments))

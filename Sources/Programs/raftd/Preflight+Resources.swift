@@ -45,7 +45,7 @@ extension Preflight {
     /// leader could be elected without the name server.
     private mutating func checkNames(without floating: FloatingAddress) {
         func words(_ path: String) -> [String] {
-            let text = String(systemBytes: (try? WholeFile.read(path, atMost: 1 << 24)) ?? [])
+            let text = String(systemBytes: (try? FileUtilities.read(path, atMost: 1 << 24)) ?? [])
             return text.split(whereSeparator: \.isNewline)
                 .flatMap { $0.prefix { !"#;".contains($0) }.split(whereSeparator: \.isWhitespace) }
                 .map { $0.lowercased() }

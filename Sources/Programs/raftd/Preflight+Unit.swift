@@ -12,12 +12,12 @@ extension Preflight {
             if let path = run.options.keyFile { checkAccess("read", "-r", path) }
         }
         if let name = run.options.guardOptions.command.first,
-            let path = Launch.path(ofProgram: name)
+            let path = LaunchConfiguration.path(ofProgram: name)
         {
             checkAccess("run", "-x", path)
         }
         checkOtherDirectories()
-        if !ThisProcess.mayStartUnkillable, shell(Self.lacksKill, run.path) {
+        if !ThisProcess.mayStartUnkillableChildren, shell(Self.lacksKill, run.path) {
             checklist.add(.doubtful, "the unit \(RunOptions.escape)")
         }
     }
@@ -60,7 +60,7 @@ extension Preflight {
         """#
 
     private mutating func checkAccess(_ verb: String, _ test: String, _ path: String) {
-        guard WholeFile.exists(path), !shell(Self.access, path, run.path, test) else { return }
+        guard FileUtilities.exists(path), !shell(Self.access, path, run.path, test) else { return }
         checklist.add(
             run.isBeforeSetup ? .bad : .doubtful,
             "\(path.printable): the unit cannot \(verb) it. It runs as user raft, unless a drop-in "
@@ -76,11 +76,11 @@ extension Preflight {
     /// and a link to it in `/var/lib`.
     private mutating func checkOtherDirectories() {
         let files = ["/var/lib/raft", "/var/lib/private/raft"].flatMap {
-            WholeFile.paths(matching: "\($0)/*/identity")
+            FileUtilities.paths(matching: "\($0)/*/identity")
         }
         for path in files.map({ String($0.dropLast("/identity".count)) }) {
             guard shell(Self.isElsewhere, path, run.options.directory, run.path),
-                (try? Storage.examine(path, of: owner, in: LocalFiles())) != nil
+                (try? Storage.examine(path, of: owner, in: LocalFileSystem())) != nil
             else { continue }
             checklist.add(
                 .doubtful,

@@ -93,9 +93,9 @@ struct Preflight {
     /// running.
     private mutating func checkDirectory() -> Bool {
         let path = run.options.directory
-        guard WholeFile.exists(path) else {
+        guard FileUtilities.exists(path) else {
             let parent = path.nearestParent
-            if WholeFile.isWritable(parent) {
+            if FileUtilities.isWritable(parent) {
                 checklist.add(.good, "data directory \(path.printable): can be made, a new peer")
             } else {
                 checklist.add(
@@ -105,7 +105,7 @@ struct Preflight {
             }
             return false
         }
-        guard WholeFile.isWritable(path) else {
+        guard FileUtilities.isWritable(path) else {
             checklist.add(
                 .doubtful,
                 "data directory \(path.printable): this user cannot write to it; run the check as "
@@ -117,14 +117,14 @@ struct Preflight {
 
     private mutating func examineDirectory(_ path: String) -> Bool {
         do throws(StorageError) {
-            let occupancy = try Storage.examine(path, of: owner, in: LocalFiles())
+            let occupancy = try Storage.examine(path, of: owner, in: LocalFileSystem())
             let name = "data directory \(path.printable)"
             switch occupancy {
             case .blank: checklist.add(.good, "\(name): empty, a new peer")
             case .idle: checklist.add(.good, "\(name): that of \(owner)")
             case .inUse: checklist.addSignOfRunningPeer("\(name): in use, \(owner) is running")
             }
-            checkMembers(Storage.examineMemory(path, of: owner, in: LocalFiles()))
+            checkMembers(Storage.examineMemory(path, of: owner, in: LocalFileSystem()))
             return occupancy == .inUse
         } catch {
             let isRepairable =
@@ -140,8 +140,8 @@ struct Preflight {
 
     private mutating func checkRoom() {
         let path = run.options.directory
-        let existing = WholeFile.exists(path) ? path : path.nearestParent
-        guard let room = Storage.examineRoom(existing, in: LocalFiles()),
+        let existing = FileUtilities.exists(path) ? path : path.nearestParent
+        guard let room = Storage.examineRoom(existing, in: LocalFileSystem()),
             room >> 20 < Self.mebibytesNeeded
         else { return }
         checklist.add(
@@ -187,15 +187,15 @@ struct Preflight {
         }
         guard let word = command.firstPlainWord else { return }
         // A word without a path may be built into the shell.
-        let isBuiltIn = Launch.path(ofProgram: word) == nil && !word.contains("/")
+        let isBuiltIn = LaunchConfiguration.path(ofProgram: word) == nil && !word.contains("/")
         if isBuiltIn, shell(#"command -v "$1""#, word) { return }
         addProgram(word, called: name)
     }
 
     private mutating func addProgram(_ name: String, called role: String) {
-        if let problem = Launch.problem(ofProgram: name) {
+        if let problem = LaunchConfiguration.problem(ofProgram: name) {
             checklist.add(.bad, "\(role) \(name.printable): \(problem.printable)")
-        } else if let path = Launch.path(ofProgram: name) {
+        } else if let path = LaunchConfiguration.path(ofProgram: name) {
             checklist.add(.good, "\(role) \(name.printable): \(path.printable)")
         }
     }
@@ -203,7 +203,8 @@ struct Preflight {
     /// Runs a shell script with the given arguments, discards its output, and returns whether it
     /// succeeded.
     func shell(_ script: String, _ arguments: String...) -> Bool {
-        let launch = Launch("/bin/sh", ["-c", "exec >/dev/null 2>&1; \(script)", "sh"] + arguments)
+        let launch = LaunchConfiguration(
+            "/bin/sh", ["-c", "exec >/dev/null 2>&1; \(script)", "sh"] + arguments)
         guard var child = try? ChildProcess(launch) else { return false }
         return (try? child.wait()) == .status(0)
     }
@@ -226,7 +227,7 @@ extension String {
         let root = hasPrefix("/") ? "/" : "./"
         while !parts.isEmpty {
             let path = (root == "/" ? root : "") + parts.joined(separator: "/")
-            if WholeFile.exists(path) { return path }
+            if FileUtilities.exists(path) { return path }
             parts.removeLast()
         }
         return root

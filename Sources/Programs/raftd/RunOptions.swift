@@ -83,7 +83,7 @@ struct RunOptions {
         options.watchesConfiguration = arguments.has(.watchConfiguration)
         options.directory = chosenDirectory ?? Self.directory(configuration, id)
         options.keyFile = arguments.value(.keyFile) ?? configuration.keyFile
-        if let problem = options.directory.pathWarning, !WholeFile.exists(options.directory) {
+        if let problem = options.directory.pathWarning, !FileUtilities.exists(options.directory) {
             throw UsageError("--data-dir \(options.directory.printable): \(problem)")
         }
         toleratedErrors =
@@ -91,7 +91,8 @@ struct RunOptions {
             + [path, options.directory, options.keyFile].compactMap(\.self).compactMap { path in
                 path.pathWarning.map { "\(path.printable): \($0)" }
             }
-        let mayEscape = !options.guardOptions.command.isEmpty && ThisProcess.mayStartUnkillable
+        let mayEscape =
+            !options.guardOptions.command.isEmpty && ThisProcess.mayStartUnkillableChildren
         let capabilityWarning = mayEscape ? "raftd \(Self.escape)" : nil
         let unsignedWarning = configuration.unsignedSettingWarning(keyFile: options.keyFile)
         warnings =
@@ -111,10 +112,14 @@ struct RunOptions {
     private static func unitDirectory(_ path: String) -> String? {
         guard Environment.inherited["STATE_DIRECTORY"] == nil else { return nil }
         let directory = ClusterConfiguration.systemDirectory
-        let file = WholeFile.resolved(path)
-        return ((try? WholeFile.names(in: directory)) ?? []).sorted()
-            .filter { $0.hasSuffix(".json") && WholeFile.resolved("\(directory)/\($0)") == file }
-            .map { "/var/lib/raft/\($0.dropLast(".json".count))" }.first { WholeFile.exists($0) }
+        let file = FileUtilities.realPath(path)
+        return ((try? FileUtilities.names(in: directory)) ?? []).sorted()
+            .filter {
+                $0.hasSuffix(".json") && FileUtilities.realPath("\(directory)/\($0)") == file
+            }
+            .map { "/var/lib/raft/\($0.dropLast(".json".count))" }.first {
+                FileUtilities.exists($0)
+            }
     }
 
     /// Returns the data directory to use if `--data-dir` is not given.
@@ -123,7 +128,7 @@ struct RunOptions {
     /// the peer already has data in `raft-data`, it keeps using that directory.
     private static func directory(_ configuration: ClusterConfiguration, _ id: NodeID?) -> String {
         let local = "raft-data/\(configuration.cluster)/\(id?.description ?? "")"
-        guard !WholeFile.exists("\(local)/identity") else { return local }
+        guard !FileUtilities.exists("\(local)/identity") else { return local }
         // A drop-in may add a directory for the service, and systemd sorts the directories by name,
         // so the peer's directory need not be the first.
         let directories = Environment.inherited["STATE_DIRECTORY"]?.split(separator: ":") ?? []

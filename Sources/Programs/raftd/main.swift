@@ -6,7 +6,7 @@ import RaftConfiguration
 import RaftDaemon
 import RaftResources
 
-StandardStream.openMissing()
+StandardStream.reserveClosedDescriptors()
 
 /// Writes an error message to standard error in the given log format, and exits the process.
 func leave(
@@ -21,7 +21,7 @@ func leave(
         + (format == .text ? text : "")
     // Do not wait long for a log reader that hangs, or the service manager would not notice the
     // exit.
-    _ = StandardStream.error.offer(line, for: .seconds(1))
+    _ = StandardStream.error.tryWrite(line, within: .seconds(1))
     ThisProcess.exit(status.rawValue)
 }
 

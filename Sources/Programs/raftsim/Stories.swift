@@ -21,13 +21,13 @@ extension Options {
     /// Creates a directory and its missing parents.
     private func makeDirectories(_ path: String) throws {
         for slash in path.indices.dropFirst() where path[slash] == "/" {
-            try WholeFile.makeReadableDirectory(String(path[..<slash]))
+            try FileUtilities.makeReadableDirectory(String(path[..<slash]))
         }
-        try WholeFile.makeReadableDirectory(path)
+        try FileUtilities.makeReadableDirectory(path)
     }
 
     private func write(_ page: String, to path: String) throws {
-        try WholeFile.write(page, to: path)
+        try FileUtilities.write(page, to: path)
         say(path)
     }
 

@@ -11,10 +11,10 @@ extension Options {
         let cluster = simulation.run()
         if let page, var recording = cluster.recording {
             recording.command = command(for: simulation)
-            try WholeFile.write(Page(playing: recording.json).html, to: page)
+            try FileUtilities.write(Page(playing: recording.json).html, to: page)
         }
         if let picture, let recording = cluster.recording {
-            try WholeFile.write(recording.picture, to: picture)
+            try FileUtilities.write(recording.picture, to: picture)
         }
         StandardStream.output.write(
             showsTrace

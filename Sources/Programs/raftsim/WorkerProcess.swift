@@ -24,7 +24,7 @@ final class WorkerProcess {
         let peers = options.sizes.count == 1 ? "\(options.sizes.lowerBound)" : "all"
         let flags = options.flags(peers: peers, seconds: options.seconds, without: options.without)
         child = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "/proc/self/exe", ["--worker", "\(seeds)"] + flags, standardOutput: writer.rawValue,
                 diesWithParent: true))
     }

@@ -1,4 +1,4 @@
 import RaftPOSIX
 
-StandardStream.openMissing()
+StandardStream.reserveClosedDescriptors()
 ThisProcess.exit(Program.run(ThisProcess.arguments))

@@ -55,7 +55,7 @@ package final class PeerProcess {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
         process = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 command[0], Array(command.dropFirst()), environment: environment,
                 standardError: writer.rawValue,
                 diesWithParent: true))

@@ -20,7 +20,7 @@ package struct ProgramRun: Hashable, Sendable {
         let output = try Capture()
         let error = try Capture()
         var process = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 program, arguments, standardOutput: output.writer?.rawValue,
                 standardError: error.writer?.rawValue, diesWithParent: true))
         // Close this process's copies of the write ends, or the pipes would stay open after the

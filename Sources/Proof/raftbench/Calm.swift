@@ -49,7 +49,7 @@ struct Calm {
     /// follower restarts.
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
         let busy = try (0..<options.busy).map { _ in
-            try OwnedProcess(Launch(ownProgram, [spinArgument], diesWithParent: true))
+            try OwnedProcess(LaunchConfiguration(ownProgram, [spinArgument], diesWithParent: true))
         }
         defer { withExtendedLifetime(busy) {} }
         return try options.variants.map { variant in

@@ -63,7 +63,7 @@ extension PeerProcess {
 final class OwnedProcess {
     let process: ChildProcess
 
-    init(_ launch: Launch) throws { process = try ChildProcess(launch) }
+    init(_ launch: LaunchConfiguration) throws { process = try ChildProcess(launch) }
 }
 
 let ownProgram = siblingProgram("raftbench")

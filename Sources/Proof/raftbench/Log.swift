@@ -88,7 +88,7 @@ struct Log {
     /// grow.
     private func flushes() throws -> [Duration] {
         let directory = try TemporaryDirectory(isInMemory: false)
-        let file = try LocalFiles().openDirectory(directory.path).create("flushes")
+        let file = try LocalFileSystem().openDirectory(directory.path).create("flushes")
         try file.write([UInt8](repeating: 0, count: 1 << 20), at: 0)
         try file.flush()
         return try (0..<500).map { number in

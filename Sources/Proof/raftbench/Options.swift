@@ -43,7 +43,9 @@ struct Options {
             + (arguments.has(.memory) ? [Variant(isInMemory: true)] : [])
             + (arguments.value(.against).map { [Variant(program: $0)] } ?? [])
         program = arguments.value(.raftd) ?? siblingProgram("raftd")
-        etcd = arguments.value(.etcd) ?? (Launch.problem(ofProgram: "etcd") == nil ? "etcd" : nil)
+        etcd =
+            arguments.value(.etcd)
+            ?? (LaunchConfiguration.problem(ofProgram: "etcd") == nil ? "etcd" : nil)
         seconds = try arguments.count(.seconds, in: 1...86_400, default: 20)
         minutes = try arguments.count(.minutes, in: 1...10_000, default: 5)
         loss = try arguments.count(.loss, in: 0...99, default: 0)

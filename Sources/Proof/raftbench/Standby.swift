@@ -47,7 +47,7 @@ struct ServiceGap {
     /// Measures a cluster with standbys, a cluster without them, and a cluster whose service starts
     /// instantly, in alternating rounds.
     static func measure(_ options: Options, _ progress: Progress) throws -> [Report] {
-        if let problem = Launch.problem(ofProgram: "java") {
+        if let problem = LaunchConfiguration.problem(ofProgram: "java") {
             throw Timeout("java cannot be started: \(problem)")
         }
         var runs = try [true, false].map { try ServiceGap(options, isWarm: $0) }
@@ -111,7 +111,7 @@ struct ServiceGap {
     private mutating func perform() throws {
         _ = try cluster.waitUntilCalm()
         let (old, process) = try waitUntilWarm()
-        let watch = try ProcessWatch(process)
+        let watch = try ProcessExitMonitor(process)
         try cluster.rest(for: .microseconds(Int64.random(in: 0..<100_000)))
         let faultTime = Instant.now
         options.fault.inject(into: old.leader, of: cluster)

@@ -2,7 +2,7 @@ import RaftCommandLine
 import RaftJSON
 import RaftPOSIX
 
-StandardStream.openMissing()
+StandardStream.reserveClosedDescriptors()
 ThisProcess.exit(run(ThisProcess.arguments).rawValue)
 
 private func run(_ arguments: [String]) -> ExitStatus {

@@ -2,7 +2,7 @@ import RaftCommandLine
 import RaftPOSIX
 import Raft
 
-StandardStream.openMissing()
+StandardStream.reserveClosedDescriptors()
 SignalPipe.ignoreBrokenPipes()
 do {
     switch try syntax.parse(ThisProcess.arguments) {

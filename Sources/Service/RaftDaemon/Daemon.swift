@@ -171,7 +171,7 @@ extension DaemonOptions {
             name: guardOptions.command.first?.printable ?? names.joined(separator: " + "),
             exitPolicy: exitPolicy, plan: guardOptions.plan, isStandby: isStandby)
         if guardOptions.units.count == 1 { command.unit = guardOptions.units[0].name.stem }
-        command.mayEscape = !guardOptions.command.isEmpty && ThisProcess.mayStartUnkillable
+        command.mayEscape = !guardOptions.command.isEmpty && ThisProcess.mayStartUnkillableChildren
         command.addresses = addresses
         command.checkScope = checkScope
         return command
@@ -182,7 +182,7 @@ extension DaemonOptions {
     /// The value is `nil` if there is no command, or if no problem can be found without starting
     /// it.
     fileprivate var commandProblem: String? {
-        guardOptions.command.first.flatMap { Launch.problem(ofProgram: $0) }
+        guardOptions.command.first.flatMap { LaunchConfiguration.problem(ofProgram: $0) }
     }
 }
 
@@ -209,5 +209,5 @@ extension SignalPipe {
     /// Returns whether SIGTERM or SIGINT has arrived.
     ///
     /// The signals stay in the pipe, so the event loop still receives them.
-    func hasStopSignal() -> Bool { hasCome(.terminate) || hasCome(.interrupt) }
+    func hasStopSignal() -> Bool { isPending(.terminate) || isPending(.interrupt) }
 }

@@ -17,7 +17,7 @@ package struct HTTPSockets: ~Copyable {
     /// An accepted socket, which is closed when the last reference to it goes away.
     private final class Connection {
         let stream: FileDescriptor
-        var interest = ReadySet.Interest.reading
+        var interest = EpollSet.Interest.reading
 
         init(_ stream: consuming FileDescriptor) { self.stream = stream }
     }
@@ -31,7 +31,7 @@ package struct HTTPSockets: ~Copyable {
     private static let listenerNumber = 0
 
     private var listener: CInt
-    private let ready: ReadySet
+    private let ready: EpollSet
     private let bytesPerRead: Int
     private let acceptsPerIteration: Int
     private var connections: [Int: Connection] = [:]
@@ -51,7 +51,7 @@ package struct HTTPSockets: ~Copyable {
     /// Each iteration of the event loop reads at most `bytesPerRead` bytes from a client, and
     /// accepts at most `acceptsPerIteration` connections.
     package init(listener: CInt, bytesPerRead: Int, acceptsPerIteration: Int) throws(SystemError) {
-        let ready = try ReadySet()
+        let ready = try EpollSet()
         try ready.add(listener, as: Self.listenerNumber)
         self.ready = ready
         self.listener = listener
@@ -68,8 +68,8 @@ package struct HTTPSockets: ~Copyable {
 
     /// Returns the local process at the other end of a connection, or `nil` if the client is not on
     /// this machine.
-    package func client(of number: Int) -> LocalClient? {
-        connections[number].flatMap { LocalClient(of: $0.stream) }
+    package func client(of number: Int) -> UnixSocketClient? {
+        connections[number].flatMap { UnixSocketClient(of: $0.stream) }
     }
 
     // MARK: Receiving
@@ -89,7 +89,7 @@ package struct HTTPSockets: ~Copyable {
             try ready.change(listener, as: Self.listenerNumber, to: .reading)
         }
         var affected: [Int] = []
-        for member in try ready.next() {
+        for member in try ready.readyEvents() {
             if member.number == Self.listenerNumber {
                 try accept(next, into: &server, at: now)
                 // A new connection may have evicted any of the existing connections.
@@ -165,7 +165,7 @@ package struct HTTPSockets: ~Copyable {
         if server.isLingering(number) { connection.stream.endWriting() }
         // A socket stays readable forever once its input has ended, so watch for input only if the
         // server wants more.
-        let inputInterest: ReadySet.Interest = server.wantsBytes(from: number) ? .reading : []
+        let inputInterest: EpollSet.Interest = server.wantsBytes(from: number) ? .reading : []
         let interest = isFull ? .writing : inputInterest
         guard interest != connection.interest else { return }
         connection.interest = interest

@@ -17,7 +17,7 @@ package struct FileDescriptor: ~Copyable, Sendable {
     init(
         _ call: String, _ subject: @autoclosure () -> String? = nil, opening: () -> CInt
     ) throws(SystemError) {
-        self.init(owning: try retrying(call, subject(), opening))
+        self.init(owning: try systemCall(call, subject(), opening))
     }
 
     /// Takes ownership of a descriptor that this process inherited from its parent, and fails if
@@ -38,7 +38,7 @@ package struct FileDescriptor: ~Copyable, Sendable {
 }
 
 /// The result of reading from a pipe, a stream socket or a file.
-package enum StreamRead: Hashable, Sendable {
+package enum StreamReadResult: Hashable, Sendable {
     /// The read returned these bytes, which are never empty.
     case bytes([UInt8])
 
@@ -50,7 +50,7 @@ package enum StreamRead: Hashable, Sendable {
 }
 
 /// The result of writing to a pipe, a stream socket or a file.
-package enum StreamWrite: Hashable, Sendable {
+package enum StreamWriteResult: Hashable, Sendable {
     /// This many bytes were written, which is at least one unless the input was empty.
     case written(Int)
 
@@ -66,19 +66,19 @@ extension FileDescriptor {
     ///
     /// - Throws: ``SystemError``, which does not happen for an open descriptor.
     package borrowing func makeBlocking() throws(SystemError) {
-        let flags = try retrying("fcntl") { fcntl(rawValue, F_GETFL) }
-        try retrying("fcntl") { fcntl(rawValue, F_SETFL, flags & ~O_NONBLOCK) }
+        let flags = try systemCall("fcntl") { fcntl(rawValue, F_GETFL) }
+        try systemCall("fcntl") { fcntl(rawValue, F_SETFL, flags & ~O_NONBLOCK) }
     }
 
     /// Reads up to `maximumBytes` bytes from the stream.
     ///
     /// - Throws: ``SystemError``, if the descriptor cannot be read from.
-    package borrowing func read(maximumBytes: Int) throws(SystemError) -> StreamRead {
+    package borrowing func read(maximumBytes: Int) throws(SystemError) -> StreamReadResult {
         precondition(maximumBytes > 0, "a read of no bytes cannot tell the end from nothing")
         var result = 0
         var number = ErrorNumber.interrupted
         let bytes = unsafe [UInt8](unsafeUninitializedCapacity: maximumBytes) { buffer, count in
-            result = uninterrupted {
+            result = retryingOnInterrupt {
                 unsafe Glibc.read(rawValue, buffer.baseAddress, buffer.count)
             }
             number = .last
@@ -98,14 +98,18 @@ extension FileDescriptor {
     /// this process with `SIGPIPE`.
     ///
     /// - Throws: ``SystemError``, if the descriptor cannot be written to.
-    package borrowing func write(_ bytes: ArraySlice<UInt8>) throws(SystemError) -> StreamWrite {
+    package borrowing func write(_ bytes: ArraySlice<UInt8>) throws(SystemError)
+        -> StreamWriteResult
+    {
         try writeOnce(bytes, to: rawValue)
     }
 }
 
 /// Makes a single `write` call on a raw descriptor, which may accept only some of the bytes.
-func writeOnce(_ bytes: ArraySlice<UInt8>, to descriptor: CInt) throws(SystemError) -> StreamWrite {
-    let count = uninterrupted {
+func writeOnce(_ bytes: ArraySlice<UInt8>, to descriptor: CInt) throws(SystemError)
+    -> StreamWriteResult
+{
+    let count = retryingOnInterrupt {
         unsafe bytes.withUnsafeBytes { buffer in
             unsafe Glibc.write(descriptor, buffer.baseAddress, buffer.count)
         }

@@ -26,7 +26,7 @@ package struct Pipe: ~Copyable, Sendable {
 ///
 /// Both ends are nonblocking, and are not inherited by child processes. Data that was written
 /// before one end was closed can still be read at the other end.
-package struct Channel: ~Copyable, Sendable {
+package struct SocketPair: ~Copyable, Sendable {
     private var ends: DescriptorPair
 
     /// Creates a socket pair with both ends open.
@@ -53,7 +53,7 @@ private struct DescriptorPair: ~Copyable, Sendable {
 
     init(_ call: String, _ open: (inout [CInt]) -> CInt) throws(SystemError) {
         var ends: [CInt] = [-1, -1]
-        try retrying(call) { open(&ends) }
+        try systemCall(call) { open(&ends) }
         first = FileDescriptor(owning: ends[0])
         second = FileDescriptor(owning: ends[1])
     }

@@ -166,6 +166,6 @@ struct ElectionTests {
         for timeout in [Duration.milliseconds(199), .seconds(4), .seconds(Int64.min)] {
             #expect(blamed(timeout: timeout) == "electionTimeout")
         }
-        withExtendedLifetime(trio) { #expect(!WholeFile.exists(directory)) }
+        withExtendedLifetime(trio) { #expect(!FileUtilities.exists(directory)) }
     }
 }

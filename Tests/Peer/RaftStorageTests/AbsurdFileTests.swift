@@ -72,12 +72,12 @@ final class AbsurdFileTests {
     @Test("a file of 2 GiB is damage", arguments: ["identity", "state", "log"])
     func huge(name: String) throws {
         do {
-            var storage = try Storage.open(root, of: owner, in: LocalFiles())
+            var storage = try Storage.open(root, of: owner, in: LocalFileSystem())
             try storage.save(save(entries: [1], from: 1))
         }
-        try LocalFiles().openDirectory(root).open(name)?.truncate(to: 1 << 31)
+        try LocalFileSystem().openDirectory(root).open(name)?.truncate(to: 1 << 31)
         #expect(throws: StorageError.damaged(file: "\(root)/\(name)", offset: 0, .size(1 << 31))) {
-            try Storage.open(root, of: owner, in: LocalFiles()).state
+            try Storage.open(root, of: owner, in: LocalFileSystem()).state
         }
     }
 }

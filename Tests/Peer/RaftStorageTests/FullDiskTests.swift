@@ -32,7 +32,7 @@ final class SmallDisk {
 
     private func run(_ program: String, _ arguments: String...) throws {
         struct Refused: Error {}
-        var child = try ChildProcess(Launch(program, arguments))
+        var child = try ChildProcess(LaunchConfiguration(program, arguments))
         guard try child.wait() == .status(0) else { throw Refused() }
     }
 }

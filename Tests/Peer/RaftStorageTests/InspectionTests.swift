@@ -160,7 +160,7 @@ final class InspectionTests {
             try storage.save(memory)
             try FileManager.default.removeItem(atPath: root)
             try storage.save(Self.change)
-            #expect(try Storage.examine("\(root)/data", of: owner, in: LocalFiles()) == .inUse)
+            #expect(try Storage.examine("\(root)/data", of: owner, in: LocalFileSystem()) == .inUse)
             storage.inspect()
         }
         let storage = try openStorage("\(root)/data")
@@ -184,10 +184,10 @@ final class InspectionTests {
         var storage = try openStorage("\(root)/data")
         try FileManager.default.removeItem(atPath: root)
         let other = Owner(cluster: "demo", id: NodeID(1))
-        _ = try Storage.open("\(root)/data", of: other, in: LocalFiles()).state
+        _ = try Storage.open("\(root)/data", of: other, in: LocalFileSystem()).state
         #expect(throws: StorageError.self) { try storage.save(script[1]) }
         #expect(throws: Never.self) {
-            try Storage.examine("\(root)/data", of: other, in: LocalFiles())
+            try Storage.examine("\(root)/data", of: other, in: LocalFileSystem())
         }
     }
 

@@ -44,7 +44,7 @@ final class RealDiskTests {
             #expect(found == Array(entries[..<part.startIndex]))
             let change = LogChange(start: entries[part.startIndex].index, entries: Array(part))
             try storage.save(DurableChange(state: nil, log: change))
-            let size = try LocalFiles().status(of: "\(directory)/log")?.size
+            let size = try LocalFileSystem().status(of: "\(directory)/log")?.size
             let capacity = storage.logCapacity
             let repairs = storage.repairs
             #expect(size == capacity)
@@ -65,7 +65,7 @@ final class RealDiskTests {
         do {
             let holder = try openStorage(directory)
             #expect(throws: StorageError.locked(directory: directory)) {
-                try Storage.open(directory, of: owner, in: LocalFiles()).state
+                try Storage.open(directory, of: owner, in: LocalFileSystem()).state
             }
             #expect(holder.state == .empty)
         }
@@ -127,7 +127,7 @@ func openStorage(
 ) throws -> Storage {
     let failure: StorageError
     do throws(StorageError) {
-        return try Storage.open(directory, of: owner, in: LocalFiles())
+        return try Storage.open(directory, of: owner, in: LocalFileSystem())
     } catch {
         failure = error
     }

@@ -9,7 +9,7 @@ struct BackupTests {
     private func with(_ body: (FakePeers, _ folder: String) throws -> Void) throws {
         let peers = try FakePeers()
         let folder = "\(peers.path).backups"
-        try LocalFiles().makeDirectory(folder)
+        try LocalFileSystem().makeDirectory(folder)
         defer {
             peers.end()
             try? FileManager.default.removeItem(atPath: folder)
@@ -19,7 +19,7 @@ struct BackupTests {
     }
 
     private func text(_ path: String) throws -> String {
-        String(decoding: try WholeFile.read(path, atMost: 1_000), as: UTF8.self)
+        String(decoding: try FileUtilities.read(path, atMost: 1_000), as: UTF8.self)
     }
 
     private let line = #"{"key":"a","value":"1","revision":1,"exportedKeys":1}"# + "\n"
@@ -45,12 +45,12 @@ struct BackupTests {
         try with { peers, folder throws in
             let files = FileManager.default
             let file = "\(folder)/file"
-            try WholeFile.write("old", to: file)
+            try FileUtilities.write("old", to: file)
             try files.setAttributes([.posixPermissions: 0o640], ofItemAtPath: file)
             try files.createSymbolicLink(atPath: "\(folder)/link", withDestinationPath: "file")
             #expect(peers.run("export --output \(folder)/link").status == .done)
             #expect(try text(file) == line)
-            #expect(try WholeFile.content(of: file, atMost: 1).permissions == 0o640)
+            #expect(try FileUtilities.content(of: file, atMost: 1).permissions == 0o640)
             #expect(try files.destinationOfSymbolicLink(atPath: "\(folder)/link") == "file")
         }
     }
@@ -62,7 +62,7 @@ struct BackupTests {
                 ("", "wrote 0 keys: the file has no keys"),
                 (line + #"{"key":"b","value":""}"#, "wrote 1 key; 1 had the same value already"),
             ] {
-                try WholeFile.write(content, to: "\(folder)/file")
+                try FileUtilities.write(content, to: "\(folder)/file")
                 let paper = Paper()
                 let context = try peers.context("import \(folder)/file", on: paper)
                 #expect(try Command.import.run(context) == .done)

@@ -145,7 +145,7 @@ struct CommandLineTests {
         // An address for documentation (RFC 5737), which no machine has.
         let path =
             "/tmp/raft-nobody-here-\(ProcessID.current)-\(UInt64.random(in: 0 ... .max)).json"
-        try WholeFile.write(
+        try FileUtilities.write(
             #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "192.0.2.1:7001" }] }"#,
             to: path)
         defer { _ = unsafe unlink(path) }

@@ -40,7 +40,7 @@ extension CommandTests {
         try with { peers in
             // The port is taken at 127.0.0.1, so no wildcard socket can answer at 127.0.0.2.
             let first = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-            try WholeFile.write(
+            try FileUtilities.write(
                 #"{ "cluster": "demo", "peers": [{ "id": 1, "address": "127.0.0.2:\#(first.localAddress.port)" }] }"#,
                 to: peers.path)
             #expect(
@@ -59,7 +59,7 @@ extension CommandTests {
             let file = try String(contentsOfFile: peers.path, encoding: .utf8)
             let swapped = file.replacing(#""id": 2"#, with: "two")
                 .replacing(#""id": 3"#, with: #""id": 2"#).replacing("two", with: #""id": 3"#)
-            try WholeFile.write(swapped, to: peers.path)
+            try FileUtilities.write(swapped, to: peers.path)
             #expect(
                 peers.run("\(line) --timeout 20s").error
                     .hasPrefix("peer 3 cannot be asked: peer 2 answers there"))

@@ -27,7 +27,7 @@ struct CommandTests {
         try with { peers in
             peers.change { $0.leader = nil }
             let rest = try String(contentsOfFile: peers.path, encoding: .utf8).dropFirst()
-            try WholeFile.write(
+            try FileUtilities.write(
                 #"{ "electionTimeoutMilliseconds": \#(timeouts),\#(rest)"#, to: peers.path)
             #expect(peers.run(line).error.hasPrefix("no new leader within \(duration):"))
         }

@@ -75,7 +75,7 @@ final class FakePeers: Sendable {
         self.world = Mutex(world)
         path = "\(NSTemporaryDirectory())raft-fake-peers-\(UUID()).json"
         let list = peers.map { #"{ "id": \#($0.id), "address": "\#($0.socket.localAddress)" }"# }
-        try WholeFile.write(
+        try FileUtilities.write(
             #"{ "cluster": "demo", "peers": [\#(list.joined(separator: ", "))] }"#, to: path)
         Thread.detachNewThread { [self] in answerUntilOver() }
     }

@@ -20,7 +20,7 @@ struct ServicesTests {
         let path = "\(NSTemporaryDirectory())raft-services-\(UUID())"
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: path) }
-        for (name, text) in files { try WholeFile.write(text, to: "\(path)/\(name)") }
+        for (name, text) in files { try FileUtilities.write(text, to: "\(path)/\(name)") }
         return try body(path)
     }
 
@@ -80,7 +80,7 @@ struct ServicesTests {
         try with(["web.json": "", "web.key": ""]) { directory in
             #expect(try path("state", in: directory) == "\(directory)/web.json")
             #expect(try path("state --config a.json", in: directory) == "a.json")
-            try WholeFile.write("", to: "\(directory)/mail.json")
+            try FileUtilities.write("", to: "\(directory)/mail.json")
             #expect(try path("state", in: directory) == "cluster.json")
         }
     }

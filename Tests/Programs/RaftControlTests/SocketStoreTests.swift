@@ -16,7 +16,7 @@ private final class FakeSocket: Sendable {
     var requests: [String] { asked.withLock { $0 } }
 
     init(_ answers: [String]) throws {
-        let listener = try LocalListener(at: path)
+        let listener = try UnixSocketListener(at: path)
         let end = Instant.now + .seconds(20)
         Thread.detachNewThread { [self] in
             for answer in answers {

@@ -174,7 +174,7 @@ struct StoreCommandTests {
 
                     """)
             let file = "\(peers.path).jsonl"
-            try WholeFile.write(export, to: file)
+            try FileUtilities.write(export, to: file)
             defer { try? FileManager.default.removeItem(atPath: file) }
             _ = peers.run("delete a")
             #expect(peers.run("import \(file)") == outcome())
@@ -186,7 +186,7 @@ struct StoreCommandTests {
             #expect(conflict.error.hasPrefix(#"the key "a" has another value"#))
             #expect(peers.run("import \(file) --overwrite") == outcome())
             #expect(peers.run("get a") == outcome("1"))
-            try WholeFile.write("{}\n", to: file)
+            try FileUtilities.write("{}\n", to: file)
             #expect(peers.run("import \(file)").status == .usage)
         }
     }
@@ -278,7 +278,7 @@ struct StoreCommandTests {
             defer { peers.end() }
             func run(_ line: String, reading bytes: [UInt8]) throws -> Outcome {
                 let path = "\(peers.path).input"
-                try WholeFile.write(String(decoding: bytes, as: UTF8.self), to: path)
+                try FileUtilities.write(String(decoding: bytes, as: UTF8.self), to: path)
                 defer { try? FileManager.default.removeItem(atPath: path) }
                 // The previous command closed standard input, so the file takes its place.
                 close(STDIN_FILENO)

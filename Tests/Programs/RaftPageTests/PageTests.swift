@@ -66,7 +66,8 @@ private let pages = [
 /// Reads a file of the repository.
 private func text(_ path: String, file: String = #filePath) throws -> String {
     let parts = file.split(separator: "/").dropLast(4)
-    let bytes = try WholeFile.read("/" + parts.joined(separator: "/") + "/" + path, atMost: 1 << 20)
+    let bytes = try FileUtilities.read(
+        "/" + parts.joined(separator: "/") + "/" + path, atMost: 1 << 20)
     return String(decoding: bytes, as: UTF8.self)
 }
 

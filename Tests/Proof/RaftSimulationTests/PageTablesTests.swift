@@ -81,7 +81,7 @@ private struct Script {
     init(_ name: String, file: String = #filePath) throws {
         let top = file.split(separator: "/").dropLast(4).joined(separator: "/")
         let path = "/\(top)/Sources/Programs/CRaftPage/Source/\(name)"
-        let text = String(decoding: try WholeFile.read(path, atMost: 1 << 20), as: UTF8.self)
+        let text = String(decoding: try FileUtilities.read(path, atMost: 1 << 20), as: UTF8.self)
         lines = text.split(separator: "\n")
     }
 

@@ -18,9 +18,10 @@ enum StoryUpdate {
     /// Replaces the expected story in a source file.
     static func write(_ story: String, insteadOf expected: String, in path: String) throws {
         try lock.withLock { _ in
-            let source = String(decoding: try WholeFile.read(path, atMost: 1 << 20), as: UTF8.self)
+            let source = String(
+                decoding: try FileUtilities.read(path, atMost: 1 << 20), as: UTF8.self)
             guard let updated = replacing(expected, by: story, in: source) else { return }
-            try WholeFile.write(updated, to: path)
+            try FileUtilities.write(updated, to: path)
         }
     }
 

@@ -93,7 +93,7 @@ struct GuardDoorTests {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(
                 before: ScriptedGuard.startCommand, after: "exec sleep 1000")
-            let watch = try ProcessWatch(stage.command())
+            let watch = try ProcessExitMonitor(stage.command())
             _ = stage.door.send([.start(Term(1), leaseUntil: .now)], sparing: nil)
             let news = stage.door.advance(sparing: nil)
             let descriptor = stage.door.descriptor
@@ -139,7 +139,7 @@ struct GuardDoorTests {
         await #expect(processExitsWith: .success) {
             let stage = try ScriptedGuard(after: "exec sleep 1000")
             for isSpared in [false, true] {
-                let child = try Launch.shell("true").start()
+                let child = try LaunchConfiguration.shell("true").start()
                 while child.state != .ended { Poll.sleep(for: .milliseconds(1)) }
                 stage.door.reapOrphans(sparing: isSpared ? child : nil)
                 #expect(child.state == (isSpared ? .ended : nil))

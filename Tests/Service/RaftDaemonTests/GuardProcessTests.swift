@@ -18,7 +18,7 @@ struct GuardProcessTests {
     ) throws -> [GuardReport] {
         var options = GuardOptions(command: ["/bin/sh", "-c", "cd \(directory.path); \(command)"])
         change(&options)
-        var pair = try Channel()
+        var pair = try SocketPair()
         let ours = pair.takeFirst()
         let theirs = pair.takeSecond()
         let start = GuardOrder.start(Term(7), leaseUntil: .now + .seconds(60))
@@ -27,9 +27,9 @@ struct GuardProcessTests {
         }
         // The script must not be a child of this process, because the guard kills all its children.
         var starter = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "/bin/sh", ["-c", "cd \(directory.path); timeout 30 sh -c '\(script)' &"],
-                inherited: [ours.rawValue]))
+                inheritedDescriptors: [ours.rawValue]))
         #expect(try starter.wait() == .status(0))
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let guardian = try GuardProcess(
@@ -141,14 +141,14 @@ struct GuardProcessTests {
             #expect(throws: SystemError.self) {
                 try guardian.runLoop(cleaningUpAfter: Term(7))
             }
-            #expect(try Children.next() == Children.Outcome.none)
+            #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
         }
     }
 
     @Test("A guard without a command ends as soon as it is told to")
     func quit() async {
         await #expect(processExitsWith: .success) {
-            var pair = try Channel()
+            var pair = try SocketPair()
             let ours = pair.takeFirst()
             _ = try ours.write(GuardOrder.quit.bytes[...])
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -163,7 +163,7 @@ struct GuardProcessTests {
     @Test("A guard that cannot watch its daemon takes the end of the channel for its death")
     func endOfChannel() async {
         await #expect(processExitsWith: .success) {
-            var pair = try Channel()
+            var pair = try SocketPair()
             let start = GuardOrder.start(Term(7), leaseUntil: .now + .seconds(3_600))
             _ = try pair.takeFirst().write(start.bytes[...])
             let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
@@ -173,7 +173,7 @@ struct GuardProcessTests {
             // SIGALRM ends a guard that would wait for ever.
             alarm(20)
             try guardian.runLoop(cleaningUpAfter: nil)
-            #expect(try Children.next() == Children.Outcome.none)
+            #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
         }
     }
 
@@ -190,7 +190,7 @@ struct GuardProcessTests {
             let message = LastWill.Message(
                 to: Array("\(peer.localAddress)".utf8), after: [.zero],
                 versions: [.init([7], requiresServiceEnd: false)])
-            var pair = try Channel()
+            var pair = try SocketPair()
             let ours = pair.takeFirst()
             for order in [
                 GuardOrder.lastWill(LastWill([message])),
@@ -203,9 +203,9 @@ struct GuardProcessTests {
             let guardian = try GuardProcess(
                 GuardOptions(command: ["/bin/sh", "-c", command]), channel: pair.takeSecond(),
                 socket: FileDescriptor(owning: dup(socket.descriptor)),
-                daemon: ProcessWatch(daemon))
+                daemon: ProcessExitMonitor(daemon))
             try guardian.runLoop(cleaningUpAfter: nil)
-            #expect(try Children.next() == Children.Outcome.none)
+            #expect(try ChildReaper.findEndedChild() == ChildReaper.Outcome.none)
             #expect(try peer.receive(maximumBytes: 9)?.bytes == [7])
         }
     }

@@ -44,7 +44,7 @@ struct HookTests {
         try wait { directory.read("child").hasSuffix("\n") }
         let number = CInt(directory.read("child").dropLast())
         let child = try #require(number.flatMap(ProcessID.init))
-        let watch = try ProcessWatch(child)
+        let watch = try ProcessExitMonitor(child)
         let hasEnded = hook.reap()
         #expect(!hasEnded)
         hook.kill()

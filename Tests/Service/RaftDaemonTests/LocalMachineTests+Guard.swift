@@ -108,9 +108,10 @@ extension LocalMachineTests {
             var door = try GuardDriver(
                 GuardOptions(), environment: .inherited, socket: socket.descriptor,
                 lock: socket.descriptor, program: program)
-            let listener = try LocalListener(at: directory.file("socket"))
+            let listener = try UnixSocketListener(at: directory.file("socket"))
             let client = try FileDescriptor(connectedTo: directory.file("socket"))
-            guard let stream = try listener.accept(), let known = LocalClient(of: stream) else {
+            guard let stream = try listener.accept(), let known = UnixSocketClient(of: stream)
+            else {
                 throw Unexpected()
             }
             let isStarted = door.isDescendantOfGuard(known)

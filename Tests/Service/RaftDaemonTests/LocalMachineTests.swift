@@ -25,7 +25,7 @@ struct LocalMachineTests {
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let configuration = try DaemonDirectory.configuration(port: 1)
         let owner = Owner(cluster: "demo", id: NodeID(1))
-        let storage = try Storage.open(directory.file("data"), of: owner, in: LocalFiles())
+        let storage = try Storage.open(directory.file("data"), of: owner, in: LocalFileSystem())
         let lock = storage.lockDescriptor
         let signals = try SignalPipe([.terminate, .user1, .childChanged])
         let door = try GuardDriver(
@@ -271,7 +271,7 @@ struct LocalMachineTests {
             let directory = try DaemonDirectory()
             var machine = try Self.machine(in: directory, guardedBy: "exec sleep 1000")
             // A directory takes the place of the file.
-            try LocalFiles().makeDirectory(directory.file("data/peers"))
+            try LocalFileSystem().makeDirectory(directory.file("data/peers"))
             var actions = ServiceActions()
             actions.peer.logLevel = .warning
             actions.peer.memory = ClusterMemory(members: [NodeID(1)])

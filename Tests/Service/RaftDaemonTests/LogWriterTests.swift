@@ -25,7 +25,7 @@ struct LogWriterTests {
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
             dup2(writer.rawValue, STDERR_FILENO)
-            while StandardStream.error.offer(String(repeating: "x", count: 4_096)) {}
+            while StandardStream.error.tryWrite(String(repeating: "x", count: 4_096)) {}
             var log = LogWriter(cluster: "demo", peer: NodeID(2), level: .info, format: .text)
             for _ in 1...3 { log.write(.linesLost(99)) }
             while case .bytes = try reader.read(maximumBytes: 65_536) {}

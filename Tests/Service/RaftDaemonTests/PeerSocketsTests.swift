@@ -143,7 +143,7 @@ final class PeerSocketsTests {
         let digits = String(port, radix: 16, uppercase: true)
         let mark = ":" + String(repeating: "0", count: 4 - digits.count) + digits
         for _ in 1...500 {
-            let table = try WholeFile.read("/proc/net/udp", atMost: 1 << 20)
+            let table = try FileUtilities.read("/proc/net/udp", atMost: 1 << 20)
             let lines = String(decoding: table, as: UTF8.self).split(separator: "\n")
             if lines.count(where: { $0.split(separator: " ")[1].hasSuffix(mark) }) == count {
                 return

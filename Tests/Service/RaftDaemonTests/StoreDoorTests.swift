@@ -72,7 +72,7 @@ struct StoreDoorTests {
             #expect(door.descriptor == nil)
             #expect(throws: SystemError.self) { _ = try FileDescriptor(connectedTo: "\(path)/99") }
             door.close()
-            #expect(throws: SystemError.self) { _ = try LocalListener(at: "\(path)/1") }
+            #expect(throws: SystemError.self) { _ = try UnixSocketListener(at: "\(path)/1") }
         }
     }
 

@@ -53,7 +53,7 @@ private final class Stage {
 
     /// Connects a client, which sends this text.
     func connect(_ text: String = "") throws -> End {
-        var channel = try Channel()
+        var channel = try SocketPair()
         backlog.append(End(channel.takeFirst()))
         _ = try bell.write([0])
         let client = End(channel.takeSecond())

@@ -6,7 +6,7 @@ import Testing
 struct ChannelTests {
     @Test("after one end is closed, the other reads the remaining bytes and then EOF, not an error")
     func closedWithSomethingUnread() throws {
-        var channel = try Channel()
+        var channel = try SocketPair()
         let one = channel.takeFirst()
         func closeOther(_ other: consuming FileDescriptor) throws {
             #expect(try one.write([1]) == .written(1))

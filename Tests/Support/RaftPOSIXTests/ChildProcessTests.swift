@@ -20,14 +20,14 @@ struct ChildProcessTests {
         _ script: String, _ environment: Environment, output: consuming FileDescriptor
     ) throws -> ChildProcess {
         try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "/bin/sh", ["-c", script], environment: environment, standardOutput: output.rawValue
             ))
     }
 
     @Test("a program's exit status is returned", arguments: [0, 7, 255] as [CInt])
     func status(expected: CInt) throws {
-        var child = try ChildProcess(Launch("sh", ["-c", "exit $0", "\(expected)"]))
+        var child = try ChildProcess(LaunchConfiguration("sh", ["-c", "exit $0", "\(expected)"]))
         #expect(try child.wait() == .status(expected))
         #expect(try child.reap() == .status(expected))
         #expect(child.send(.kill) == false)
@@ -36,7 +36,7 @@ struct ChildProcessTests {
 
     @Test("death by a signal is distinguished from a normal exit")
     func signalled() throws {
-        var child = try ChildProcess(Launch("sleep", ["1000"]))
+        var child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
         #expect(try child.reap() == nil)
         #expect(child.send(.terminate) == true)
         #expect(try child.wait() == .signal(number: SIGTERM))
@@ -47,7 +47,7 @@ struct ChildProcessTests {
         let (place, exit) = try Self.shell(
             "cd $(mktemp -d) && pwd && ulimit -c unlimited; kill -QUIT $$")
         #expect(exit == .signal(number: SIGQUIT))
-        var remover = try ChildProcess(Launch("rm", ["-rf", "\(place.dropLast())"]))
+        var remover = try ChildProcess(LaunchConfiguration("rm", ["-rf", "\(place.dropLast())"]))
         #expect(try remover.wait() == .status(0))
     }
 
@@ -59,7 +59,7 @@ struct ChildProcessTests {
                 exit(1)
             }
             for _ in 1...64 {
-                var child = try ChildProcess(Launch("true"))
+                var child = try ChildProcess(LaunchConfiguration("true"))
                 #expect(try child.wait() == .status(0))
             }
         }
@@ -71,7 +71,7 @@ struct ChildProcessTests {
         let reader = pipe.takeReader()
         var child = try Self.start("exit 3", .inherited, output: pipe.takeWriter())
         #expect(try readToEnd(reader) == "")
-        let watch = try ProcessWatch(child.id)
+        let watch = try ProcessExitMonitor(child.id)
         while !watch.hasEnded() {}
         #expect(child.id.exists)
         #expect(try child.reap() == .status(3))
@@ -86,7 +86,9 @@ struct ChildProcessTests {
             ("/etc/passwd/x", .notADirectory),
         ])
     func cannotStart(program: String, number: ErrorNumber) {
-        let error = #expect(throws: SystemError.self) { _ = try ChildProcess(Launch(program)) }
+        let error = #expect(throws: SystemError.self) {
+            _ = try ChildProcess(LaunchConfiguration(program))
+        }
         #expect(error == SystemError(call: "start", subject: program, number: number))
         #expect(error?.description == "start \(program): \(number)")
     }
@@ -98,7 +100,8 @@ struct ChildProcessTests {
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()
         var child = try ChildProcess(
-            Launch("/usr/bin/env", environment: given, standardOutput: writer.rawValue))
+            LaunchConfiguration("/usr/bin/env", environment: given, standardOutput: writer.rawValue)
+        )
         _ = consume writer
         let lines = try readToEnd(reader).split(separator: "\n")
         #expect(Set(lines) == ["RAFT_TERM=7", "EMPTY=", "EQUALS=a=b"])
@@ -134,9 +137,9 @@ struct ChildProcessTests {
         let given = toChild.takeReader()
         let output = fromChild.takeWriter()
         var child = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "sh", ["-c", "read line; echo got $line; ls /proc/self/fd | wc -l"],
-                standardOutput: output.rawValue, inherited: [given.rawValue]))
+                standardOutput: output.rawValue, inheritedDescriptors: [given.rawValue]))
         #expect(try child.wait() == .status(0))
         _ = consume given
         _ = consume output
@@ -152,7 +155,9 @@ struct ChildProcessTests {
         let given = toChild.takeReader()
         #expect(try writer.write(ArraySlice("hello\n".utf8)) == .written(6))
         var child = try ChildProcess(
-            Launch("sh", ["-c", "read word <&3; test $word = hello"], inherited: [given.rawValue]))
+            LaunchConfiguration(
+                "sh", ["-c", "read word <&3; test $word = hello"],
+                inheritedDescriptors: [given.rawValue]))
         #expect(try child.wait() == .status(0))
     }
 
@@ -162,7 +167,7 @@ struct ChildProcessTests {
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()
         var child = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "sh", ["-c", "echo one; echo two >&2"], standardOutput: writer.rawValue,
                 standardError: writer.rawValue))
         _ = consume writer
@@ -190,7 +195,7 @@ struct ChildProcessTests {
         var child = try Self.start(
             "sleep 1000 & sleep 1000 & exit 0", .inherited, output: pipe.takeWriter())
         #expect(getpgid(child.id.rawValue) == child.id.rawValue)
-        let watch = try ProcessWatch(child.id)
+        let watch = try ProcessExitMonitor(child.id)
         while !watch.hasEnded() {}
         #expect(try Poll.wait(for: [reader.rawValue], until: .zero) == [[]])
         #expect(child.sendToGroup(.kill) == true)

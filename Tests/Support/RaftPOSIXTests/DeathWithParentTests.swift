@@ -26,7 +26,7 @@ struct DeathWithParentTests {
         await #expect(processExitsWith: .signal(SIGKILL)) { [path = path as String] in
             let output = try Self.openNamedPipe(path, O_WRONLY)
             let child = try ChildProcess(
-                Launch(
+                LaunchConfiguration(
                     "sh", ["-c", "echo alive; exec sleep 1000"], standardOutput: output.rawValue,
                     diesWithParent: true))
             try ProcessID.current.send(.kill)

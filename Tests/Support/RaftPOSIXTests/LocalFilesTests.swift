@@ -17,7 +17,7 @@ struct LocalFilesTests {
             }
             defer { try? FileManager.default.removeItem(atPath: path) }
             let text = String(repeating: "x", count: 1_500)
-            #expect(throws: SystemError.self) { try WholeFile.write(text, to: path) }
+            #expect(throws: SystemError.self) { try FileUtilities.write(text, to: path) }
         }
     }
 
@@ -25,20 +25,20 @@ struct LocalFilesTests {
     func installed() throws {
         let directory = FileManager.default.temporaryDirectory
             .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path
-        try WholeFile.makeReadableDirectory(directory)
+        try FileUtilities.makeReadableDirectory(directory)
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let path = directory + "/key"
-        for name in [path, directory + "/.key.new"] { try WholeFile.write("old", to: name) }
-        try WholeFile.install([1, 2], at: path, permissions: 0o660)
+        for name in [path, directory + "/.key.new"] { try FileUtilities.write("old", to: name) }
+        try FileUtilities.install([1, 2], at: path, permissions: 0o660)
         #expect(throws: SystemError.self) {
-            try WholeFile.install([3], at: path, permissions: 0o600, group: "no such group")
+            try FileUtilities.install([3], at: path, permissions: 0o600, group: "no such group")
         }
-        let content = try WholeFile.content(of: path, atMost: 9)
+        let content = try FileUtilities.content(of: path, atMost: 9)
         #expect(content.bytes == [1, 2])
         #expect(content.permissions == 0o660)
-        try WholeFile.remove(path)
-        WholeFile.removeIfEmpty(directory)
-        #expect(!WholeFile.exists(directory))
+        try FileUtilities.remove(path)
+        FileUtilities.removeIfEmpty(directory)
+        #expect(!FileUtilities.exists(directory))
     }
 
     @Test("creating a file that exists leaves it empty")
@@ -46,8 +46,8 @@ struct LocalFilesTests {
         let path = FileManager.default.temporaryDirectory
             .appending(path: "raft-files-\(UInt64.random(in: 0...UInt64.max))").path
         defer { try? FileManager.default.removeItem(atPath: path) }
-        try LocalFiles().makeDirectory(path)
-        let directory = try LocalFiles().openDirectory(path)
+        try LocalFileSystem().makeDirectory(path)
+        let directory = try LocalFileSystem().openDirectory(path)
         try directory.create("log").write([1, 2, 3], at: 0)
         #expect(try directory.open("log")?.read(atMost: 9) == [1, 2, 3])
         #expect(try directory.create("log").read(atMost: 9) == [])

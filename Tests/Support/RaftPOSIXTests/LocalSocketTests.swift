@@ -24,10 +24,10 @@ struct LocalSocketTests {
         let place = Place()
         let path = "\(place.path)/socket"
         do {
-            let listener = try LocalListener(at: path)
+            let listener = try UnixSocketListener(at: path)
             let client = try FileDescriptor(connectedTo: path)
             guard let stream = try listener.accept() else { return #expect(Bool(false)) }
-            let found = LocalClient(of: stream)
+            let found = UnixSocketClient(of: stream)
             #expect(found?.process == .current)
             #expect(found?.user == geteuid())
             #expect(found?.isPrivileged == true)
@@ -41,7 +41,7 @@ struct LocalSocketTests {
             let isAlone = try listener.accept() == nil
             #expect(isAlone)
         }
-        #expect(!WholeFile.exists(path))
+        #expect(!FileUtilities.exists(path))
         #expect { _ = try FileDescriptor(connectedTo: path) } throws: {
             ($0 as? SystemError)?.number == .notFound
         }
@@ -50,10 +50,10 @@ struct LocalSocketTests {
     @Test("the longest path has 107 bytes")
     func longestPath() throws {
         let place = Place()
-        let rest = LocalListener.longestPath - place.path.utf8.count - 1
+        let rest = UnixSocketListener.maximumPathLength - place.path.utf8.count - 1
         let path = "\(place.path)/\(String(repeating: "s", count: rest))"
-        _ = try LocalListener(at: path)
-        #expect(throws: SystemError.self) { _ = try LocalListener(at: path + "s") }
+        _ = try UnixSocketListener(at: path)
+        #expect(throws: SystemError.self) { _ = try UnixSocketListener(at: path + "s") }
     }
 
     @Test("the directory is created in the first usable parent, and every user can traverse it")
@@ -68,18 +68,18 @@ struct LocalSocketTests {
         var status = stat()
         unsafe #expect(stat(directory.path, &status) == 0)
         #expect(status.st_mode & 0o777 == 0o711)
-        let listener = try LocalListener(at: "\(directory.path)/7")
+        let listener = try UnixSocketListener(at: "\(directory.path)/7")
         #expect(SocketDirectory(named: "a", in: parents) == directory)
-        #expect(!WholeFile.exists(listener.path), "an earlier process had left it")
+        #expect(!FileUtilities.exists(listener.path), "an earlier process had left it")
         directory.remove()
-        #expect(!WholeFile.exists(directory.path))
+        #expect(!FileUtilities.exists(directory.path))
     }
 
     @Test("a symbolic link or a file in the directory's place is rejected")
     func inTheWay() throws {
         let place = Place()
         unsafe symlink("/tmp", "\(place.path)/link")
-        try WholeFile.write("", to: "\(place.path)/file")
+        try FileUtilities.write("", to: "\(place.path)/file")
         #expect(SocketDirectory(named: "link", in: [place.path]) == nil)
         #expect(SocketDirectory(named: "file", in: [place.path]) == nil)
     }

@@ -32,7 +32,7 @@ struct PollTests {
         let seconds: Int64 = 8_000_000_000
         let start = SystemClock.sinceBoot.nanoseconds
         let deadline = Instant.now + .nanoseconds(seconds)
-        let time = WakeTimer.systemTime(of: deadline)
+        let time = SuspendAwareTimer.systemTime(of: deadline)
         let passed = Int64(SystemClock.sinceBoot.nanoseconds - start)
         let waited = time - Int64(start)
         #expect(waited >= seconds - seconds / 8 - 1_000)
@@ -41,7 +41,7 @@ struct PollTests {
 
     @Test("an unset timer never fires, and one set in the past fires at once")
     func timerOfThePast() throws {
-        let timer = try WakeTimer()
+        let timer = try SuspendAwareTimer()
         timer.set(to: Instant(microseconds: 1))
         #expect(try waitUntilReadable(timer.descriptor))
         timer.set(to: nil)
@@ -93,7 +93,7 @@ struct PollTests {
     @Test("an interrupted call is retried, and any other failure is thrown")
     func interrupted() throws {
         var attempts = 0
-        let result = try retrying("call") {
+        let result = try systemCall("call") {
             attempts += 1
             errno = EINTR
             return attempts < 3 ? -1 : 42
@@ -101,7 +101,7 @@ struct PollTests {
         #expect(result == 42)
         #expect(attempts == 3)
         let error = #expect(throws: SystemError.self) {
-            try retrying("bind", "somewhere") {
+            try systemCall("bind", "somewhere") {
                 errno = EADDRINUSE
                 return -1
             }

@@ -14,7 +14,7 @@ struct ProcessTests {
     @Test("this process exists, and one that is gone does not")
     func exists() throws {
         #expect(ProcessID.current.exists)
-        var child = try ChildProcess(Launch("true"))
+        var child = try ChildProcess(LaunchConfiguration("true"))
         _ = try child.wait()
         #expect(!child.id.exists)
         let id = child.id
@@ -36,7 +36,7 @@ struct ProcessTests {
 
     @Test("a sleeping process has plausible statistics")
     func sleeping() throws {
-        let child = try ChildProcess(Launch("sleep", ["1000"]))
+        let child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
         var statistics = try ProcessStatistics(of: child.id)
         // The process is asleep once two consecutive readings are equal.
         while true {
@@ -51,7 +51,7 @@ struct ProcessTests {
     @Test("a process's children include those started by any of its threads")
     func threads() throws {
         // Tests do not run on the main thread.
-        let child = try ChildProcess(Launch("sleep", ["1000"]))
+        let child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
         #expect(ProcessID.current.children.contains(child.id))
     }
 
@@ -62,7 +62,7 @@ struct ProcessTests {
         var shell: ProcessID { owner.id }
 
         init() throws {
-            let shell = try ChildProcess(Launch("sh", ["-c", "sleep 1000 & wait"]))
+            let shell = try ChildProcess(LaunchConfiguration("sh", ["-c", "sleep 1000 & wait"]))
             var program = shell.id
             let limit = patience()
             while program.name != "sleep" {
@@ -79,7 +79,7 @@ struct ProcessTests {
         let family = try Family()
         let shell = family.shell
         let program = family.program
-        let table = ProcessID.childrenOfAll()
+        let table = ProcessID.childrenByParent()
         #expect(table[shell] == [program])
         #expect(table[.current, default: []].contains(shell))
         let found = ProcessID.current.descendants(except: []) { table[$0] ?? [] }
@@ -121,19 +121,19 @@ struct ProcessTests {
         let family = try Family()
         let shell = family.shell
         let program = family.program
-        #expect(shell.firstStopped == nil)
+        #expect(shell.firstStoppedInTree == nil)
         try program.send(.stop)
         let limit = patience()
         while program.state != .stopped { try #require(Instant.now < limit) }
-        #expect(shell.firstStopped == program)
+        #expect(shell.firstStoppedInTree == program)
         #expect(shell.state == .other)
-        let gone = try ChildProcess(Launch("true"))
+        let gone = try ChildProcess(LaunchConfiguration("true"))
         while gone.id.state != .ended { try #require(Instant.now < limit) }
     }
 
     @Test("the arguments are this process's command line without the program name")
     func arguments() throws {
-        let line = try WholeFile.read("/proc/self/cmdline", atMost: 1 << 20)
+        let line = try FileUtilities.read("/proc/self/cmdline", atMost: 1 << 20)
         let words = line.split(separator: 0, omittingEmptySubsequences: false).dropLast()
         #expect(ThisProcess.arguments == words.dropFirst().map { String(systemBytes: $0) })
     }
@@ -166,15 +166,18 @@ struct ProcessTests {
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
             var child = try ChildProcess(
-                Launch("sh", ["-c", "sleep 1000 & exit 0"], standardOutput: writer.rawValue))
+                LaunchConfiguration(
+                    "sh", ["-c", "sleep 1000 & exit 0"], standardOutput: writer.rawValue))
             _ = consume writer
-            while try Children.next() == .running {}
+            while try ChildReaper.findEndedChild() == .running {}
             child.sendToGroup(.kill)
             guard try child.wait() == .status(0), try readToEnd(reader) == "" else { exit(1) }
             let deadline = patience()
             while Instant.now < deadline {
-                if case .ended(let orphan, _) = try Children.next() { Children.reap(orphan) }
-                if try Children.next() == .none { exit(9) }
+                if case .ended(let orphan, _) = try ChildReaper.findEndedChild() {
+                    ChildReaper.reap(orphan)
+                }
+                if try ChildReaper.findEndedChild() == .none { exit(9) }
             }
             exit(2)
         }
@@ -194,13 +197,13 @@ struct StandardStreamTests {
             dup2(writer.rawValue, STDOUT_FILENO)
             let line = String(repeating: "x", count: 999) + "\n"
             var taken = 0
-            while StandardStream.output.offer(line) { taken += 1 }
+            while StandardStream.output.tryWrite(line) { taken += 1 }
             var read = 0
             while case .bytes(let bytes) = try reader.read(maximumBytes: 65_536) {
                 read += bytes.count
             }
             guard taken > 0, read == taken * 1_000 else { exit(1) }
-            let hasRoom = StandardStream.output.offer(line)
+            let hasRoom = StandardStream.output.tryWrite(line)
             // The reader must live until here, or the offer ends this process.
             _ = consume reader
             exit(hasRoom ? 9 : 2)
@@ -214,12 +217,12 @@ struct StandardStreamTests {
             let reader = pipe.takeReader()
             let writer = pipe.takeWriter()
             dup2(writer.rawValue, STDERR_FILENO)
-            while StandardStream.error.offer(String(repeating: "x", count: 4_096)) {}
-            let late = Launch(
+            while StandardStream.error.tryWrite(String(repeating: "x", count: 4_096)) {}
+            let late = LaunchConfiguration(
                 "sh", ["-c", "sleep 0.05; head -c 9000 <&3 >/dev/null"],
-                inherited: [reader.rawValue])
+                inheritedDescriptors: [reader.rawValue])
             let child = try ChildProcess(late)
-            let isTaken = StandardStream.error.offer("the last line\n", for: .seconds(30))
+            let isTaken = StandardStream.error.tryWrite("the last line\n", within: .seconds(30))
             _ = consume child
             _ = consume reader
             exit(isTaken ? 9 : 1)
@@ -257,15 +260,15 @@ struct StandardStreamTests {
             guard file >= 0, unsafe unlink(name) == 0, dup2(file, STDOUT_FILENO) >= 0 else {
                 exit(1)
             }
-            guard StandardStream.output.endsLine == true else { exit(2) }
+            guard StandardStream.output.endsWithNewline == true else { exit(2) }
             StandardStream.output.write("one\ntwo")
-            guard StandardStream.output.endsLine == false else { exit(3) }
+            guard StandardStream.output.endsWithNewline == false else { exit(3) }
             StandardStream.output.write("\n")
-            guard StandardStream.output.endsLine == true else { exit(4) }
+            guard StandardStream.output.endsWithNewline == true else { exit(4) }
             var pipe = try Pipe()
             let writer = pipe.takeWriter()
             dup2(writer.rawValue, STDOUT_FILENO)
-            exit(StandardStream.output.endsLine == nil ? 9 : 5)
+            exit(StandardStream.output.endsWithNewline == nil ? 9 : 5)
         }
     }
 
@@ -274,7 +277,7 @@ struct StandardStreamTests {
         await #expect(processExitsWith: .exitCode(9)) {
             close(STDIN_FILENO)
             close(STDERR_FILENO)
-            StandardStream.openMissing()
+            StandardStream.reserveClosedDescriptors()
             let socket = try UDPSocket.local()
             guard (try? FileDescriptor(owning: 0).read(maximumBytes: 1)) == nil else { exit(2) }
             exit(socket.descriptor > 2 && !StandardStream.error.write("lost") ? 9 : 1)

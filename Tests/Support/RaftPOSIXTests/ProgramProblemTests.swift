@@ -14,9 +14,9 @@ struct ProgramProblemTests {
         let file = FileDescriptor(owning: try #require(number0 >= 0 ? number0 : nil))
         #expect(fchmod(file.rawValue, 0o700) == 0)
         _ = consume file
-        try WholeFile.write(text, to: path)
-        if let number { return Launch.problem(ofProgram: path, after: number) }
-        return Launch.problem(ofProgram: path)
+        try FileUtilities.write(text, to: path)
+        if let number { return LaunchConfiguration.problem(ofProgram: path, after: number) }
+        return LaunchConfiguration.problem(ofProgram: path)
     }
 
     @Test(
@@ -41,12 +41,13 @@ struct ProgramProblemTests {
     @Test("a command line passed as one word is detected if it begins with a program")
     func oneWord() {
         #expect(
-            Launch.problem(ofProgram: "sleep 5")
+            LaunchConfiguration.problem(ofProgram: "sleep 5")
                 == "there is no program \"sleep 5\"; write its arguments as words of their own, or use "
                 + "/bin/sh -c")
-        #expect(Launch.problem(ofProgram: "no-such 5") == "not found, or not executable")
-        #expect(Launch.problem(ofProgram: "no-such") == "not found, or not executable")
-        #expect(Launch.problem(ofProgram: "sleep") == nil)
+        #expect(
+            LaunchConfiguration.problem(ofProgram: "no-such 5") == "not found, or not executable")
+        #expect(LaunchConfiguration.problem(ofProgram: "no-such") == "not found, or not executable")
+        #expect(LaunchConfiguration.problem(ofProgram: "sleep") == nil)
     }
 
     @Test("the system's error is kept, unless it is a misleading 'not found'")
@@ -55,8 +56,9 @@ struct ProgramProblemTests {
         #expect(try problem(of: "\u{7F}ELF", after: .notFound) == loader)
         #expect(try problem(of: "#!/no/such\n", after: .notFound)?.contains("/no/such") == true)
         #expect(try problem(of: "#!/no/such\n", after: .accessDenied) == nil)
-        #expect(Launch.problem(ofProgram: "/no/such", after: .notFound) == nil)
+        #expect(LaunchConfiguration.problem(ofProgram: "/no/such", after: .notFound) == nil)
         #expect(
-            Launch.problem(ofProgram: "sleep 5", after: .notFound)?.contains("/bin/sh -c") == true)
+            LaunchConfiguration.problem(ofProgram: "sleep 5", after: .notFound)?.contains(
+                "/bin/sh -c") == true)
     }
 }

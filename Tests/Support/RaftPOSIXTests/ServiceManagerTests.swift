@@ -7,7 +7,7 @@ import Testing
 struct ServiceManagerTests {
     /// A socket where a manager would listen.
     private static func listen(at name: String) throws -> FileDescriptor {
-        let owner = FileDescriptor(owning: socket(AF_UNIX, ServiceManager.kind, 0))
+        let owner = FileDescriptor(owning: socket(AF_UNIX, ServiceManager.socketType, 0))
         let result: CInt? = unsafe ServiceManager.withAddress(named: name) { address, length in
             unsafe bind(owner.rawValue, address, length)
         }

@@ -31,18 +31,20 @@ struct SignalPipeTests {
     func looked() throws {
         let signals = try SignalPipe([.user1, .resume])
         raise(Signal.resume.rawValue)
-        let looks = [signals.hasCome(.resume), signals.hasCome(.resume), signals.hasCome(.user1)]
+        let looks = [
+            signals.isPending(.resume), signals.isPending(.resume), signals.isPending(.user1),
+        ]
         #expect(looks == [true, true, false])
         #expect(try waitUntilReadable(signals.descriptor))
         #expect(signals.next() == .resume)
-        let isLeft = signals.hasCome(.resume)
+        let isLeft = signals.isPending(.resume)
         #expect(!isLeft)
     }
 
     @Test("a child that ends wakes a wait")
     func child() throws {
         let signals = try SignalPipe([.childChanged])
-        var child = try ChildProcess(Launch("true"))
+        var child = try ChildProcess(LaunchConfiguration("true"))
         #expect(try waitUntilReadable(signals.descriptor))
         #expect(signals.next() == .childChanged)
         #expect(try child.wait() == .status(0))
@@ -53,9 +55,9 @@ struct SignalPipeTests {
         let signals = try SignalPipe([.resume])
         let socket = try UDPSocket.local()
         // Target this thread, because any thread may handle a signal that is sent to the process.
-        let thread = try WholeFile.text(of: "/proc/thread-self/stat").prefix { $0 != " " }
+        let thread = try FileUtilities.text(of: "/proc/thread-self/stat").prefix { $0 != " " }
         let script = "for i in $(seq 400); do kill -CONT \(thread); sleep 0.02; done"
-        var child = try ChildProcess(Launch("sh", ["-c", script]))
+        var child = try ChildProcess(LaunchConfiguration("sh", ["-c", script]))
         #expect(try waitUntilReadable(signals.descriptor))
         let deadline = Instant.now + .milliseconds(100)
         #expect(try Poll.wait(for: [socket.descriptor], until: deadline) == [[]])

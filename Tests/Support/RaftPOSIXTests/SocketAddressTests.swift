@@ -6,7 +6,7 @@ import Testing
 struct SocketAddressTests {
     @Test("the host name matches the kernel's")
     func ownName() throws {
-        let told = try WholeFile.read("/proc/sys/kernel/hostname", atMost: 256)
+        let told = try FileUtilities.read("/proc/sys/kernel/hostname", atMost: 256)
         #expect(ThisProcess.hostName.map { Array("\($0)\n".utf8) } == told)
     }
 

@@ -29,7 +29,7 @@ struct SystemStringTests {
         var pipe = try Pipe()
         let writer = pipe.takeWriter()
         var child = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "/bin/sh", ["-c", #"printf %s "$1$VALUE""#, "sh", value],
                 environment: Environment(["VALUE": value]), standardOutput: writer.rawValue))
         #expect(try child.wait() == .status(0))
@@ -46,10 +46,10 @@ struct SystemStringTests {
         let name = "raft-\(ProcessID.current)-" + String(systemBytes: [0xFF])
         let directory = try #require(SocketDirectory(named: name, in: ["/tmp"]))
         defer { directory.remove() }
-        try WholeFile.write("x", to: "\(directory.path)/a")
-        #expect(try WholeFile.text(of: "\(directory.path)/a") == "x")
+        try FileUtilities.write("x", to: "\(directory.path)/a")
+        #expect(try FileUtilities.text(of: "\(directory.path)/a") == "x")
         directory.remove()
-        #expect(!WholeFile.exists(directory.path))
+        #expect(!FileUtilities.exists(directory.path))
     }
 
     @Test("an environment drops entries without a name, and keeps the first of duplicates")

@@ -7,7 +7,7 @@ import Testing
 private func connect(to address: SocketAddress) throws -> FileDescriptor {
     let kind = CInt(bitPattern: SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
     let owner = FileDescriptor(owning: socket(address.family.number, kind, 0))
-    try retrying("connect") {
+    try systemCall("connect") {
         unsafe address.withSystemAddress(for: address.family) { pointer, length in
             unsafe connect(owner.rawValue, pointer, length)
         }
@@ -98,31 +98,31 @@ struct TCPTests {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
         let client = try connect(to: listener.localAddress)
         let server = try accept(from: listener)
-        let set = try ReadySet()
+        let set = try EpollSet()
         try set.add(server.rawValue, as: 7, for: .writing)
         let block = ArraySlice(repeating: UInt8(1), count: 1 << 16)
         while case .written = try server.write(block) {}
-        #expect(try set.next() == [])
+        #expect(try set.readyEvents() == [])
         while case .bytes = try client.read(maximumBytes: 1 << 20) {}
         while try !waitUntilReadable(set.descriptor) {}
-        #expect(try set.next() == [ReadySet.Member(number: 7, canRead: false)])
+        #expect(try set.readyEvents() == [EpollSet.Event(number: 7, canRead: false)])
     }
 
     @Test("a ready set reports its ready members by their numbers")
     func readySet() throws {
         let listener = try TCPListener(boundTo: .loopback(.ipv4, port: 0))
-        let set = try ReadySet()
+        let set = try EpollSet()
         try set.add(listener.descriptor, as: 0)
         let one = try connect(to: listener.localAddress)
         #expect(try waitUntilReadable(set.descriptor))
-        #expect(try set.next() == [ReadySet.Member(number: 0, canRead: true)])
+        #expect(try set.readyEvents() == [EpollSet.Event(number: 0, canRead: true)])
         let server = try accept(from: listener)
         try set.add(server.rawValue, as: 5)
-        #expect(try set.next() == [])
+        #expect(try set.readyEvents() == [])
         #expect(try one.write([9]) == .written(1))
         #expect(try waitUntilReadable(set.descriptor))
-        #expect(try set.next().map(\.number) == [5])
+        #expect(try set.readyEvents().map(\.number) == [5])
         try set.change(server.rawValue, as: 5, to: [])
-        #expect(try set.next() == [])
+        #expect(try set.readyEvents() == [])
     }
 }

@@ -76,7 +76,7 @@ struct UDPSocketTests {
         for family in [SocketAddress.Family.ipv4, .ipv6] {
             let everywhere = try UDPSocket(boundTo: .wildcard(family, port: 0))
             let own = SocketAddress.loopback(.ipv4, port: everywhere.localAddress.port)
-            let special = try UDPSocket(beside: everywhere, [], at: own, connectedTo: nil)
+            let special = try UDPSocket(sharingPortWith: everywhere, [], at: own, connectedTo: nil)
             let client = try UDPSocket.local(.ipv4)
             let other = try #require(SocketAddress(host: "127.0.0.2", port: own.port))
             #expect(client.send([1], to: own) == .sent)
@@ -89,7 +89,7 @@ struct UDPSocketTests {
     @Test("the source address for a peer is found without sending anything")
     func origin() throws {
         let peer = try UDPSocket.local()
-        #expect(peer.localAddress.originHere == .loopback(.ipv4, port: 0))
+        #expect(peer.localAddress.localSourceAddress == .loopback(.ipv4, port: 0))
         #expect(try peer.receive(maximumBytes: 9) == nil)
     }
 
@@ -179,9 +179,9 @@ struct UDPSocketTests {
         let one = try UDPSocket.local(family)
         let other = try UDPSocket.local(family)
         let stranger = try UDPSocket.local(family)
-        let ofOne = try UDPSocket(beside: first, [], connectedTo: one.localAddress)
+        let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
         let ofOther = try UDPSocket(
-            beside: first, [ofOne.descriptor], connectedTo: other.localAddress)
+            sharingPortWith: first, [ofOne.descriptor], connectedTo: other.localAddress)
         #expect(ofOne.localAddress == address)
         #expect(ofOther.localAddress == address)
         #expect(one.send([1], to: address) == .sent)
@@ -204,7 +204,7 @@ struct UDPSocketTests {
         let address = first.localAddress
         let one = try UDPSocket.local()
         do {
-            let ofOne = try UDPSocket(beside: first, [], connectedTo: one.localAddress)
+            let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
             let error = #expect(throws: SystemError.self) { _ = try UDPSocket(boundTo: address) }
             #expect(error?.number == .addressInUse)
             #expect(ofOne.localAddress == address)
@@ -223,7 +223,7 @@ struct UDPSocketTests {
         let first = try UDPSocket.local()
         let one = try UDPSocket.local()
         let stranger = try UDPSocket.local()
-        let ofOne = try UDPSocket(beside: first, [], connectedTo: one.localAddress)
+        let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
         let datagram = [UInt8](repeating: 0, count: 60_000)
         for _ in 0..<100 { _ = stranger.send(datagram, to: first.localAddress) }
         #expect(one.send([6], to: first.localAddress) == .sent)
@@ -235,8 +235,8 @@ struct UDPSocketTests {
         let first = try UDPSocket.local()
         let one = try UDPSocket.local()
         let gone = UDPSocket.deadAddress()
-        let ofOne = try UDPSocket(beside: first, [], connectedTo: one.localAddress)
-        let ofGone = try UDPSocket(beside: first, [ofOne.descriptor], connectedTo: gone)
+        let ofOne = try UDPSocket(sharingPortWith: first, [], connectedTo: one.localAddress)
+        let ofGone = try UDPSocket(sharingPortWith: first, [ofOne.descriptor], connectedTo: gone)
         #expect(ofGone.send([7], to: gone) == .sent)
         _ = try Poll.wait(for: [ofGone.descriptor], until: patience())
         #expect(ofGone.nextDeliveryFailure() == .refused(gone))

@@ -8,12 +8,12 @@ struct WorkerTests {
     func order() throws {
         SignalPipe.ignoreBrokenPipes()
         var done: [Int] = []
-        let worker = try Worker { (job: Int) in
+        let worker = try WorkerThread { (job: Int) in
             Poll.sleep(for: .microseconds(100))
             done.append(job)
             return done
         }
-        for job in 1...20 { try worker.give(job) }
+        for job in 1...20 { try worker.submit(job) }
         var answers: [[Int]] = []
         while answers.count < 20 {
             _ = try Poll.wait(for: [worker.descriptor], until: .now + .seconds(20))
@@ -27,12 +27,12 @@ struct WorkerTests {
         SignalPipe.ignoreBrokenPipes()
         var pipe = try Pipe()
         let reader = pipe.takeReader()
-        var worker: Worker<Int, Int>? = try {
+        var worker: WorkerThread<Int, Int>? = try {
             let held = pipe.takeWriter()
             let holder = Holder(held)
-            return try Worker { job in holder.number * 0 + CInt(job) == 0 ? 1 : 2 }
+            return try WorkerThread { job in holder.number * 0 + CInt(job) == 0 ? 1 : 2 }
         }()
-        try worker?.give(0)
+        try worker?.submit(0)
         worker = nil
         let states = try Poll.wait(
             for: [reader.rawValue], until: .now + .seconds(20))

@@ -130,7 +130,7 @@ struct Connections {
         else { return nil }
         do throws(SystemError) {
             let socket = try UDPSocket(
-                beside: listener.socket,
+                sharingPortWith: listener.socket,
                 listeners.descriptors.filter { $0 != listener.descriptor } + descriptors,
                 at: origin, connectedTo: address)
             let connection = Connection(
@@ -177,7 +177,7 @@ struct Connections {
                 close(connection)
                 return nil
             }
-            ready.settle(connection.descriptor, isReadable: hasMore)
+            ready.resetReadiness(of: connection.descriptor, isReadable: hasMore)
             connection.bufferedDatagrams = datagrams[...]
             // Before it bootstraps a cluster, a peer queries the other peers like a client. They
             // reply to any source address, so such a reply does not confirm the address.

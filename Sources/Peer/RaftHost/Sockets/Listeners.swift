@@ -42,7 +42,7 @@ struct Listeners {
         for address in others {
             do throws(SystemError) {
                 let socket = try UDPSocket(
-                    beside: primary.socket, additional.map(\.descriptor),
+                    sharingPortWith: primary.socket, additional.map(\.descriptor),
                     at: address.withPort(primary.address.port), connectedTo: nil)
                 additional.append(Listener(socket))
             } catch {
@@ -88,7 +88,7 @@ struct Listeners {
         if let known = all.first(where: { $0.address == address }) { return known }
         let others = descriptors.filter { $0 != original.descriptor } + others
         return Listener(
-            try UDPSocket(beside: original.socket, others, at: address, connectedTo: nil))
+            try UDPSocket(sharingPortWith: original.socket, others, at: address, connectedTo: nil))
     }
 
     func send(_ bytes: [UInt8], to destination: SocketAddress) -> SendOutcome {
@@ -108,7 +108,7 @@ struct Listeners {
             try listener.socket.receive(maximumBytes: Limits.datagramBytes)
         }
         guard let datagram else {
-            ready.settle(listener.descriptor, isReadable: false)
+            ready.resetReadiness(of: listener.descriptor, isReadable: false)
             return nil
         }
         if replyRoutes.count == Self.maximumReplyRoutes { replyRoutes.removeFirst() }

@@ -8,7 +8,7 @@ extension UDPSocket {
     borrowing func nextFailure(_ ready: inout PollList) -> ServerInput? {
         guard ready[descriptor].contains(.failed) else { return nil }
         if let failure = nextDeliveryFailure() { return ServerInput(failure) }
-        ready.settle(descriptor, isReadable: true)
+        ready.resetReadiness(of: descriptor, isReadable: true)
         return nil
     }
 

@@ -44,7 +44,9 @@ struct ClusterDirectory {
         var seen: Set<String> = []
         for name in try Self.fileNames(in: directory) {
             let path = directory + (directory.hasSuffix("/") ? "" : "/") + name
-            if seen.insert(WholeFile.resolved(path)).inserted { loadFile(named: name, at: path) }
+            if seen.insert(FileUtilities.realPath(path)).inserted {
+                loadFile(named: name, at: path)
+            }
         }
         guard clusters.isEmpty else { return }
         let reason = problems.isEmpty ? "it has no *.json" : problems.joined(separator: "; ")
@@ -54,7 +56,7 @@ struct ClusterDirectory {
 
     private static func fileNames(in directory: String) throws -> [String] {
         do throws(SystemError) {
-            return try WholeFile.names(in: directory).filter { $0.hasSuffix(".json") }.sorted()
+            return try FileUtilities.names(in: directory).filter { $0.hasSuffix(".json") }.sorted()
         } catch {
             throw CommandError(
                 "\(directory.printable): \(error.number); with --all, --config names a directory",
@@ -103,8 +105,8 @@ extension ClusterDirectory {
         _ context: CommandContext, _ action: @escaping @Sendable (CommandContext) throws -> Value
     ) throws -> [Outcome<Value>] {
         let workers = try clusters.map { service in
-            let worker = try Worker<Entry, Outcome<Value>> { context.run(action, for: $0) }
-            try worker.give(service)
+            let worker = try WorkerThread<Entry, Outcome<Value>> { context.run(action, for: $0) }
+            try worker.submit(service)
             return worker
         }
         return try workers.map { worker in

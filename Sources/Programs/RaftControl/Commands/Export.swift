@@ -41,7 +41,7 @@ extension CommandContext {
     fileprivate func write(_ bytes: [UInt8], to path: String) throws {
         guard path != "-" else { return try console.write(bytes) }
         do throws(SystemError) {
-            try WholeFile.replace(path, with: bytes)
+            try FileUtilities.replace(path, with: bytes)
         } catch {
             throw CommandError(
                 "cannot write \(path.printable): \(error.number)", status: .systemCallFailed)

@@ -30,12 +30,12 @@ struct DevelopmentCluster {
     /// In a parent directory, `.run` must belong to the current user, because anybody can create
     /// `/tmp/.run`.
     static func find() -> DevelopmentCluster? {
-        let depth = WholeFile.resolved(".").split(separator: "/").count
+        let depth = FileUtilities.realPath(".").split(separator: "/").count
         for level in 0...depth {
             let cluster = DevelopmentCluster(checkoutPrefix: String(repeating: "../", count: level))
-            let isTrusted = level == 0 || WholeFile.isOwnedByThisUser(cluster.runDirectory)
+            let isTrusted = level == 0 || FileUtilities.isOwnedByThisUser(cluster.runDirectory)
             if isTrusted, cluster.hasLivePeer { return cluster }
-            if WholeFile.exists(cluster.editablePath) { return nil }
+            if FileUtilities.exists(cluster.editablePath) { return nil }
         }
         return nil
     }
@@ -45,7 +45,8 @@ struct DevelopmentCluster {
     /// It is `nil` if the script's files have been removed.
     var configurationPath: String? {
         let link = "\(runDirectory)/running.json"
-        guard WholeFile.exists(link), let name = WholeFile.resolved(link).split(separator: "/").last
+        guard FileUtilities.exists(link),
+            let name = FileUtilities.realPath(link).split(separator: "/").last
         else { return nil }
         let appliedPath = "\(runDirectory)/\(name)"
         return peersUseEditableFile(appliedPath: appliedPath) ? editablePath : appliedPath
@@ -55,7 +56,7 @@ struct DevelopmentCluster {
     /// `nil` otherwise.
     func scriptPath(ifRunning file: String) -> String? {
         let isOwn = [editablePath, "\(runDirectory)/running.json"].contains {
-            WholeFile.resolved($0) == WholeFile.resolved(file)
+            FileUtilities.realPath($0) == FileUtilities.realPath(file)
         }
         guard isOwn else { return nil }
         return (checkoutPrefix.isEmpty ? "./" : checkoutPrefix) + "run-cluster.sh"
@@ -72,10 +73,10 @@ struct DevelopmentCluster {
     /// The process's command line is checked too, because after a reboot the process id may belong
     /// to an unrelated process.
     private var hasLivePeer: Bool {
-        let pidFiles = ((try? WholeFile.names(in: runDirectory)) ?? []).filter {
+        let pidFiles = ((try? FileUtilities.names(in: runDirectory)) ?? []).filter {
             $0.hasSuffix(".pid")
         }
-        let peersLink = WholeFile.resolved(checkoutPrefix + ".") + "/.run/cluster.json"
+        let peersLink = FileUtilities.realPath(checkoutPrefix + ".") + "/.run/cluster.json"
         return pidFiles.contains { name in
             commandLine(ofPidFile: "\(runDirectory)/\(name)").dropFirst()
                 .starts(with: ["--config", peersLink])
@@ -85,9 +86,9 @@ struct DevelopmentCluster {
     /// Returns the command line of the process that a pid file names, or an empty array if there is
     /// no such process.
     private func commandLine(ofPidFile path: String) -> [String] {
-        guard let bytes = try? WholeFile.read(path, atMost: 32),
+        guard let bytes = try? FileUtilities.read(path, atMost: 32),
             let process = UInt32(String(systemBytes: bytes.prefix { $0 != UInt8(ascii: "\n") })),
-            let arguments = try? WholeFile.read("/proc/\(process)/cmdline", atMost: 1 << 16)
+            let arguments = try? FileUtilities.read("/proc/\(process)/cmdline", atMost: 1 << 16)
         else { return [] }
         return arguments.split(separator: 0).map { String(systemBytes: $0) }
     }
@@ -98,11 +99,13 @@ struct DevelopmentCluster {
     /// has sent them SIGHUP since.
     private func peersUseEditableFile(appliedPath: String) -> Bool {
         guard
-            WholeFile.resolved("\(runDirectory)/cluster.json") == WholeFile.resolved(editablePath),
+            FileUtilities.realPath("\(runDirectory)/cluster.json")
+                == FileUtilities.realPath(editablePath),
             let applied = try? ClusterConfiguration.load(appliedPath),
             let current = try? ClusterConfiguration.load(editablePath),
             current.cluster == applied.cluster,
-            current.keyFile.map(WholeFile.resolved) == applied.keyFile.map(WholeFile.resolved)
+            current.keyFile.map(FileUtilities.realPath)
+                == applied.keyFile.map(FileUtilities.realPath)
         else { return false }
         let digest = current.digest
         if digest.isSameFile(as: applied.digest) { return true }

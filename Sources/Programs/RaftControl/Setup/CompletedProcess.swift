@@ -41,10 +41,10 @@ struct CompletedProcess {
     /// Returns the settings for launching a program in the environment of a systemd unit.
     ///
     /// The program is terminated if `raftctl` dies.
-    static func launchSettings(_ program: String, _ arguments: [String]) -> Launch {
+    static func launchSettings(_ program: String, _ arguments: [String]) -> LaunchConfiguration {
         // The shell searches for the program in the unit's PATH, which may be longer than the
         // caller's.
-        Launch(
+        LaunchConfiguration(
             "/bin/sh", ["-c", #"cd / && exec "$@""#, "sh", program] + arguments,
             environment: environment, diesWithParent: true)
     }

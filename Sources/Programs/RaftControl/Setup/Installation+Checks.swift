@@ -94,14 +94,14 @@ extension Installation {
         let file = "\(directory)/\(paths.name).json"
         let keys = "\(directory)/keys"
         defer {
-            for path in [file, keys] { try? WholeFile.remove(path) }
-            if isDryRun { WholeFile.removeIfEmpty(directory) }
+            for path in [file, keys] { try? FileUtilities.remove(path) }
+            if isDryRun { FileUtilities.removeIfEmpty(directory) }
         }
         var arguments = ["--check", "--before-setup", "--json"]
         arguments += ["--config", file, "--data-dir", paths.dataDirectory]
-        try WholeFile.install(files.configuration.systemBytes, at: file, permissions: 0o600)
+        try FileUtilities.install(files.configuration.systemBytes, at: file, permissions: 0o600)
         if let text = files.keys {
-            try WholeFile.install(text.systemBytes, at: keys, permissions: 0o600)
+            try FileUtilities.install(text.systemBytes, at: keys, permissions: 0o600)
             arguments += ["--key-file", keys]
         }
         let check = try CompletedProcess(raftd, arguments + service.raftdArguments)
@@ -125,7 +125,7 @@ extension Installation {
     ///
     /// The result is `nil` if there is no such cluster.
     private func clusterControlling(_ unit: UnitName, otherThan cluster: String) -> String? {
-        WholeFile.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
+        FileUtilities.paths(matching: "\(ClusterConfiguration.systemDirectory)/*.json")
             .compactMap { try? ClusterConfiguration.load($0).cluster }
             .first { $0 != cluster && gatedUnits(of: $0).contains(unit) }
     }

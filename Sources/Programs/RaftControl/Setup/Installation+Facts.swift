@@ -23,7 +23,7 @@ extension Installation {
     ///
     /// The list is empty if the directory does not exist.
     var dataPaths: [String] {
-        [paths.dataDirectory, "\(paths.dataDirectory)/*"].flatMap(WholeFile.paths)
+        [paths.dataDirectory, "\(paths.dataDirectory)/*"].flatMap(FileUtilities.paths)
     }
 
     /// Reads the facts about this machine for a cluster whose service consists of the given systemd
@@ -53,9 +53,11 @@ extension Installation {
             facts.files[path] = try readFile(at: path)
         }
         facts.dataPaths = dataPaths
-        facts.isKeyShared = WholeFile.paths(matching: "\(paths.clusterFile.parentDirectory)/*.json")
-            .filter { $0 != paths.clusterFile }
-            .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.defaultKeyFile }
+        facts.isKeyShared = FileUtilities.paths(
+            matching: "\(paths.clusterFile.parentDirectory)/*.json"
+        )
+        .filter { $0 != paths.clusterFile }
+        .contains { (try? ClusterConfiguration.load($0))?.keyFile == paths.defaultKeyFile }
         return facts
     }
 
@@ -70,7 +72,7 @@ extension Installation {
     ///
     /// The result is `nil` if the file does not exist or cannot be read.
     func readFile(at path: String) throws -> MachineFacts.File? {
-        guard let content = try? WholeFile.content(of: path, atMost: Invitation.maximumSize)
+        guard let content = try? FileUtilities.content(of: path, atMost: Invitation.maximumSize)
         else { return nil }
         return MachineFacts.File(
             text: String(systemBytes: content.bytes), permissions: content.permissions,
@@ -90,7 +92,7 @@ extension Installation {
             return .generated
         }
         let path = "/etc/systemd/system/\(unit)"
-        let target = WholeFile.resolved(path)
+        let target = FileUtilities.realPath(path)
         return target == path ? .ordinary : .linked(from: target)
     }
 
@@ -101,8 +103,8 @@ extension Installation {
     /// units, drop-ins and invitations may refer to those aliases.
     private func bootLinks(of unit: String) throws -> [MachineFacts.BootLink] {
         try ["wants", "requires", "upholds"]
-            .flatMap { WholeFile.paths(matching: "/etc/systemd/system/*.\($0)") }
-            .map { "\($0)/\(unit)" }.filter(WholeFile.exists)
+            .flatMap { FileUtilities.paths(matching: "/etc/systemd/system/*.\($0)") }
+            .map { "\($0)/\(unit)" }.filter(FileUtilities.exists)
             .map { path in
                 let target = try CompletedProcess("readlink", [path])
                 return .init(
@@ -150,7 +152,7 @@ extension ServiceDefinition {
     ///
     /// Returns `nil` if the process has exited or its command line cannot be parsed.
     init?(_ process: ProcessID) {
-        guard let bytes = try? WholeFile.read("/proc/\(process)/cmdline", atMost: .max) else {
+        guard let bytes = try? FileUtilities.read("/proc/\(process)/cmdline", atMost: .max) else {
             return nil
         }
         let words = bytes.split(separator: 0, omittingEmptySubsequences: false).dropLast()

@@ -62,7 +62,7 @@ extension Installation {
             "RAFT_CLUSTER=\(file.cluster)", "RAFT_ID=\(id)", "RAFT_TERM=\(term)",
             "RAFT_LEADER_ADDRESS=\(address)",
         ]
-        variables += WholeFile.paths(matching: "/run/raft/\(paths.name)/*/\(term)")
+        variables += FileUtilities.paths(matching: "/run/raft/\(paths.name)/*/\(term)")
             .map { "RAFT_SOCKET=\($0)" }
         let peer = try peerProcess(running: options).map { "\($0)" } ?? ""
         let limit = "\(options.checkPlan.timeout / .seconds(1))"

@@ -47,17 +47,17 @@ final class Installation {
         guard ProcessID.isRoot else {
             throw CommandError("\(command) needs root; type it with sudo", status: .forbidden)
         }
-        guard WholeFile.exists("/run/systemd/system") else {
+        guard FileUtilities.exists("/run/systemd/system") else {
             throw CommandError(
                 "\(command) needs systemd; without it, write cluster.json and start raftd yourself",
                 status: .badConfiguration)
         }
         paths = SetupPaths(name: name)
         self.isDryRun = isDryRun
-        if !isDryRun { try LocalFiles().makeDirectory(Self.scratchDirectory) }
+        if !isDryRun { try LocalFileSystem().makeDirectory(Self.scratchDirectory) }
         lock =
-            WholeFile.exists(Self.scratchDirectory)
-            ? try LocalFiles().openDirectory(Self.scratchDirectory) : nil
+            FileUtilities.exists(Self.scratchDirectory)
+            ? try LocalFileSystem().openDirectory(Self.scratchDirectory) : nil
         let deadline = Instant.now + .seconds(90)
         while try lock?.lock() == false {
             guard .now < deadline else {
@@ -72,20 +72,20 @@ final class Installation {
     /// The files and data of the cluster that currently exist on this machine, read from the disk
     /// on every access.
     var installedState: InstalledState {
-        let record = Storage.examineRecord(paths.dataDirectory, in: LocalFiles())?.record
+        let record = Storage.examineRecord(paths.dataDirectory, in: LocalFileSystem())?.record
         return InstalledState(
             paths: paths,
-            note: (try? WholeFile.read(paths.note, atMost: Invitation.maximumSize))
+            note: (try? FileUtilities.read(paths.note, atMost: Invitation.maximumSize))
                 .flatMap(SetupNote.init),
-            hasConfiguration: WholeFile.exists(paths.clusterFile),
-            hasDefaultKeyFile: WholeFile.exists(paths.defaultKeyFile),
-            hasDropIn: WholeFile.exists(paths.dropIn),
-            owner: Storage.examineOwner(paths.dataDirectory, in: LocalFiles())?.id,
+            hasConfiguration: FileUtilities.exists(paths.clusterFile),
+            hasDefaultKeyFile: FileUtilities.exists(paths.defaultKeyFile),
+            hasDropIn: FileUtilities.exists(paths.dropIn),
+            owner: Storage.examineOwner(paths.dataDirectory, in: LocalFileSystem())?.id,
             record: record.flatMap(MembershipRecord.init))
     }
 
     func readText(of path: String) throws -> String {
-        String(systemBytes: try WholeFile.read(path, atMost: Invitation.maximumSize))
+        String(systemBytes: try FileUtilities.read(path, atMost: Invitation.maximumSize))
     }
 
     /// Reads the effective `ExecStart=` line of the peer's systemd unit, with all drop-ins applied.
@@ -118,9 +118,9 @@ final class Installation {
     /// A gate is a drop-in that keeps a unit from starting unless this machine's peer holds the
     /// lease.
     func gatedUnits(of cluster: String) -> [UnitName] {
-        ((try? WholeFile.names(in: "/etc/systemd/system")) ?? []).sorted()
+        ((try? FileUtilities.names(in: "/etc/systemd/system")) ?? []).sorted()
             .filter { $0.hasSuffix(".service.d") }.compactMap { UnitName(String($0.dropLast(2))) }
-            .filter { WholeFile.exists(UnitGate($0, cluster: cluster).dropInPath) }
+            .filter { FileUtilities.exists(UnitGate($0, cluster: cluster).dropInPath) }
     }
 
     /// Returns the id of this machine's peer.
@@ -154,8 +154,9 @@ final class Installation {
     func write(
         _ text: String, to path: String, permissions: UInt32 = 0o644, group: String? = nil
     ) throws {
-        try WholeFile.makeReadableDirectory(path.parentDirectory)
-        try WholeFile.install(text.systemBytes, at: path, permissions: permissions, group: group)
+        try FileUtilities.makeReadableDirectory(path.parentDirectory)
+        try FileUtilities.install(
+            text.systemBytes, at: path, permissions: permissions, group: group)
     }
 }
 

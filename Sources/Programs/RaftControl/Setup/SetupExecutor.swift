@@ -93,11 +93,11 @@ struct SetupExecutor {
         switch step {
         case .write(let path, let text, let permissions, let group):
             try installation.write(text, to: path, permissions: permissions, group: group)
-        case .remove(let path): try WholeFile.remove(path)
+        case .remove(let path): try FileUtilities.remove(path)
         case .restore(let path, let file): try restore(file, at: path)
         case .removeDropIn(let path):
-            try WholeFile.remove(path)
-            WholeFile.removeIfEmpty(path.parentDirectory)
+            try FileUtilities.remove(path)
+            FileUtilities.removeIfEmpty(path.parentDirectory)
         case .writeNote(let note): try installation.write(note)
         case .writeNoteIfPossible(let note): try? installation.write(note)
         case .finishInit(let service):
@@ -149,7 +149,7 @@ struct SetupExecutor {
     /// not write.
     private func restore(_ file: MachineFacts.File?, at path: String) throws {
         guard try installation.readFile(at: path) != file else { return }
-        guard let file else { return try WholeFile.remove(path) }
+        guard let file else { return try FileUtilities.remove(path) }
         try installation.write(file.text, to: path, permissions: file.permissions)
         try shell("chown \(file.owner) \(path.shellQuoted)")
     }
@@ -175,9 +175,9 @@ struct SetupExecutor {
     /// bootstrap, no matter where `init` is interrupted.
     private func bootstrap(with configuration: String, as id: NodeID, by raftd: String) throws {
         let file = "\(Installation.scratchDirectory)/founder"
-        defer { try? WholeFile.remove(file) }
+        defer { try? FileUtilities.remove(file) }
         try installation.write(configuration, to: file)
-        try WholeFile.makeReadableDirectory(paths.dataDirectory.parentDirectory)
+        try FileUtilities.makeReadableDirectory(paths.dataDirectory.parentDirectory)
         let arguments =
             ["--config", file, "--data-dir", paths.dataDirectory, "--id", "\(id)"]
             + ["--listen", "127.0.0.1:0", "--log-level", "error"]
@@ -197,12 +197,12 @@ struct SetupExecutor {
     ///
     /// The directory itself is not moved, because it can be a mount point.
     private func setDataAside() throws {
-        guard WholeFile.exists(paths.dataDirectory) else { return }
+        guard FileUtilities.exists(paths.dataDirectory) else { return }
         let target = "\(paths.dataDirectory).undone/\(WallClock.millisecondsSince1970)"
         try shell(
             "mkdir -p -m 700 \(target) && find \(paths.dataDirectory)/ -mindepth 1 -maxdepth 1 -exec mv -t \(target) {} +"
         )
-        WholeFile.removeIfEmpty(paths.dataDirectory)
+        FileUtilities.removeIfEmpty(paths.dataDirectory)
         try console.write(lines: ["The former data of \(paths.name) is in \(target)."])
     }
 }

@@ -116,7 +116,7 @@ struct SocketStore: StoreAccess {
         guard let slash = path.lastIndex(of: "/") else { return }
         let directory = String(path[...slash])
         let limit = Instant.now + min(timeout, .seconds(1))
-        while !WholeFile.exists(directory) {
+        while !FileUtilities.exists(directory) {
             guard .now < limit else {
                 throw StoreProblem(
                     .fenced,

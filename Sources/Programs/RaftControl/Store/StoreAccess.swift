@@ -93,7 +93,7 @@ extension CommandContext {
             let path = arguments.value(.keyFile) ?? configuration.keyFile
         else { return }
         do throws(SystemError) {
-            _ = try WholeFile.read(path, atMost: 1)
+            _ = try FileUtilities.read(path, atMost: 1)
         } catch {
             throw StoreProblem(
                 .forbidden,

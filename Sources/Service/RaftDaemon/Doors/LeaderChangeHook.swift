@@ -25,7 +25,7 @@ struct LeaderChangeHook: ~Copyable {
         guard let command else { return .hookEnded }
         var environment = environment
         for variable in notice.variables { environment[variable.name] = variable.value }
-        var launch = Launch.shell(command, environment: environment)
+        var launch = LaunchConfiguration.shell(command, environment: environment)
         launch.dropsNetworkRights = dropsNetworkRights
         do throws(SystemError) {
             running = try ChildProcess(launch)

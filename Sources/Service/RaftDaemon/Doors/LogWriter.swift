@@ -42,8 +42,9 @@ struct LogWriter: Sendable {
 
     /// Writes a line without blocking, and returns whether standard error accepted it.
     private mutating func tryToWrite(_ line: LogLine) -> Bool {
-        let start = needsLeadingLineFeed(streamEndsLine: StandardStream.error.endsLine) ? "\n" : ""
-        guard StandardStream.error.offer(start + text(of: line, at: WallClock.timestamp)) else {
+        let start =
+            needsLeadingLineFeed(streamEndsLine: StandardStream.error.endsWithNewline) ? "\n" : ""
+        guard StandardStream.error.tryWrite(start + text(of: line, at: WallClock.timestamp)) else {
             return false
         }
         mayFollowPartialLine = false
@@ -87,7 +88,7 @@ extension LogFormat {
         let time = WallClock.timestamp
         let line = fatalErrorLine(
             reason, cluster: cluster, peer: peer, isJournal: stream.isJournal, at: time)
-        return stream.endsLine == false ? "\n" + line : line
+        return stream.endsWithNewline == false ? "\n" + line : line
     }
 
     func fatalErrorLine(

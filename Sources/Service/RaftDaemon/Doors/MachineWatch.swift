@@ -10,7 +10,7 @@ internal import RaftService
 /// has any of them.
 struct NetworkWatch {
     private let addresses: [FloatingAddress]
-    private let changes: InterfaceWatch?
+    private let changes: InterfaceMonitor?
     private var problem: String?
     private var isPresent = false
 
@@ -22,7 +22,7 @@ struct NetworkWatch {
 
     init(_ addresses: [FloatingAddress]) throws(SystemError) {
         self.addresses = addresses
-        changes = addresses.isEmpty ? nil : try InterfaceWatch()
+        changes = addresses.isEmpty ? nil : try InterfaceMonitor()
     }
 
     /// The descriptor that becomes readable when a network interface changes.
@@ -32,7 +32,7 @@ struct NetworkWatch {
 
     /// Checks the network interfaces, and returns an input for each change since the last check.
     mutating func checkInterfaces() -> [ServiceInput] {
-        changes?.reset()
+        changes?.consumeChanges()
         let previous = self
         problem = addresses.compactMap(\.problem).first
         isPresent = addresses.contains(where: \.isHere)

@@ -87,14 +87,16 @@ private struct ServiceInspector: Sendable {
         self.program = program
         self.cluster = cluster
         unitNames = units
-        dropIns = units.map { UnitGate($0, cluster: cluster).dropInPath }.filter(WholeFile.exists)
+        dropIns = units.map { UnitGate($0, cluster: cluster).dropInPath }.filter(
+            FileUtilities.exists)
     }
 
     /// Runs one inspection, and returns a copy of this inspector that contains the result.
     func runInspection() -> ServiceInspector {
         var next = self
         if let program {
-            next.result = ServiceInspection(startBlocker: Launch.problem(ofProgram: program))
+            next.result = ServiceInspection(
+                startBlocker: LaunchConfiguration.problem(ofProgram: program))
         } else {
             next.readChangedUnits()
             next.result = next.inspectionOfUnits
@@ -103,7 +105,7 @@ private struct ServiceInspector: Sendable {
     }
 
     private mutating func readChangedUnits() {
-        let times = (Self.unitDirectories + dropIns).map(WholeFile.modificationTime)
+        let times = (Self.unitDirectories + dropIns).map(FileUtilities.modificationTime)
         guard times != modificationTimes else { return }
         // If systemd does not reply, the next inspection tries again.
         guard let answers = try? unitNames.map({ try GatedUnit($0, cluster: cluster) }) else {
@@ -120,7 +122,7 @@ private struct ServiceInspector: Sendable {
         var inspection = ServiceInspection(startBlocker: startProblems.first)
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
-        let isDropInRemoved = !dropIns.allSatisfy(WholeFile.exists)
+        let isDropInRemoved = !dropIns.allSatisfy(FileUtilities.exists)
         inspection.lacksGate = isDropInRemoved || loaded.contains { !$0.rules.isHeld(by: $0.gate) }
         inspection.ungatedUnit = loaded.flatMap { $0.rules.workers(besides: unitNames) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)

@@ -70,7 +70,7 @@ struct SettingsFiles: Sendable {
             change.logLevel = wanted == level ? nil : wanted
             // `raftctl` creates this file if it has changed the service since `raftd` started.
             let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMark)
-            if let mark, WholeFile.exists(mark) {
+            if let mark, FileUtilities.exists(mark) {
                 change.restartKeys.append(ServiceOptions.restartKey)
             }
             return .configurationRead(change)

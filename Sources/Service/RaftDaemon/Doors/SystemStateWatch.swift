@@ -21,7 +21,7 @@ struct SystemStateWatch {
     mutating func advance(at now: Instant, isUrgent: Bool) -> ServiceInput? {
         guard isUrgent || now >= nextReading else { return nil }
         nextReading = now + Self.interval
-        let bytes = (try? WholeFile.read(Self.path, atMost: 64)) ?? []
+        let bytes = (try? FileUtilities.read(Self.path, atMost: 64)) ?? []
         let word = String(decoding: bytes.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
         let previous = state
         state = word == "initializing" ? .starting : SystemState(rawValue: word) ?? .running

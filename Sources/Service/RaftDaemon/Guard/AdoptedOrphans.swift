@@ -18,12 +18,14 @@ struct AdoptedOrphans {
     func killAll() -> [GuardSupervisor.Input] {
         reap()
         // Without children, no search is needed.
-        if (try? Children.next()) == Children.Outcome.none { return [.leftoversGone] }
+        if (try? ChildReaper.findEndedChild()) == ChildReaper.Outcome.none {
+            return [.leftoversGone]
+        }
         let remaining = ProcessID.current.descendants(except: spared)
         let refusals = remaining.compactMap { process in
             process.kill().map { (process, errno: $0) }
         }
-        for process in remaining { Children.reap(process) }
+        for process in remaining { ChildReaper.reap(process) }
         guard refusals.count == remaining.count else { return [] }
         return refusals.map { .report(.cannotEnd(process: UInt32($0.rawValue), errno: $1)) }
             + [.leftoversGone]
@@ -34,8 +36,10 @@ struct AdoptedOrphans {
     /// Reaping stops at the first spared child that has exited, so any orphans behind that child
     /// are reaped by a later call.
     func reap() {
-        while case .ended(let process, _)? = try? Children.next(), !spared.contains(process) {
-            Children.reap(process)
+        while case .ended(let process, _)? = try? ChildReaper.findEndedChild(),
+            !spared.contains(process)
+        {
+            ChildReaper.reap(process)
         }
     }
 }

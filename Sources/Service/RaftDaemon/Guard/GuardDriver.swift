@@ -23,7 +23,7 @@ struct GuardDriver: ~Copyable {
     private let resources: HeldResources
     private let environment: Environment
     private let sharedDescriptors: [CInt]
-    private let daemonWatch: ProcessWatch?
+    private let daemonWatch: ProcessExitMonitor?
     private var supervisor: GuardSupervisor
     private var guardProcess: ProcessID?
     /// The main process of the service's command, as reported by the guard.
@@ -57,19 +57,19 @@ struct GuardDriver: ~Copyable {
         self.resources = resources
         self.environment = environment
         sharedDescriptors = [socket, lock]
-        daemonWatch = try? ProcessWatch(.current)
+        daemonWatch = try? ProcessExitMonitor(.current)
         supervisor = GuardSupervisor(options.plan, at: .now)
         try ThisProcess.adoptOrphans()
         try start()
     }
 
     private mutating func start() throws(SystemError) {
-        var pair = try Channel()
+        var pair = try SocketPair()
         let guardEnd = pair.takeFirst()
         let watched = daemonWatch.map { [$0.descriptor] } ?? []
-        var launch = Launch(program, options.arguments, environment: environment)
+        var launch = LaunchConfiguration(program, options.arguments, environment: environment)
         launch.name = GuardProcess.name
-        launch.inherited = [guardEnd.rawValue] + sharedDescriptors + watched
+        launch.inheritedDescriptors = [guardEnd.rawValue] + sharedDescriptors + watched
         guardProcess = try launch.start()
         commandProcess = nil
         channel = pair.takeSecond()
@@ -90,7 +90,7 @@ struct GuardDriver: ~Copyable {
     ///
     /// That is true for the service's command, the health check, the cleanup, and everything that
     /// they start.
-    func isDescendantOfGuard(_ client: LocalClient) -> Bool {
+    func isDescendantOfGuard(_ client: UnixSocketClient) -> Bool {
         guardProcess.map { client.descends(from: $0) } ?? false
     }
 

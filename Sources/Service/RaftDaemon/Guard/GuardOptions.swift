@@ -84,7 +84,7 @@ package struct GuardOptions: Hashable, Sendable {
 
     /// Returns a copy of the launch that drops the network capabilities, which `raftd` has only to
     /// manage floating addresses.
-    func droppingNetworkRights(_ launch: Launch) -> Launch {
+    func droppingNetworkRights(_ launch: LaunchConfiguration) -> LaunchConfiguration {
         var launch = launch
         launch.dropsNetworkRights = !addresses.isEmpty
         return launch

@@ -28,10 +28,10 @@ package final class GuardProcess {
     private let channel: FileDescriptor
     private var socket: UDPSocket?
     private let localAddress: SocketAddress
-    private let daemon: ProcessWatch?
+    private let daemon: ProcessExitMonitor?
     private let lock: FileDescriptor?
     private let signals: SignalPipe
-    private let timer: WakeTimer
+    private let timer: SuspendAwareTimer
     private var lines = GuardMessageReader<GuardOrder>()
     private var hasChannelEnded = false
     private var hasDaemonDied = false
@@ -66,7 +66,7 @@ package final class GuardProcess {
             let process = try GuardProcess(
                 options, resources, channel: channel, socket: socket,
                 lock: FileDescriptor(inherited: InheritedDescriptor.lock.rawValue),
-                daemon: ProcessWatch(inherited: InheritedDescriptor.daemon.rawValue))
+                daemon: ProcessExitMonitor(inherited: InheritedDescriptor.daemon.rawValue))
             try process.runLoop(cleaningUpAfter: options.pendingCleanupTerm)
             if process.hasDaemonDied, let path = environment["RAFT_SOCKET"] {
                 SocketDirectory(existing: path).remove()
@@ -81,13 +81,13 @@ package final class GuardProcess {
         _ options: GuardOptions, _ resources: HeldResources = HeldResources(),
         channel: consuming FileDescriptor,
         socket: consuming FileDescriptor, lock: consuming FileDescriptor? = nil,
-        daemon: ProcessWatch? = nil
+        daemon: ProcessExitMonitor? = nil
     ) throws(SystemError) {
         SignalPipe.ignoreBrokenPipes()
         // The guard ignores termination signals. `raftd` receives them too, and then sends an
         // order.
         let signals = try SignalPipe([.childChanged, .terminate, .interrupt, .hangUp])
-        let timer = try WakeTimer()
+        let timer = try SuspendAwareTimer()
         let tasks = try GuardTasks(options)
         let adopted = try UDPSocket(adopting: socket)
         logic = Guard(options.plan)
@@ -246,7 +246,7 @@ package final class GuardProcess {
         guard outcome != .sent else { return }
         // `raftd` may have moved to another local address since it started. That address is free
         // now, so send from there.
-        guard let origin = address.originHere?.withPort(localAddress.port) else { return }
+        guard let origin = address.localSourceAddress?.withPort(localAddress.port) else { return }
         _ = try? UDPSocket(boundTo: origin).send(bytes, to: address)
     }
 }

@@ -69,7 +69,8 @@ struct GuardTasks {
         }
     }
 
-    private mutating func start(_ task: GuardTask, _ launch: Launch) throws(SystemError)
+    private mutating func start(_ task: GuardTask, _ launch: LaunchConfiguration)
+        throws(SystemError)
         -> ProcessID
     {
         switch task {
@@ -85,11 +86,11 @@ struct GuardTasks {
         return try launch.start()
     }
 
-    private func makeLaunch(for task: GuardTask) -> Launch? {
+    private func makeLaunch(for task: GuardTask) -> LaunchConfiguration? {
         switch task {
         case .command:
             options.command.first.map {
-                Launch($0, Array(options.command.dropFirst()), diesWithParent: true)
+                LaunchConfiguration($0, Array(options.command.dropFirst()), diesWithParent: true)
             }
         case .check: options.check.map { .shell($0, adoptingOrphans: true) }
         case .cleanup: options.cleanup.map { .shell($0, adoptingOrphans: true) }
@@ -103,7 +104,7 @@ struct GuardTasks {
     mutating func nextEvent() throws(SystemError) -> GuardInput? {
         while true {
             reap()
-            switch try Children.next() {
+            switch try ChildReaper.findEndedChild() {
             case .running: return nil
             case .none: return .descendantsGone
             case .ended(let process, let exit):
@@ -124,7 +125,7 @@ struct GuardTasks {
 
     private mutating func reap() {
         guard let process = unreaped.take() else { return }
-        Children.reap(process)
+        ChildReaper.reap(process)
         running.removeAll { $0.process == process }
     }
 
@@ -209,7 +210,7 @@ extension GuardTasks {
     ///
     /// The value is `nil` if none is found.
     var suspendedProcess: UInt32? {
-        mainProcesses.first?.firstStopped.map { UInt32($0.rawValue) }
+        mainProcesses.first?.firstStoppedInTree.map { UInt32($0.rawValue) }
     }
 
     /// Returns the report with details for the log filled in, such as why the command could not
@@ -218,7 +219,8 @@ extension GuardTasks {
         switch report {
         case .cannotStart(let term, let errno, _):
             let problem = options.command.first.flatMap {
-                Launch.problem(ofProgram: $0, after: ErrorNumber(rawValue: CInt(errno)))
+                LaunchConfiguration.problem(
+                    ofProgram: $0, after: ErrorNumber(rawValue: CInt(errno)))
             }
             return .cannotStart(term, errno: errno, because: problem ?? "")
         case .lingers(let term, _): return .lingers(term, because: describeSurvivor(units: units))

@@ -20,7 +20,9 @@ final class ProgramOutput {
     /// captured output.
     ///
     /// - Throws: `SystemError` if the pipe cannot be created or the program cannot be started.
-    static func start(_ launch: Launch) throws(SystemError) -> (ProcessID, ProgramOutput) {
+    static func start(_ launch: LaunchConfiguration) throws(SystemError) -> (
+        ProcessID, ProgramOutput
+    ) {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()

@@ -14,7 +14,7 @@ final class StoreSocket {
     /// For a standby command, the value is `nil` until its request to lead is granted.
     var term: Term? { service.term }
 
-    private var listener: LocalListener
+    private var listener: UnixSocketListener
     private var sockets: HTTPSockets
     private var service: StoreService
 
@@ -44,7 +44,7 @@ final class StoreSocket {
     }
 
     init(at path: String, _ service: StoreService) throws(SystemError) {
-        listener = try LocalListener(at: path)
+        listener = try UnixSocketListener(at: path)
         sockets = try HTTPSockets(
             listener: listener.descriptor, bytesPerRead: 1 << 15, acceptsPerIteration: 16)
         self.service = service
@@ -77,7 +77,8 @@ final class StoreSocket {
     ///
     /// - Throws: `SystemError` if the system has no memory for another connection.
     func receive(
-        from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false },
+        from isAdmitted: (UnixSocketClient) -> Bool,
+        isCommand: (UnixSocketClient) -> Bool = { _ in false },
         at now: Instant
     ) throws(SystemError) -> [ServiceInput] {
         rejectedClients.removeAll { $0.closeTime <= now }
@@ -103,10 +104,10 @@ final class StoreSocket {
     /// response. The connection is never read, and does not count toward the limit for admitted
     /// clients.
     private func accept(
-        _ isAdmitted: (LocalClient) -> Bool, at now: Instant
+        _ isAdmitted: (UnixSocketClient) -> Bool, at now: Instant
     ) throws(SystemError) -> FileDescriptor? {
         guard let stream = try listener.accept() else { return nil }
-        if let client = LocalClient(of: stream), isAdmitted(client) { return stream }
+        if let client = UnixSocketClient(of: stream), isAdmitted(client) { return stream }
         _ = try? stream.write(StoreService.refusal[...])
         stream.endWriting()
         if rejectedClients.count == Self.maximumRejectedClients { rejectedClients.removeFirst() }

@@ -139,7 +139,7 @@ struct StoreSocketDriver {
         }
         requiredSocket = (scope, now + Self.checkInterval)
         let path = "\(directory.path)/\(scope.name)"
-        var isSocketFileMissing: Bool { socket != nil && !WholeFile.exists(path) }
+        var isSocketFileMissing: Bool { socket != nil && !FileUtilities.exists(path) }
         let needsRestoring = hasFailed || !directory.isIntact || isSocketFileMissing
         guard socket == nil || needsRestoring else { return [] }
         do throws(SystemError) {
@@ -157,7 +157,8 @@ struct StoreSocketDriver {
     /// Reads requests from the clients that are allowed to connect, and returns them as inputs for
     /// the server.
     func receive(
-        from isAdmitted: (LocalClient) -> Bool, isCommand: (LocalClient) -> Bool = { _ in false }
+        from isAdmitted: (UnixSocketClient) -> Bool,
+        isCommand: (UnixSocketClient) -> Bool = { _ in false }
     ) -> [ServiceInput] {
         // After a system error, the next iteration tries again. A client that waits too long gets
         // an error response.

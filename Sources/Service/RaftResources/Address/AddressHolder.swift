@@ -13,8 +13,8 @@ internal import RaftPOSIX
 package final class AddressHolder {
     private let addresses: [FloatingAddress]
     private let routing: RoutingSocket
-    private let frames: FrameSocket?
-    private let changes: InterfaceWatch?
+    private let frames: EthernetSocket?
+    private let changes: InterfaceMonitor?
 
     /// The addresses as they were last added, each with its interface and prefix length.
     private var held: [Held] = []
@@ -31,7 +31,7 @@ package final class AddressHolder {
         self.addresses = addresses
         routing = try ResourceProblem.calling(for: "--floating-ip", RoutingSocket.init)
         let rights = FloatingAddress.capabilities
-        guard routing.mayChangeAddresses, let frames = try? FrameSocket() else {
+        guard routing.mayChangeAddresses, let frames = try? EthernetSocket() else {
             throw ResourceProblem(
                 "--floating-ip needs the rights to add and to announce an address: run raftd as "
                     + "root, or give its unit AmbientCapabilities=\(rights) and "
@@ -39,7 +39,8 @@ package final class AddressHolder {
         }
         self.frames = announces ? frames : nil
         changes =
-            announces ? try ResourceProblem.calling(for: "--floating-ip", InterfaceWatch.init) : nil
+            announces
+            ? try ResourceProblem.calling(for: "--floating-ip", InterfaceMonitor.init) : nil
     }
 
     /// The file descriptor to wait on before calling ``needsRenewal()``.
@@ -50,7 +51,7 @@ package final class AddressHolder {
     /// Returns whether the kernel has reported that an address has disappeared, or that its
     /// interface or network has changed.
     package func isDisturbed() -> Bool {
-        guard !held.isEmpty, changes?.reset() == true else { return false }
+        guard !held.isEmpty, changes?.consumeChanges() == true else { return false }
         return zip(addresses, held).contains { floating, held in
             let present = (try? floating.present(routing)) ?? []
             return !present.contains(held.address)
@@ -145,7 +146,8 @@ package final class AddressHolder {
 
 extension NetworkInterface {
     fileprivate var forwardsIPv6: Bool {
-        let setting = try? WholeFile.read("/proc/sys/net/ipv6/conf/\(name)/forwarding", atMost: 1)
+        let setting = try? FileUtilities.read(
+            "/proc/sys/net/ipv6/conf/\(name)/forwarding", atMost: 1)
         return setting.map { $0 != [UInt8(ascii: "0")] } ?? false
     }
 }

@@ -95,13 +95,13 @@ extension FloatingAddress {
         let frames = NeighbourFrames(about: address, from: own)
         let index = placement.interface.index
         let holder = try ResourceProblem.calling(for: host) { () throws(SystemError) -> [UInt8]? in
-            let socket = try FrameSocket(receiving: frames.kind, on: index)
+            let socket = try EthernetSocket(receiving: frames.kind, on: index)
             for _ in 0..<3 {
                 try socket.send(frames.probe, through: index)
                 let end = Instant.now + timeout / 3
                 while Instant.now < end {
                     _ = try Poll.wait(for: [socket.descriptor], until: end)
-                    if let holder = socket.next().flatMap(frames.holder) { return holder }
+                    if let holder = socket.receive().flatMap(frames.holder) { return holder }
                 }
             }
             return nil

@@ -21,7 +21,7 @@ package struct Automounts: Hashable, Sendable {
     }
 
     package static var ofThisMachine: Automounts {
-        let table = (try? WholeFile.read("/proc/self/mounts", atMost: .max)) ?? []
+        let table = (try? FileUtilities.read("/proc/self/mounts", atMost: .max)) ?? []
         return Automounts(table: String(systemBytes: table))
     }
 

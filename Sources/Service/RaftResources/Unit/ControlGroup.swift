@@ -17,7 +17,7 @@ struct ControlGroup {
     /// Whether this control group and all of its subgroups have no processes.
     var isEmpty: Bool {
         do throws(SystemError) {
-            return try WholeFile.read("\(path)/cgroup.events", atMost: 256)
+            return try FileUtilities.read("\(path)/cgroup.events", atMost: 256)
                 .starts(with: "populated 0".utf8)
         } catch {
             return error.number == .notFound || error.number == .noSuchDevice
@@ -26,7 +26,7 @@ struct ControlGroup {
 
     /// The processes in this control group, excluding those in its subgroups.
     var processes: [ProcessID] {
-        let list = (try? WholeFile.read("\(path)/cgroup.procs", atMost: .max)) ?? []
+        let list = (try? FileUtilities.read("\(path)/cgroup.procs", atMost: .max)) ?? []
         return list.split(separator: UInt8(ascii: "\n")).compactMap {
             CInt(String(decoding: $0, as: UTF8.self)).flatMap(ProcessID.init(rawValue:))
         }
@@ -35,7 +35,7 @@ struct ControlGroup {
     /// Kills all processes in the control group, and returns whether the group was already empty.
     func kill() -> Bool {
         guard !isEmpty else { return true }
-        try? WholeFile.write("1", to: "\(path)/cgroup.kill")
+        try? FileUtilities.write("1", to: "\(path)/cgroup.kill")
         return false
     }
 
@@ -72,8 +72,8 @@ struct ControlGroup {
     }
 
     private var subgroups: [ControlGroup] {
-        let names = (try? WholeFile.names(in: path)) ?? []
+        let names = (try? FileUtilities.names(in: path)) ?? []
         return names.map { ControlGroup(path: "\(path)/\($0)") }
-            .filter { WholeFile.exists("\($0.path)/cgroup.events") }
+            .filter { FileUtilities.exists("\($0.path)/cgroup.events") }
     }
 }

@@ -27,7 +27,7 @@ package struct InstalledUnit: Hashable, Sendable {
     ///
     /// - Throws: ``ResourceError`` if this process would be unable to start or to kill the unit.
     package init(_ given: UnitName) throws(ResourceProblem) {
-        guard WholeFile.exists("/run/systemd/system") else {
+        guard FileUtilities.exists("/run/systemd/system") else {
             throw ResourceProblem(
                 "--unit needs systemd, which does not run here: give raftd the service's command")
         }
@@ -49,7 +49,7 @@ package struct InstalledUnit: Hashable, Sendable {
         guard entry[2].text == "loaded", let name = UnitName(entry[0].text) else {
             throw Self.problem(of: given, inState: entry[2].text)
         }
-        guard WholeFile.isWritable("\(rootGroup)/init.scope/cgroup.kill") else {
+        guard FileUtilities.isWritable("\(rootGroup)/init.scope/cgroup.kill") else {
             throw ResourceProblem(
                 "--unit needs cgroup.kill, which is missing or read-only here: use Linux 5.14 or "
                     + "later with cgroup v2, and no ProtectControlGroups= in the unit of raftd")
@@ -73,7 +73,7 @@ package struct InstalledUnit: Hashable, Sendable {
     /// The mount point of the cgroup v2 hierarchy, which depends on whether cgroup v1 is mounted as
     /// well.
     static var hierarchy: String {
-        WholeFile.exists("/sys/fs/cgroup/cgroup.controllers")
+        FileUtilities.exists("/sys/fs/cgroup/cgroup.controllers")
             ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified"
     }
 

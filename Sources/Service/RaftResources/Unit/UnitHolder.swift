@@ -61,7 +61,7 @@ package final class UnitHolder {
     package var descriptor: CInt? { connection?.descriptor }
 
     /// Whether an earlier `raftd` started the units and exited before they had ended.
-    package var wereAbandoned: Bool { gates.contains { WholeFile.exists($0.environmentPath) } }
+    package var wereAbandoned: Bool { gates.contains { FileUtilities.exists($0.environmentPath) } }
 
     /// Marks the container units that are already running when `raftd` starts as exempt from being
     /// killed, so that they can finish their `ExecStop=`.
@@ -90,7 +90,8 @@ package final class UnitHolder {
         case .shutGate: _ = shutGates()
         case .kill:
             let areShut = shutGates()
-            let killable = zip(groups, gates).filter { !WholeFile.exists($1.exitedPath) }.map(\.0)
+            let killable = zip(groups, gates).filter { !FileUtilities.exists($1.exitedPath) }.map(
+                \.0)
             // `map` kills every group before `allSatisfy` can stop at one that was not empty.
             let wereEmpty = killable.map { $0.kill() }.allSatisfy(\.self)
             return [.killed(isEmpty: wereEmpty && areShut)]
@@ -101,21 +102,21 @@ package final class UnitHolder {
         case .finish:
             disconnect()
             observations = []
-            for gate in gates { try? WholeFile.remove(gate.environmentPath) }
+            for gate in gates { try? FileUtilities.remove(gate.environmentPath) }
         }
         return []
     }
 
     private func makeDirectory(of gate: UnitGate) throws(SystemError) {
-        try WholeFile.makeReadableDirectory("/run/raft")
-        try WholeFile.makeReadableDirectory(gate.directory)
+        try FileUtilities.makeReadableDirectory("/run/raft")
+        try FileUtilities.makeReadableDirectory(gate.directory)
     }
 
     private func openGates(in term: Term) throws(SystemError) {
         for gate in gates {
             try makeDirectory(of: gate)
-            try WholeFile.write(variables + "RAFT_TERM=\(term)\n", to: gate.environmentPath)
-            try WholeFile.write("", to: gate.path)
+            try FileUtilities.write(variables + "RAFT_TERM=\(term)\n", to: gate.environmentPath)
+            try FileUtilities.write("", to: gate.path)
         }
     }
 
@@ -123,16 +124,18 @@ package final class UnitHolder {
     /// gone.
     private func shutGates() -> Bool {
         // The processes may have changed since the last inspection.
-        for (index, unit) in observations.enumerated() where WholeFile.exists(gates[index].path) {
+        for (index, unit) in observations.enumerated() where FileUtilities.exists(gates[index].path)
+        {
             guard let isSpared = unit.mustSpareAtStop(unit.inspect(groups[index])) else { continue }
             spare(isSpared, gates[index])
         }
-        return gates.map { try? WholeFile.remove($0.path) }.allSatisfy { $0 != nil }
+        return gates.map { try? FileUtilities.remove($0.path) }.allSatisfy { $0 != nil }
     }
 
     /// Creates or removes the marker file that exempts a unit from being killed.
     private func spare(_ isSpared: Bool, _ gate: UnitGate) {
-        try? isSpared ? WholeFile.write("", to: gate.exitedPath) : WholeFile.remove(gate.exitedPath)
+        try? isSpared
+            ? FileUtilities.write("", to: gate.exitedPath) : FileUtilities.remove(gate.exitedPath)
     }
 
     /// The processes in the units' control groups, excluding those in subgroups.
@@ -217,7 +220,7 @@ extension UnitHolder {
             let gate = gates[index]
             if phase.hasEnded {
                 spare(false, gate)
-            } else if isWatching, WholeFile.exists(gate.path) {
+            } else if isWatching, FileUtilities.exists(gate.path) {
                 let unit = observations[index]
                 if let isSpared = unit.mustSpare(unit.contents) { spare(isSpared, gate) }
             } else if !phase.isInTransition, !phase.isExited, !groups[index].holdsDockerClient {
@@ -266,7 +269,7 @@ extension UnitHolder {
             var status = UnitStatus(gate.unit, entries[index]) {
                 value(.property($0, of: gate.unit))
             }
-            status.isSpared = WholeFile.exists(gate.exitedPath)
+            status.isSpared = FileUtilities.exists(gate.exitedPath)
             status.isStopDeadlocked = queue.isStopDeadlocked(of: status.name)
             status.stopsAfter = value(.laterUnits(than: gate.unit)).texts
             if isWatching {

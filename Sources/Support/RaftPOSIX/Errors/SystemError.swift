@@ -48,10 +48,10 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
 ///
 /// - Throws: ``SystemError`` for every error except `EINTR`.
 @discardableResult
-func retrying<Result: SignedInteger & FixedWidthInteger>(
+func systemCall<Result: SignedInteger & FixedWidthInteger>(
     _ call: String, _ subject: @autoclosure () -> String? = nil, _ body: () -> Result
 ) throws(SystemError) -> Result {
-    let result = uninterrupted(body)
+    let result = retryingOnInterrupt(body)
     guard result == -1 else { return result }
     let number = ErrorNumber.last
     throw SystemError(call: call, subject: subject(), number: number)
@@ -60,7 +60,8 @@ func retrying<Result: SignedInteger & FixedWidthInteger>(
 /// Repeats a system call until it is not interrupted by a signal, and returns its result.
 ///
 /// If the result is −1, `errno` still holds the error of the call.
-func uninterrupted<Result: SignedInteger & FixedWidthInteger>(_ body: () -> Result) -> Result {
+func retryingOnInterrupt<Result: SignedInteger & FixedWidthInteger>(_ body: () -> Result) -> Result
+{
     while true {
         let result = body()
         guard result == -1, errno == EINTR else { return result }

@@ -19,7 +19,7 @@ package struct FileOwnership: Hashable, Sendable {
     package init(of path: String, followsLink: Bool = true) throws(SystemError) {
         var status = stat()
         let flags = followsLink ? 0 : AT_SYMLINK_NOFOLLOW
-        try retrying("stat", path) { unsafe fstatat(AT_FDCWD, path.systemString, &status, flags) }
+        try systemCall("stat", path) { unsafe fstatat(AT_FDCWD, path.systemString, &status, flags) }
         user = status.st_uid
         permissions = status.st_mode & 0o7777
         isSymbolicLink = status.st_mode & S_IFMT == S_IFLNK

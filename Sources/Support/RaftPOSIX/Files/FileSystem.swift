@@ -29,12 +29,12 @@ package struct FileStatus: Hashable, Sendable {
     /// Whether any directory still has an entry for the file.
     ///
     /// The value is false for a file that has been deleted but is still open.
-    package let hasName: Bool
+    package let isLinked: Bool
 
-    package init(id: [UInt64], size: Int, hasName: Bool) {
+    package init(id: [UInt64], size: Int, isLinked: Bool) {
         self.id = id
         self.size = size
-        self.hasName = hasName
+        self.isLinked = isLinked
     }
 }
 

@@ -11,7 +11,7 @@ package final class LocalFile: File {
     /// Linux caches each write in one unit of memory, called a folio. If folios are megabytes
     /// large, every later flush of a few bytes has to examine a whole folio. If they are as small
     /// as a page, writing large records takes twice as long.
-    private static let unitBytes = 1 << 16
+    private static let maximumWriteSize = 1 << 16
 
     init(_ descriptor: consuming FileDescriptor, path: String) {
         self.descriptor = descriptor
@@ -23,7 +23,7 @@ package final class LocalFile: File {
         while bytes.count < limit {
             let chunkSize = min(limit - bytes.count, 1 << 16)
             var part = [UInt8](repeating: 0, count: chunkSize)
-            let count = try retrying("pread", path) {
+            let count = try systemCall("pread", path) {
                 unsafe pread(descriptor.rawValue, &part, chunkSize, bytes.count)
             }
             guard count > 0 else { break }
@@ -36,7 +36,7 @@ package final class LocalFile: File {
         var rest = bytes[...]
         while !rest.isEmpty {
             let position = offset + bytes.count - rest.count
-            let part = rest.prefix(Self.unitBytes - position % Self.unitBytes)
+            let part = rest.prefix(Self.maximumWriteSize - position % Self.maximumWriteSize)
             let written = try writePart(part, at: position)
             // Linux never reports that it wrote 0 bytes of a nonempty buffer. If a file system did,
             // this loop would never end.
@@ -54,18 +54,18 @@ package final class LocalFile: File {
     package func reserve(upTo size: Int) -> Bool { csystem_reserve(descriptor.rawValue, size) }
 
     package func truncate(to size: Int) throws(SystemError) {
-        try retrying("ftruncate", path) { ftruncate(descriptor.rawValue, size) }
+        try systemCall("ftruncate", path) { ftruncate(descriptor.rawValue, size) }
     }
 
     /// Waits until the contents and the size of the file are on the disk.
     ///
     /// This method uses `fdatasync`, which saves a changed size but not the file's timestamps.
     package func flush() throws(SystemError) {
-        try retrying("fdatasync", path) { fdatasync(descriptor.rawValue) }
+        try systemCall("fdatasync", path) { fdatasync(descriptor.rawValue) }
     }
 
     private func writePart(_ part: ArraySlice<UInt8>, at offset: Int) throws(SystemError) -> Int {
-        try retrying("pwrite", path) {
+        try systemCall("pwrite", path) {
             unsafe part.withUnsafeBytes { buffer in
                 unsafe pwrite(descriptor.rawValue, buffer.baseAddress, buffer.count, offset)
             }
@@ -75,12 +75,12 @@ package final class LocalFile: File {
 
 extension FileStatus {
     init(_ file: csystem_file) {
-        self.init(id: [file.device, file.inode], size: Int(file.size), hasName: file.links > 0)
+        self.init(id: [file.device, file.inode], size: Int(file.size), isLinked: file.links > 0)
     }
 
     init(of descriptor: CInt, at path: String) throws(SystemError) {
         var file = csystem_file()
-        try retrying("fstat", path) { unsafe csystem_look_at_file(descriptor, nil, &file) }
+        try systemCall("fstat", path) { unsafe csystem_look_at_file(descriptor, nil, &file) }
         self.init(file)
     }
 }

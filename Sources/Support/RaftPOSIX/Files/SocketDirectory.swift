@@ -8,7 +8,7 @@ package struct SocketDirectory: Hashable, Sendable {
     package let path: String
 
     /// The maximum length in bytes of the name of a socket in this directory.
-    package static let longestName = 20
+    package static let maximumNameLength = 20
 
     package init(existing path: String) { self.path = path }
 
@@ -20,8 +20,9 @@ package struct SocketDirectory: Hashable, Sendable {
     package init?(named name: String, in parents: [String]) {
         for parent in parents {
             let path = "\(parent)/\(name)"
-            let length = path.systemBytes.count + 1 + Self.longestName
-            guard length <= LocalListener.longestPath, (try? Self(existing: path).make()) != nil
+            let length = path.systemBytes.count + 1 + Self.maximumNameLength
+            guard length <= UnixSocketListener.maximumPathLength,
+                (try? Self(existing: path).create()) != nil
             else { continue }
             self.init(existing: path)
             removeSockets()
@@ -42,7 +43,7 @@ package struct SocketDirectory: Hashable, Sendable {
 
     /// Creates the directory unless the current user already owns it, and lets every user traverse
     /// it.
-    private func make() throws(SystemError) {
+    private func create() throws(SystemError) {
         let wasCreated = unsafe mkdir(path.systemString, 0o711) == 0
         let isUsable = wasCreated || (errno == EEXIST && isIntact)
         guard isUsable, unsafe chmod(path.systemString, 0o711) == 0 else {
@@ -55,8 +56,8 @@ package struct SocketDirectory: Hashable, Sendable {
         guard !isIntact else { return }
         let parent = SocketDirectory(
             existing: String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]))
-        if !WholeFile.exists(parent.path) { try parent.make() }
-        try make()
+        if !FileUtilities.exists(parent.path) { try parent.create() }
+        try create()
     }
 
     private func removeSockets() {

@@ -8,7 +8,7 @@ import Glibc
 package struct NameLookup {
     package typealias LookupResult = Result<[SocketAddress], ResolveError>
 
-    private let worker: Worker<String, LookupResult>
+    private let worker: WorkerThread<String, LookupResult>
 
     /// The descriptor to wait on with ``Poll``, which is readable when the lookup has finished.
     package var descriptor: CInt { worker.descriptor }
@@ -18,10 +18,10 @@ package struct NameLookup {
     /// - Precondition: ``SignalPipe/ignoreBrokenPipes()`` has been called.
     /// - Throws: ``SystemError``, if this process has too many open files or threads.
     package init(host: String, port: UInt16) throws(SystemError) {
-        worker = try Worker { host in
+        worker = try WorkerThread { host in
             LookupResult { () throws(ResolveError) in try resolve(host: host, port: port) }
         }
-        try worker.give(host)
+        try worker.submit(host)
     }
 
     /// Returns the result of the lookup, or `nil` if the lookup has not finished.

@@ -76,17 +76,17 @@ extension SocketAddress {
 /// A raw socket that sends and receives Ethernet frames, which requires `CAP_NET_RAW`.
 ///
 /// Keep the socket open between uses, because Linux takes about 10 ms to close one.
-package final class FrameSocket {
-    private let owner: FileDescriptor
+package final class EthernetSocket {
+    private let ownedDescriptor: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``, which is readable when a frame has arrived.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// Opens a socket that receives the frames of the given EtherType on an interface.
     ///
     /// With the default arguments, the socket receives nothing and can only send.
     package init(receiving etherType: UInt16 = 0, on interface: UInt32 = 0) throws(SystemError) {
-        owner = try FileDescriptor("socket", "AF_PACKET") {
+        ownedDescriptor = try FileDescriptor("socket", "AF_PACKET") {
             csystem_frame_socket(CInt(interface), etherType)
         }
     }
@@ -95,14 +95,16 @@ package final class FrameSocket {
     /// index.
     package func send(_ frame: [UInt8], through interface: UInt32) throws(SystemError) {
         precondition(frame.count >= 14, "a frame has a header")
-        try retrying("sendto", "AF_PACKET") {
+        try systemCall("sendto", "AF_PACKET") {
             unsafe csystem_send_frame(descriptor, CInt(interface), frame, frame.count)
         }
     }
 
     /// Receives the next frame and returns its first 128 bytes, or `nil` if no frame is waiting.
-    package func next() -> [UInt8]? {
-        guard case .bytes(let frame)? = try? owner.read(maximumBytes: 128) else { return nil }
+    package func receive() -> [UInt8]? {
+        guard case .bytes(let frame)? = try? ownedDescriptor.read(maximumBytes: 128) else {
+            return nil
+        }
         return frame
     }
 }

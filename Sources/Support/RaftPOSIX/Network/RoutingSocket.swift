@@ -6,12 +6,12 @@ import Glibc
 ///
 /// The kernel replies during the system call that sends the request, so no method has to wait.
 package final class RoutingSocket {
-    private let owner: FileDescriptor
+    private let ownedDescriptor: FileDescriptor
     private var sequence: UInt32 = 0
 
     /// The netlink message types in use: `NLMSG_ERROR`, `NLMSG_DONE`, and several that begin with
     /// `RTM_`.
-    private enum Kind: UInt16 {
+    private enum MessageType: UInt16 {
         case outcome = 2, done = 3
         case getLink = 18, newAddress = 20, deleteAddress = 21, getAddress = 22, newRoute = 24
     }
@@ -20,7 +20,7 @@ package final class RoutingSocket {
     ///
     /// Each case combines `NLM_F_REQUEST` with other flags: `single` with `NLM_F_ACK`, `all` with
     /// `NLM_F_DUMP`, and `upsert` with `NLM_F_ACK`, `NLM_F_CREATE` and `NLM_F_REPLACE`.
-    private enum Mode: UInt16 { case single = 0x005, all = 0x301, upsert = 0x505 }
+    private enum RequestFlags: UInt16 { case single = 0x005, all = 0x301, upsert = 0x505 }
 
     /// The type numbers of the netlink attributes of addresses (`IFA_`), links (`IFLA_`) and routes
     /// (`RTA_`).
@@ -33,13 +33,15 @@ package final class RoutingSocket {
 
     /// The address flags `IFA_F_NODAD`, which skips duplicate address detection, and
     /// `IFA_F_PERMANENT`.
-    private static let withoutDetection: UInt8 = 0x02, permanent: UInt8 = 0x80
+    private static let noDuplicateDetection: UInt8 = 0x02, permanent: UInt8 = 0x80
 
     /// The maximum number of bytes that the kernel puts into one reply.
-    private static let replyBytes = 32_768
+    private static let maximumReplySize = 32_768
 
     package init() throws(SystemError) {
-        owner = try FileDescriptor("socket", "AF_NETLINK") { csystem_routing_socket(false) }
+        ownedDescriptor = try FileDescriptor("socket", "AF_NETLINK") {
+            csystem_routing_socket(false)
+        }
     }
 
     /// Returns all addresses of this family that are assigned to the machine's interfaces.
@@ -66,7 +68,7 @@ package final class RoutingSocket {
         named name: String?, index: UInt32 = 0
     ) throws(SystemError) -> NetworkInterface? {
         let header: [UInt8] = [0, 0, 0, 0] + index.hostOrder + [0, 0, 0, 0, 0, 0, 0, 0]
-        let selector = name.map { Self.attribute(Attribute.name, $0.systemBytes + [0]) } ?? []
+        let selector = name.map { Self.encodeAttribute(Attribute.name, $0.systemBytes + [0]) } ?? []
         let body: ArraySlice<UInt8>?
         do {
             body = try request(.getLink, .single, header + selector).first
@@ -98,8 +100,10 @@ package final class RoutingSocket {
     package func add(_ address: InterfaceAddress, forSeconds lifetime: UInt32) throws(SystemError) {
         let isIPv6 = address.address.family == .ipv6
         let lifetimes = [isIPv6 ? 0 : lifetime, lifetime, 0, 0].flatMap(\.hostOrder)
-        let body = Self.body(of: address, flags: isIPv6 ? Self.withoutDetection : 0)
-        _ = try request(.newAddress, .upsert, body + Self.attribute(Attribute.lifetimes, lifetimes))
+        let body = Self.addressMessageBody(
+            for: address, flags: isIPv6 ? Self.noDuplicateDetection : 0)
+        _ = try request(
+            .newAddress, .upsert, body + Self.encodeAttribute(Attribute.lifetimes, lifetimes))
     }
 
     /// Adds or renews a route to the subnet that contains this address.
@@ -124,14 +128,15 @@ package final class RoutingSocket {
             (Attribute.metric, metric.hostOrder),
             family == .ipv4 ? (Attribute.source, bytes) : (Attribute.expiry, lifetime.hostOrder),
         ]
-        _ = try request(.newRoute, .upsert, header + attributes.flatMap(Self.attribute))
+        _ = try request(.newRoute, .upsert, header + attributes.flatMap(Self.encodeAttribute))
     }
 
     /// Removes an address from its interface, and does nothing if the address or the interface no
     /// longer exists.
     package func remove(_ address: InterfaceAddress) throws(SystemError) {
         do {
-            _ = try request(.deleteAddress, .single, Self.body(of: address, flags: 0))
+            _ = try request(
+                .deleteAddress, .single, Self.addressMessageBody(for: address, flags: 0))
         } catch {
             guard [.addressNotAvailable, .noSuchDevice].contains(error.number) else { throw error }
         }
@@ -145,34 +150,36 @@ package final class RoutingSocket {
         return (try? remove(none)) != nil
     }
 
-    private static func body(of address: InterfaceAddress, flags: UInt8) -> [UInt8] {
+    private static func addressMessageBody(for address: InterfaceAddress, flags: UInt8) -> [UInt8] {
         let bytes = address.address.hostBytes
         // A loopback address needs the scope `RT_SCOPE_HOST`.
         let scope: UInt8 = address.address.isLoopback ? 254 : 0
         let header = [UInt8(address.address.family.number), UInt8(address.prefix), flags, scope]
-        return header + address.interface.hostOrder + attribute(Attribute.local, bytes)
-            + attribute(Attribute.address, bytes)
+        return header + address.interface.hostOrder + encodeAttribute(Attribute.local, bytes)
+            + encodeAttribute(Attribute.address, bytes)
     }
 
-    private static func attribute(_ kind: UInt16, _ value: [UInt8]) -> [UInt8] {
+    private static func encodeAttribute(_ kind: UInt16, _ value: [UInt8]) -> [UInt8] {
         UInt16(4 + value.count).hostOrder + kind.hostOrder + value
             + [UInt8](repeating: 0, count: -value.count & 3)
     }
 
     /// Sends a netlink request, and returns the bodies of the kernel's replies.
     private func request(
-        _ kind: Kind, _ mode: Mode, _ body: [UInt8]
+        _ kind: MessageType, _ mode: RequestFlags, _ body: [UInt8]
     ) throws(SystemError) -> [ArraySlice<UInt8>] {
         sequence &+= 1
         let header = [
             UInt32(16 + body.count).hostOrder, kind.rawValue.hostOrder, mode.rawValue.hostOrder,
             sequence.hostOrder, UInt32.zero.hostOrder,
         ]
-        _ = try owner.write((header.joined() + body)[...])
+        _ = try ownedDescriptor.write((header.joined() + body)[...])
         var bodies: [ArraySlice<UInt8>] = []
-        while case .bytes(let bytes) = try owner.read(maximumBytes: Self.replyBytes) {
+        while case .bytes(let bytes) = try ownedDescriptor.read(maximumBytes: Self.maximumReplySize)
+        {
             for message in bytes[...].records(UInt32.self) where message.number(at: 8) == sequence {
-                guard [.outcome, .done].contains(Kind(rawValue: message.number(at: 4))) else {
+                guard [.outcome, .done].contains(MessageType(rawValue: message.number(at: 4)))
+                else {
                     bodies.append(message.dropFirst(16))
                     continue
                 }
@@ -187,15 +194,17 @@ package final class RoutingSocket {
 
 /// A netlink socket that becomes readable when a network interface or an address of this machine
 /// changes.
-package final class InterfaceWatch {
-    private let owner: FileDescriptor
+package final class InterfaceMonitor {
+    private let ownedDescriptor: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``, which is ready after an interface or an address has
     /// changed.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     package init() throws(SystemError) {
-        owner = try FileDescriptor("socket", "AF_NETLINK") { csystem_routing_socket(true) }
+        ownedDescriptor = try FileDescriptor("socket", "AF_NETLINK") {
+            csystem_routing_socket(true)
+        }
     }
 
     /// Reads and discards up to 64 pending change notifications.
@@ -203,8 +212,10 @@ package final class InterfaceWatch {
     /// An overflow of the socket's buffer counts as a change too.
     ///
     /// - Returns: Whether there was at least one change.
-    @discardableResult package func reset() -> Bool {
-        let changeCount = (0..<64).first { _ in (try? owner.read(maximumBytes: 16)) == .wouldBlock }
+    @discardableResult package func consumeChanges() -> Bool {
+        let changeCount = (0..<64).first { _ in
+            (try? ownedDescriptor.read(maximumBytes: 16)) == .wouldBlock
+        }
         return changeCount != 0
     }
 }

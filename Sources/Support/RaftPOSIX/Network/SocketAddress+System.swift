@@ -41,20 +41,20 @@ extension SocketAddress {
             address.sin_family = sa_family_t(AF_INET)
             address.sin_port = port.bigEndian
             address.sin_addr.s_addr = bits.bigEndian
-            return unsafe lend(address, body)
+            return unsafe withSockaddrPointer(address, body)
         case (.ipv6, _), (.ipv4, .ipv6):
             var address = sockaddr_in6()
             address.sin6_family = sa_family_t(AF_INET6)
             address.sin6_port = port.bigEndian
             (address.sin6_addr, address.sin6_scope_id) = host.asIPv6
-            return unsafe lend(address, body)
+            return unsafe withSockaddrPointer(address, body)
         }
     }
 }
 
 /// Calls `body` with a `sockaddr` pointer to a C address structure of any family, and with the size
 /// of the structure.
-func lend<Address, Result>(
+func withSockaddrPointer<Address, Result>(
     _ address: Address, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Result
 ) -> Result {
     unsafe withUnsafePointer(to: address) { pointer in
@@ -78,7 +78,7 @@ extension SocketAddress.Family {
 /// the address.
 ///
 /// The address is `nil` if the call did not write an IPv4 or IPv6 address.
-func readingAddress<Result>(
+func withSockaddrBuffer<Result>(
     _ body: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result
 ) -> (Result, SocketAddress?) {
     var storage = sockaddr_storage()
@@ -98,7 +98,7 @@ extension SocketAddress {
     /// - Throws: ``SystemError``, if the system cannot list them.
     package static func ownAddresses() throws(SystemError) -> [SocketAddress] {
         var first: UnsafeMutablePointer<ifaddrs>?
-        try retrying("getifaddrs") { unsafe getifaddrs(&first) }
+        try systemCall("getifaddrs") { unsafe getifaddrs(&first) }
         defer { unsafe freeifaddrs(first) }
         var addresses: [SocketAddress] = []
         var next = unsafe first
@@ -115,7 +115,7 @@ extension SocketAddress {
     ///
     /// The value is `nil` if there is no route. Only the routing table is consulted, and nothing is
     /// sent.
-    package var originHere: SocketAddress? {
+    package var localSourceAddress: SocketAddress? {
         guard let socket = try? openSocket(family, SOCK_DGRAM),
             (try? connectSocket(socket.rawValue, to: withPort(max(port, 1)), family)) != nil
         else { return nil }

@@ -37,14 +37,14 @@ extension SocketAddress {
         let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
         var bits = in6_addr()
         guard let address = parts.first, unsafe inet_pton(AF_INET6, String(address), &bits) == 1,
-            let scope = parts.count == 1 ? 0 : interface(named: String(parts[1]))
+            let scope = parts.count == 1 ? 0 : interfaceIndex(named: String(parts[1]))
         else { return nil }
         return Host(bits, scope: scope)
     }
 
     /// Returns the index of an interface that is given by its name or as a number, or `nil` if no
     /// interface has this name.
-    private static func interface(named name: String) -> UInt32? {
+    private static func interfaceIndex(named name: String) -> UInt32? {
         if let number = UInt32(name), number > 0 { return number }
         let number = unsafe if_nametoindex(name)
         return number == 0 ? nil : number

@@ -13,7 +13,7 @@ func setOption(
     _ level: CInt, _ option: CInt, _ name: String, to value: CInt, of descriptor: CInt
 ) throws(SystemError) {
     var value = value
-    try retrying("setsockopt", name) {
+    try systemCall("setsockopt", name) {
         unsafe setsockopt(
             descriptor, level, option, &value, socklen_t(MemoryLayout<CInt>.size))
     }
@@ -27,7 +27,7 @@ func bindSocket(_ descriptor: CInt, to address: SocketAddress) throws(SystemErro
     if address.family == .ipv6 {
         try setOption(CInt(IPPROTO_IPV6), IPV6_V6ONLY, "IPV6_V6ONLY", to: 0, of: descriptor)
     }
-    try retrying("bind", "\(address)") {
+    try systemCall("bind", "\(address)") {
         unsafe address.withSystemAddress(for: address.family) { pointer, length in
             unsafe bind(descriptor, pointer, length)
         }
@@ -40,7 +40,7 @@ func bindSocket(_ descriptor: CInt, to address: SocketAddress) throws(SystemErro
 func connectSocket(
     _ descriptor: CInt, to remoteAddress: SocketAddress, _ family: SocketAddress.Family
 ) throws(SystemError) {
-    try retrying("connect", "\(remoteAddress)") {
+    try systemCall("connect", "\(remoteAddress)") {
         unsafe remoteAddress.withSystemAddress(for: family) { pointer, length in
             unsafe connect(descriptor, pointer, length)
         }
@@ -48,7 +48,7 @@ func connectSocket(
 }
 
 func localAddress(of descriptor: CInt) throws(SystemError) -> SocketAddress {
-    let (result, address) = unsafe readingAddress { pointer, length in
+    let (result, address) = unsafe withSockaddrBuffer { pointer, length in
         unsafe getsockname(descriptor, pointer, length)
     }
     guard result == 0 else { throw SystemError(call: "getsockname") }

@@ -3,13 +3,13 @@ import Glibc
 
 /// A nonblocking socket that accepts TCP connections, and that child processes do not inherit.
 package struct TCPListener: ~Copyable, Sendable {
-    private let owner: FileDescriptor
+    private let ownedDescriptor: FileDescriptor
 
     /// The address at which the socket listens, including the port that the system assigned.
     package let localAddress: SocketAddress
 
     /// The descriptor to poll, which is readable when a client is waiting to be accepted.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// Listens at this address, on a port that the system chooses if the port is 0.
     ///
@@ -23,9 +23,9 @@ package struct TCPListener: ~Copyable, Sendable {
         let opened = try openSocket(address.family, SOCK_STREAM)
         try setOption(SOL_SOCKET, SO_REUSEADDR, "SO_REUSEADDR", to: 1, of: opened.rawValue)
         try bindSocket(opened.rawValue, to: address)
-        try retrying("listen", "\(address)") { listen(opened.rawValue, SOMAXCONN) }
+        try systemCall("listen", "\(address)") { listen(opened.rawValue, SOMAXCONN) }
         localAddress = try RaftPOSIX.localAddress(of: opened.rawValue)
-        self.owner = opened
+        self.ownedDescriptor = opened
     }
 
     /// Returns the first socket that systemd has passed to this process through socket activation
@@ -61,10 +61,10 @@ package struct TCPListener: ~Copyable, Sendable {
                     "on the socket of the .socket unit, which needs ListenStream=HOST:PORT and "
                     + "Accept=no", number: .invalidArgument)
         }
-        let flags = try retrying("fcntl") { fcntl(owner.rawValue, F_GETFL) }
-        try retrying("fcntl") { fcntl(owner.rawValue, F_SETFL, flags | O_NONBLOCK) }
+        let flags = try systemCall("fcntl") { fcntl(owner.rawValue, F_GETFL) }
+        try systemCall("fcntl") { fcntl(owner.rawValue, F_SETFL, flags | O_NONBLOCK) }
         localAddress = address
-        self.owner = owner
+        self.ownedDescriptor = owner
     }
 
     /// Accepts the next connection, and returns `nil` if no client is waiting or the client has
@@ -73,7 +73,7 @@ package struct TCPListener: ~Copyable, Sendable {
     /// - Throws: ``SystemError``. Its number is ``ErrorNumber/tooManyOpenFiles`` if this process
     ///   has no descriptor left for the connection, in which case the client keeps waiting.
     package borrowing func accept() throws(SystemError) -> FileDescriptor? {
-        let number = uninterrupted { csystem_accept(owner.rawValue) }
+        let number = retryingOnInterrupt { csystem_accept(ownedDescriptor.rawValue) }
         if number >= 0 {
             let connection = FileDescriptor(owning: number)
             // Send small responses immediately instead of waiting for more data.
@@ -96,7 +96,7 @@ extension FileDescriptor {
     ///
     /// The value is `nil` if the other end has disconnected, or if this is a Unix domain socket.
     package var remoteHost: SocketAddress.Host? {
-        let (result, address) = unsafe readingAddress { pointer, length in
+        let (result, address) = unsafe withSockaddrBuffer { pointer, length in
             unsafe getpeername(rawValue, pointer, length)
         }
         return result == 0 ? address?.host : nil

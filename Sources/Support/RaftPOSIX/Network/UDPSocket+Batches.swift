@@ -16,7 +16,8 @@ package final class ReceiveBuffer {
 
     /// Splits the received message at `index` into the datagrams that the kernel has coalesced, and
     /// appends them to `datagrams`.
-    fileprivate func split(_ index: Int, maximumBytes: Int, into datagrams: inout [Datagram]) {
+    fileprivate func splitMessage(_ index: Int, maximumBytes: Int, into datagrams: inout [Datagram])
+    {
         let message = messages[index]
         let source = unsafe withUnsafeBytes(of: message.source) {
             unsafe SocketAddress(at: $0.baseAddress)
@@ -92,21 +93,21 @@ extension UDPSocket {
     package borrowing func receive(
         through buffer: ReceiveBuffer, maximumBytes: Int
     ) throws(SystemError) -> (datagrams: [Datagram], hasMore: Bool) {
-        for _ in 0..<Self.attempts {
+        for _ in 0..<Self.maximumAttempts {
             let count = Int(
-                uninterrupted {
+                retryingOnInterrupt {
                     unsafe csystem_receive_many(descriptor, &buffer.bytes, &buffer.messages)
                 })
             guard count < 0 else {
                 var datagrams: [Datagram] = []
                 for index in 0..<count {
-                    buffer.split(index, maximumBytes: maximumBytes, into: &datagrams)
+                    buffer.splitMessage(index, maximumBytes: maximumBytes, into: &datagrams)
                 }
                 return (datagrams, count == csystem_most_messages)
             }
             let number = ErrorNumber.last
             if number.isTemporaryShortage { break }
-            guard number.mayBeOfAnEarlierDatagram else {
+            guard number.mayBeFromEarlierDatagram else {
                 throw SystemError(call: "recvmmsg", number: number)
             }
         }

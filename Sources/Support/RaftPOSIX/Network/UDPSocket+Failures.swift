@@ -28,11 +28,11 @@ extension UDPSocket {
         while true {
             var failure = csystem_delivery_failure()
             var destination = sockaddr_storage()
-            let result = uninterrupted {
+            let result = retryingOnInterrupt {
                 unsafe csystem_next_delivery_failure(descriptor, &destination, &failure)
             }
             guard result == 0 else {
-                forgetPendingError()
+                clearPendingError()
                 return nil
             }
             guard failure.is_network_error else { continue }
@@ -43,7 +43,7 @@ extension UDPSocket {
 
     /// Clears a socket error that did not fit in the error queue, which ``Poll`` would otherwise
     /// report forever.
-    private borrowing func forgetPendingError() {
+    private borrowing func clearPendingError() {
         var number: CInt = 0
         var length = socklen_t(MemoryLayout<CInt>.size)
         _ = unsafe getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &number, &length)

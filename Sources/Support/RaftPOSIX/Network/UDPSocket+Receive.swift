@@ -26,12 +26,12 @@ extension UDPSocket {
     ///
     /// - Throws: ``SystemError``, only if the socket itself is no longer usable.
     package borrowing func receive(maximumBytes: Int) throws(SystemError) -> Datagram? {
-        for _ in 0..<Self.attempts {
+        for _ in 0..<Self.maximumAttempts {
             let attempt = attemptToReceive(maximumBytes: maximumBytes)
             switch attempt {
             case .success(let datagram): return datagram
             case .failure(let number) where number.isTemporaryShortage: return nil
-            case .failure(let number) where number.mayBeOfAnEarlierDatagram: continue
+            case .failure(let number) where number.mayBeFromEarlierDatagram: continue
             case .failure(let number): throw SystemError(call: "recvfrom", number: number)
             }
         }
@@ -66,8 +66,8 @@ extension UDPSocket {
         into buffer: UnsafeMutableBufferPointer<UInt8>
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {
         guard !localAddress.isWildcard else { return unsafe receiveAtWildcard(into: buffer) }
-        let (length, source) = unsafe readingAddress { source, length in
-            uninterrupted {
+        let (length, source) = unsafe withSockaddrBuffer { source, length in
+            retryingOnInterrupt {
                 let flags = CInt(MSG_TRUNC)
                 return unsafe recvfrom(
                     descriptor, buffer.baseAddress, buffer.count, flags, source, length)
@@ -81,7 +81,7 @@ extension UDPSocket {
     ) -> (Int, SocketAddress?, SocketAddress.Host?) {
         var source = sockaddr_storage()
         var destination = sockaddr_storage()
-        let length = uninterrupted {
+        let length = retryingOnInterrupt {
             unsafe csystem_receive(
                 descriptor, buffer.baseAddress, buffer.count, &source, &destination)
         }

@@ -34,9 +34,9 @@ extension UDPSocket {
         _ bytes: [UInt8], to destination: SocketAddress, from source: SocketAddress.Host? = nil
     ) -> SendOutcome {
         var sendError: ErrorNumber?
-        for _ in 0..<Self.attempts {
+        for _ in 0..<Self.maximumAttempts {
             sendError = attemptToSend(bytes, to: destination, from: source)
-            guard sendError?.mayBeOfAnEarlierDatagram == true else { break }
+            guard sendError?.mayBeFromEarlierDatagram == true else { break }
         }
         return sendError.map { SendOutcome($0) } ?? .sent
     }
@@ -45,7 +45,7 @@ extension UDPSocket {
         _ bytes: [UInt8], to destination: SocketAddress, from source: SocketAddress.Host?
     ) -> ErrorNumber? {
         let family = localAddress.family
-        let count = uninterrupted {
+        let count = retryingOnInterrupt {
             unsafe destination.withSystemAddress(for: family) { pointer, length in
                 guard let source else {
                     return unsafe sendto(descriptor, bytes, bytes.count, 0, pointer, length)
@@ -91,7 +91,7 @@ extension ErrorNumber {
     /// The kernel turns ICMP and ICMPv6 messages into these errors, and reports them on the next
     /// call on the socket. A call that fails with such an error is therefore retried. An earlier
     /// datagram's error is gone by then, whereas an error of the call itself occurs again.
-    var mayBeOfAnEarlierDatagram: Bool {
+    var mayBeFromEarlierDatagram: Bool {
         switch rawValue {
         case ECONNREFUSED, EHOSTUNREACH, ENETUNREACH, EHOSTDOWN, ENONET, EPROTO, ENOPROTOOPT,
             EOPNOTSUPP, EACCES, EMSGSIZE:

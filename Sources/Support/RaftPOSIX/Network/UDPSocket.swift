@@ -22,15 +22,15 @@ package struct UDPSocket: ~Copyable, Sendable {
     ///
     /// A few attempts are enough. Only one error is pending at a time, so a retry fails only if
     /// another error has arrived since the previous attempt.
-    static let attempts = 8
+    static let maximumAttempts = 8
 
-    private let owner: FileDescriptor
+    private let ownedDescriptor: FileDescriptor
 
     /// The address to which the socket is bound, including the port that the system assigned.
     package let localAddress: SocketAddress
 
     /// The descriptor to wait on with ``Poll``, which is valid for as long as the socket exists.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// Opens a socket that is bound to this address, on a port that the system chooses if the port
     /// is 0.
@@ -44,12 +44,12 @@ package struct UDPSocket: ~Copyable, Sendable {
         let opened = try Self.open(address.family)
         try bindSocket(opened.rawValue, to: address)
         if address.isWildcard {
-            try retrying("setsockopt", "IP_PKTINFO") {
+            try systemCall("setsockopt", "IP_PKTINFO") {
                 csystem_tell_destinations(opened.rawValue, address.family == .ipv6)
             }
         }
         self.localAddress = try RaftPOSIX.localAddress(of: opened.rawValue)
-        self.owner = opened
+        self.ownedDescriptor = opened
     }
 
     /// Takes ownership of a socket that another process has bound.
@@ -58,13 +58,13 @@ package struct UDPSocket: ~Copyable, Sendable {
     package init(adopting owner: consuming FileDescriptor) throws(SystemError) {
         let owner = owner
         self.localAddress = try RaftPOSIX.localAddress(of: owner.rawValue)
-        self.owner = owner
+        self.ownedDescriptor = owner
     }
 
     /// Opens a UDP socket that collects delivery errors in its error queue (`IP_RECVERR`).
     private static func open(_ family: SocketAddress.Family) throws(SystemError) -> FileDescriptor {
         let opened = try openSocket(family, SOCK_DGRAM)
-        try retrying("setsockopt", "IP_RECVERR") {
+        try systemCall("setsockopt", "IP_RECVERR") {
             csystem_queue_errors(opened.rawValue, family == .ipv6)
         }
         return opened
@@ -89,26 +89,26 @@ package struct UDPSocket: ~Copyable, Sendable {
     ///     connected.
     /// - Throws: ``SystemError``, for example if there is no route to the remote address.
     package init(
-        beside first: borrowing UDPSocket, _ others: [CInt],
+        sharingPortWith first: borrowing UDPSocket, _ others: [CInt],
         at address: SocketAddress? = nil, connectedTo remoteAddress: SocketAddress?
     ) throws(SystemError) {
         let address = address ?? first.localAddress
         let opened = try Self.open(address.family)
         let all = [first.descriptor] + others + [opened.rawValue]
-        for descriptor in all { try Self.setSharing(true, of: descriptor) }
+        for descriptor in all { try Self.setReusePort(true, of: descriptor) }
         let binding = Result { () throws(SystemError) in
             try bindSocket(opened.rawValue, to: address)
         }
-        for descriptor in all { try Self.setSharing(false, of: descriptor) }
+        for descriptor in all { try Self.setReusePort(false, of: descriptor) }
         try binding.get()
         if let remoteAddress {
             try connectSocket(opened.rawValue, to: remoteAddress, address.family)
         }
         localAddress = address
-        self.owner = opened
+        self.ownedDescriptor = opened
     }
 
-    private static func setSharing(_ isShared: Bool, of descriptor: CInt) throws(SystemError) {
+    private static func setReusePort(_ isShared: Bool, of descriptor: CInt) throws(SystemError) {
         try setOption(
             SOL_SOCKET, SO_REUSEPORT, "SO_REUSEPORT", to: isShared ? 1 : 0, of: descriptor)
     }

@@ -32,7 +32,7 @@ package struct ChildProcess: ~Copyable {
     ///
     /// - Throws: ``SystemError`` for the call `start`. Its number is ``ErrorNumber/notFound`` if
     ///   the program does not exist, and ``ErrorNumber/accessDenied`` if this user may not run it.
-    package init(_ launch: Launch) throws(SystemError) {
+    package init(_ launch: LaunchConfiguration) throws(SystemError) {
         let id = try launch.start()
         self.id = id
         self.reapedExit = nil
@@ -79,7 +79,7 @@ package struct ChildProcess: ~Copyable {
 
     private static func reap(_ id: ProcessID, wait: Bool) throws(SystemError) -> ChildExit? {
         var exit = csystem_exit()
-        let hasEnded = try retrying("waitid", "\(id)") {
+        let hasEnded = try systemCall("waitid", "\(id)") {
             unsafe csystem_reap(id.rawValue, wait, &exit)
         }
         return hasEnded == 1 ? ChildExit(exit) : nil
@@ -106,25 +106,27 @@ package struct ChildProcess: ~Copyable {
 ///
 /// The monitor uses a pidfd, so it never confuses the process with a later one that reuses the same
 /// ID.
-package final class ProcessWatch {
-    private let owner: FileDescriptor
+package final class ProcessExitMonitor {
+    private let ownedDescriptor: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``, which is readable once the process has exited.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// Starts monitoring the process with this ID.
     ///
     /// - Throws: ``SystemError``, if the process has already been reaped, or if Linux is older than
     ///   5.3.
     package init(_ id: ProcessID) throws(SystemError) {
-        owner = try FileDescriptor("pidfd_open", "\(id)") { csystem_open_process(id.rawValue) }
+        ownedDescriptor = try FileDescriptor("pidfd_open", "\(id)") {
+            csystem_open_process(id.rawValue)
+        }
     }
 
     /// Takes ownership of a pidfd that the current process has inherited, and fails if the
     /// descriptor is not open.
     package init?(inherited rawValue: CInt) {
         guard let pidfd = FileDescriptor(inherited: rawValue) else { return nil }
-        self.owner = pidfd
+        self.ownedDescriptor = pidfd
     }
 
     /// Returns whether the monitored process has exited.

@@ -8,14 +8,14 @@ extension ProcessID {
     /// and ``descendants(except:)`` have to scan all processes on the machine, which takes a few
     /// microseconds per process, so do anything urgent before calling them.
     package static let areChildrenListed =
-        (try? WholeFile.text(of: "/proc/thread-self/children")) != nil
+        (try? FileUtilities.text(of: "/proc/thread-self/children")) != nil
 
     /// The processes that this process has started or adopted, and that have not been reaped yet.
     ///
     /// A child that is being started at this moment may be missing, so check again after the listed
     /// children have ended.
     package var children: [ProcessID] {
-        Self.areChildrenListed ? listedChildren : Self.childrenOfAll()[self] ?? []
+        Self.areChildrenListed ? listedChildren : Self.childrenByParent()[self] ?? []
     }
 
     /// Returns the children of this process, their children, and so on, with each parent before its
@@ -30,7 +30,7 @@ extension ProcessID {
         }
         var table: [ProcessID: [ProcessID]] = [:]
         return descendants(except: spared) { process in
-            if process == self { table = Self.childrenOfAll() }
+            if process == self { table = Self.childrenByParent() }
             return table[process] ?? []
         }
     }
@@ -97,7 +97,7 @@ extension ProcessID {
     ///
     /// To stay cheap, the search checks at most 16 processes, and only those that were started by a
     /// main thread. If the kernel does not list children, only this process is checked.
-    package var firstStopped: ProcessID? {
+    package var firstStoppedInTree: ProcessID? {
         var unread = [self]
         for _ in 0..<16 {
             guard let next = unread.popLast() else { return nil }
@@ -108,7 +108,7 @@ extension ProcessID {
     }
 
     /// Scans `/proc`, and returns the children of every process on the machine.
-    static func childrenOfAll() -> [ProcessID: [ProcessID]] {
+    static func childrenByParent() -> [ProcessID: [ProcessID]] {
         var children: [ProcessID: [ProcessID]] = [:]
         for process in directoryEntries("/proc").compactMap({ CInt($0).flatMap(ProcessID.init) }) {
             if let parent = process.parent { children[parent, default: []].append(process) }
@@ -121,7 +121,7 @@ extension ProcessID {
     }
 
     private func children(ofThread thread: String) -> [ProcessID] {
-        let text = (try? WholeFile.text(of: "/proc/\(self)/task/\(thread)/children")) ?? ""
+        let text = (try? FileUtilities.text(of: "/proc/\(self)/task/\(thread)/children")) ?? ""
         return text.split(separator: " ").compactMap { CInt($0).flatMap(ProcessID.init) }
     }
 }
@@ -145,7 +145,7 @@ func directoryEntries(_ path: String) -> [String] {
 
 /// Finds and reaps the children of the current process that have ended, including children that it
 /// has adopted.
-package enum Children {
+package enum ChildReaper {
     /// The result of checking for a child that has ended.
     package enum Outcome: Hashable, Sendable {
         /// A child has ended in the given way, and keeps its process ID until it is reaped.
@@ -162,10 +162,10 @@ package enum Children {
     }
 
     /// Checks whether any child has ended, without blocking and without reaping the child.
-    package static func next() throws(SystemError) -> Outcome {
+    package static func findEndedChild() throws(SystemError) -> Outcome {
         var exit = csystem_exit()
         do throws(SystemError) {
-            let child = try retrying("waitid") { unsafe csystem_ended_child(&exit) }
+            let child = try systemCall("waitid") { unsafe csystem_ended_child(&exit) }
             return ProcessID(rawValue: child).map { .ended($0, ChildExit(exit)) } ?? .running
         } catch let error where error.number == .noChild {
             return .none
@@ -174,6 +174,6 @@ package enum Children {
 
     /// Reaps a child that has ended.
     package static func reap(_ id: ProcessID) {
-        _ = uninterrupted { waitpid(id.rawValue, nil, WNOHANG) }
+        _ = retryingOnInterrupt { waitpid(id.rawValue, nil, WNOHANG) }
     }
 }

@@ -13,12 +13,12 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
         self.rawValue = rawValue
     }
 
-    init(certain rawValue: CInt) {
+    init(knownValid rawValue: CInt) {
         precondition(rawValue > 0, "no process has the number \(rawValue)")
         self.rawValue = rawValue
     }
 
-    package static var current: ProcessID { ProcessID(certain: getpid()) }
+    package static var current: ProcessID { ProcessID(knownValid: getpid()) }
 
     /// Whether the current process runs as root.
     package static var isRoot: Bool { geteuid() == 0 }
@@ -27,7 +27,7 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
     ///
     /// The value is `nil` if the process does not exist.
     package var name: String? {
-        (try? WholeFile.text(of: "/proc/\(self)/comm")).map { String($0.prefix { $0 != "\n" }) }
+        (try? FileUtilities.text(of: "/proc/\(self)/comm")).map { String($0.prefix { $0 != "\n" }) }
     }
 
     /// Whether a process with this ID exists, including one that has ended but has not been reaped
@@ -42,7 +42,7 @@ package struct ProcessID: RawRepresentable, Hashable, Sendable, CustomStringConv
 
     /// Sends the signal with the given number to the process with this ID, like ``send(_:)``.
     package func send(number: CInt) throws(SystemError) {
-        try retrying("kill", "\(self)") { kill(rawValue, number) }
+        try systemCall("kill", "\(self)") { kill(rawValue, number) }
     }
 
     /// Sends a signal to the process group that this process leads, and returns false if there is

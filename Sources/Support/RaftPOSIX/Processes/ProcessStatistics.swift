@@ -21,11 +21,11 @@ package struct ProcessStatistics: Hashable, Sendable {
     ///
     /// - Throws: ``SystemError``, if there is no such process.
     package init(of process: ProcessID) throws(SystemError) {
-        let status = Self.parse(try WholeFile.text(of: "/proc/\(process)/status"))
+        let status = Self.parse(try FileUtilities.text(of: "/proc/\(process)/status"))
         self.processorMicroseconds = try Self.processorTime(of: process)
         self.residentBytes = (status["VmRSS"] ?? 0) * 1_024
         let memory = Self.parse(
-            (try? WholeFile.text(of: "/proc/\(process)/smaps_rollup")) ?? "")
+            (try? FileUtilities.text(of: "/proc/\(process)/smaps_rollup")) ?? "")
         self.privateBytes =
             1_024 * ((memory["Private_Clean"] ?? 0) + (memory["Private_Dirty"] ?? 0))
         self.voluntarySwitches = status["voluntary_ctxt_switches"] ?? 0
@@ -44,7 +44,7 @@ package struct ProcessStatistics: Hashable, Sendable {
                 number: ErrorNumber(rawValue: number))
         }
         var time = timespec()
-        try retrying("clock_gettime", "\(process)") { unsafe clock_gettime(clock, &time) }
+        try systemCall("clock_gettime", "\(process)") { unsafe clock_gettime(clock, &time) }
         return UInt64(time.tv_sec) * 1_000_000 + UInt64(time.tv_nsec) / 1_000
     }
 

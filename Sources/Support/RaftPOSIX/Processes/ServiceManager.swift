@@ -30,12 +30,12 @@ package enum ServiceManager {
     }
 
     static func notify(_ state: String, at name: String) -> Bool {
-        let number = socket(AF_UNIX, kind, 0)
+        let number = socket(AF_UNIX, socketType, 0)
         guard number >= 0 else { return false }
         let opened = FileDescriptor(owning: number)
         let bytes = Array(state.utf8)
         let count = unsafe withAddress(named: name) { address, length in
-            uninterrupted {
+            retryingOnInterrupt {
                 let flags = CInt(MSG_NOSIGNAL)
                 return unsafe sendto(opened.rawValue, bytes, bytes.count, flags, address, length)
             }
@@ -56,7 +56,7 @@ package enum ServiceManager {
     }
 
     /// The type and the flags of a socket for `sd_notify` messages.
-    static var kind: CInt {
+    static var socketType: CInt {
         CInt(bitPattern: SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
     }
 
@@ -81,6 +81,8 @@ package enum ServiceManager {
         // The length of a path includes its terminating null byte. An abstract name has no
         // terminator.
         let length = MemoryLayout<sa_family_t>.size + name.count + (isPath ? 1 : 0)
-        return unsafe lend(address) { pointer, _ in unsafe body(pointer, socklen_t(length)) }
+        return unsafe withSockaddrPointer(address) { pointer, _ in
+            unsafe body(pointer, socklen_t(length))
+        }
     }
 }

@@ -3,10 +3,10 @@ import Synchronization
 
 /// A bit set of the signals that have arrived and have not been consumed yet, in which bit n stands
 /// for signal n.
-private let pending = Atomic<UInt64>(0)
+private let pendingSignals = Atomic<UInt64>(0)
 
 /// The descriptor to which the signal handler writes, or −1 while no ``SignalPipe`` exists.
-private let bell = Atomic<CInt>(-1)
+private let pipeWriteDescriptor = Atomic<CInt>(-1)
 
 /// The signal handler, which marks the signal as pending and writes a byte to the pipe.
 ///
@@ -14,9 +14,9 @@ private let bell = Atomic<CInt>(-1)
 /// operations and one `write`, and restores `errno`.
 private func recordSignal(_ number: CInt) {
     let savedErrno = errno
-    pending.bitwiseOr(1 << UInt64(number), ordering: .sequentiallyConsistent)
+    pendingSignals.bitwiseOr(1 << UInt64(number), ordering: .sequentiallyConsistent)
     var byte: UInt8 = 0
-    _ = unsafe write(bell.load(ordering: .sequentiallyConsistent), &byte, 1)
+    _ = unsafe write(pipeWriteDescriptor.load(ordering: .sequentiallyConsistent), &byte, 1)
     errno = savedErrno
 }
 
@@ -46,14 +46,14 @@ package struct SignalPipe: ~Copyable {
         var pipe = try Pipe()
         let reader = pipe.takeReader()
         let writer = pipe.takeWriter()
-        let (isOnly, _) = bell.compareExchange(
+        let (isOnly, _) = pipeWriteDescriptor.compareExchange(
             expected: -1, desired: writer.rawValue, ordering: .sequentiallyConsistent)
         precondition(isOnly, "a process has one signal pipe at a time")
-        pending.store(0, ordering: .sequentiallyConsistent)
+        pendingSignals.store(0, ordering: .sequentiallyConsistent)
         self.watched = signals.filter { $0 != .hangUp || despiteNohup || !isIgnored($0) }
         self.reader = reader
         self.writer = writer
-        for signal in watched { handle(signal, with: recordSignal) }
+        for signal in watched { setHandler(for: signal, to: recordSignal) }
         unblock(watched)
     }
 
@@ -61,26 +61,26 @@ package struct SignalPipe: ~Copyable {
     ///
     /// Call this method repeatedly until it returns `nil`.
     package borrowing func next() -> Signal? {
-        silence()
-        let signalBits = pending.load(ordering: .sequentiallyConsistent)
+        emptyPipe()
+        let signalBits = pendingSignals.load(ordering: .sequentiallyConsistent)
         guard signalBits != 0 else { return nil }
         let number = CInt(signalBits.trailingZeroBitCount)
-        pending.bitwiseAnd(~(1 << UInt64(number)), ordering: .sequentiallyConsistent)
+        pendingSignals.bitwiseAnd(~(1 << UInt64(number)), ordering: .sequentiallyConsistent)
         return Signal(rawValue: number)
     }
 
     /// Returns whether this signal is pending, without consuming it.
-    package borrowing func hasCome(_ signal: Signal) -> Bool {
-        pending.load(ordering: .sequentiallyConsistent) & 1 << UInt64(signal.rawValue) != 0
+    package borrowing func isPending(_ signal: Signal) -> Bool {
+        pendingSignals.load(ordering: .sequentiallyConsistent) & 1 << UInt64(signal.rawValue) != 0
     }
 
     /// Reads and discards all bytes in the pipe.
     ///
     /// Call this before reading the pending signals, so that a signal that arrives afterwards
     /// leaves its byte in the pipe and ends the next wait.
-    private borrowing func silence() {
+    private borrowing func emptyPipe() {
         var bytes: [UInt8] = Array(repeating: 0, count: 64)
-        while uninterrupted({ unsafe read(descriptor, &bytes, 64) }) == 64 {}
+        while retryingOnInterrupt({ unsafe read(descriptor, &bytes, 64) }) == 64 {}
     }
 
     /// Ignores `SIGPIPE`, so that a write to a closed pipe or socket fails with an error instead of
@@ -90,8 +90,8 @@ package struct SignalPipe: ~Copyable {
     }
 
     deinit {
-        for signal in watched { handle(signal, with: SIG_DFL) }
-        bell.store(-1, ordering: .sequentiallyConsistent)
+        for signal in watched { setHandler(for: signal, to: SIG_DFL) }
+        pipeWriteDescriptor.store(-1, ordering: .sequentiallyConsistent)
     }
 }
 
@@ -102,7 +102,7 @@ private func isIgnored(_ signal: Signal) -> Bool {
     return unsafe handler == unsafeBitCast(SIG_IGN, to: Int.self)
 }
 
-private func handle(_ signal: Signal, with handler: (@convention(c) (CInt) -> Void)?) {
+private func setHandler(for signal: Signal, to handler: (@convention(c) (CInt) -> Void)?) {
     var action = sigaction()
     unsafe action.__sigaction_handler.sa_handler = handler
     action.sa_flags = SA_RESTART

@@ -17,7 +17,7 @@ extension String {
         var rest = Array(bytes)[...]
         // This fast path matters because the whole environment is decoded several times at startup,
         // and the loop below is slow.
-        if let plain = String(validating: rest, as: UTF8.self), !plain.hasEscapes {
+        if let plain = String(validating: rest, as: UTF8.self), !plain.mayHaveEscapes {
             self = plain
             return
         }
@@ -71,21 +71,21 @@ extension String {
 
     /// The string as a null-terminated C string for a system call, with any escaped bytes restored.
     var systemString: [CChar] {
-        hasEscapes ? systemBytes.map { CChar(bitPattern: $0) } + [0] : Array(utf8CString)
+        mayHaveEscapes ? systemBytes.map { CChar(bitPattern: $0) } + [0] : Array(utf8CString)
     }
 
     /// Whether the string may contain an escaped byte.
     ///
     /// The test only searches for the byte 0xF4, which in UTF-8 begins the characters of the last
     /// plane and no others.
-    private var hasEscapes: Bool {
+    private var mayHaveEscapes: Bool {
         let bytes = utf8.span
         return bytes.indices.contains { bytes[$0] == 0xF4 }
     }
 }
 
 /// Decodes a null-terminated array of C strings, such as the environment.
-func strings(_ start: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [String] {
+func decodeCStringArray(_ start: UnsafePointer<UnsafeMutablePointer<CChar>?>) -> [String] {
     var next = unsafe start
     var strings: [String] = []
     while let string = unsafe next.pointee {

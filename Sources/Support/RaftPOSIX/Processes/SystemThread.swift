@@ -9,13 +9,13 @@ package final class SystemThread {
     ///
     /// - Throws: ``SystemError``, if this process has too many threads.
     init(_ body: @escaping () -> Void) throws(SystemError) {
-        let box = unsafe Unmanaged.passRetained(Parcel(body))
+        let box = unsafe Unmanaged.passRetained(TransferBox(body))
         var thread = pthread_t()
         let number = unsafe pthread_create(
             &thread, nil,
             { argument in
                 guard let argument = unsafe argument else { return nil }
-                let body = unsafe Unmanaged<Parcel<() -> Void>>.fromOpaque(argument)
+                let body = unsafe Unmanaged<TransferBox<() -> Void>>.fromOpaque(argument)
                     .takeRetainedValue()
                 body.value()
                 return nil
@@ -81,7 +81,7 @@ package final class SystemThread {
 }
 
 /// A pipe through which other threads can wake a thread that waits in ``Poll``.
-package struct Bell: ~Copyable, Sendable {
+package struct WakeupPipe: ~Copyable, Sendable {
     private let reader: FileDescriptor
     private let writer: FileDescriptor
 
@@ -98,7 +98,7 @@ package struct Bell: ~Copyable, Sendable {
     /// Wakes the waiting thread.
     ///
     /// The write may fail if the pipe is full, but a full pipe wakes the thread anyway.
-    package borrowing func ring() { _ = try? writer.write([1]) }
+    package borrowing func wake() { _ = try? writer.write([1]) }
 
     package borrowing func reset() { _ = try? reader.read(maximumBytes: 256) }
 }

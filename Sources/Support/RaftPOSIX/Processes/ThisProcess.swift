@@ -14,7 +14,7 @@ package enum ThisProcess {
             StandardStream.error.write("cannot read the arguments of this program\n")
             exit(ExitStatus.systemCallFailed.rawValue)
         }
-        return Array(unsafe strings(start).dropFirst())
+        return Array(unsafe decodeCStringArray(start).dropFirst())
     }
 
     /// The host name of this machine, such as `db1`, or `nil` if it has none.
@@ -29,8 +29,9 @@ package enum ThisProcess {
     /// not kill it.
     ///
     /// That is the case if this process has `CAP_SETUID` but not `CAP_KILL`.
-    package static var mayStartUnkillable: Bool {
-        let lines = ((try? WholeFile.text(of: "/proc/self/status")) ?? "").split(separator: "\n")
+    package static var mayStartUnkillableChildren: Bool {
+        let lines = ((try? FileUtilities.text(of: "/proc/self/status")) ?? "").split(
+            separator: "\n")
         let word = lines.first { $0.hasPrefix("CapEff:") }?.split(separator: "\t").last
         let capabilities = word.flatMap { UInt64($0, radix: 16) } ?? 0
         let kill: UInt64 = 1 << 5
@@ -50,7 +51,7 @@ package enum ThisProcess {
     ///
     /// - Throws: ``SystemError``, if Linux is older than 3.4.
     package static func adoptOrphans() throws(SystemError) {
-        try retrying("prctl", "PR_SET_CHILD_SUBREAPER") { csystem_adopt_orphans() }
+        try systemCall("prctl", "PR_SET_CHILD_SUBREAPER") { csystem_adopt_orphans() }
     }
 
     /// Disables core dumps of this process, and prevents other processes of the same user from
@@ -61,7 +62,7 @@ package enum ThisProcess {
     ///
     /// - Throws: ``SystemError``, if the system refuses the request.
     package static func forbidCoreDumps() throws(SystemError) {
-        try retrying("prctl", "PR_SET_DUMPABLE") { csystem_forbid_dumps() }
+        try systemCall("prctl", "PR_SET_DUMPABLE") { csystem_forbid_dumps() }
     }
 }
 
@@ -97,7 +98,8 @@ package struct Environment: Hashable, Sendable {
 
     /// The environment of the current process, preserving any bytes that are not valid UTF-8.
     package static var inherited: Environment {
-        Environment(entries: unsafe csystem_environment().map { unsafe strings($0) } ?? [])
+        Environment(
+            entries: unsafe csystem_environment().map { unsafe decodeCStringArray($0) } ?? [])
     }
 
     /// Parses entries of the form `NAME=VALUE`.

@@ -46,7 +46,7 @@ package enum StandardStream: Hashable, Sendable {
     /// Whether the file to which the stream is redirected is empty or ends with a newline.
     ///
     /// The value is `nil` if the last byte cannot be read back, as with a pipe.
-    package var endsLine: Bool? {
+    package var endsWithNewline: Bool? {
         var status = stat()
         guard unsafe fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             return nil
@@ -99,7 +99,7 @@ package enum StandardStream: Hashable, Sendable {
     ///
     /// - Returns: Whether the whole text was written. A pipe accepts a text of up to 4,096 bytes
     ///   either completely or not at all.
-    package func offer(_ text: String, for timeout: Duration = .zero) -> Bool {
+    package func tryWrite(_ text: String, within timeout: Duration = .zero) -> Bool {
         let deadline = Instant.now + timeout
         var rest = Array(text.utf8)[...]
         while !rest.isEmpty {
@@ -119,7 +119,7 @@ package enum StandardStream: Hashable, Sendable {
     /// for standard error could end up in it. `/dev/null` is opened in the wrong direction, so
     /// reads and writes still fail, and a closed input is not mistaken for an empty one. Call this
     /// method before opening anything else.
-    package static func openMissing() {
+    package static func reserveClosedDescriptors() {
         for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) == -1 {
             // `open` returns the lowest free number, which is `descriptor`, because all lower ones
             // are open by now.

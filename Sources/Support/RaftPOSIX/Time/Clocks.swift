@@ -22,7 +22,7 @@ extension Instant {
     /// Setting the wall clock has no effect. A virtual machine that its hypervisor freezes may not
     /// notice the missing time, because none of its own clocks shows it.
     package static var now: Instant {
-        let slept = SystemClock.slept()
+        let slept = SystemClock.nanosecondsAsleep()
         return Instant(microseconds: (SystemClock.monotonicRaw.nanoseconds + slept) / 1_000)
     }
 }
@@ -53,7 +53,7 @@ struct SystemClock {
     /// The result is the difference between two clocks, which cannot be read at the same instant.
     /// `CLOCK_MONOTONIC` is read last, so that the difference is never too large. The largest
     /// difference seen so far is returned, so that time never goes back.
-    fileprivate static func slept() -> UInt64 {
+    fileprivate static func nanosecondsAsleep() -> UInt64 {
         let total = sinceBoot.nanoseconds
         let awake = monotonic.nanoseconds
         let slept = total > awake ? total - awake : 0
@@ -72,7 +72,7 @@ package enum WallClock {
     /// Returns the time this many milliseconds ago, in the same format as ``timestamp``.
     package static func timestamp(millisecondsAgo: Int) -> String {
         let time = Int(millisecondsSince1970) - millisecondsAgo
-        return text("%Y-%m-%dT%H:%M:%S", time / 1_000)
+        return formatUTC("%Y-%m-%dT%H:%M:%S", time / 1_000)
             + ".\(String(1_000 + time % 1_000).dropFirst())Z"
     }
 
@@ -82,7 +82,7 @@ package enum WallClock {
     package static var httpDate: String { httpDate(secondsSince1970: time(nil)) }
 
     static func httpDate(secondsSince1970 seconds: Int) -> String {
-        text("%a, %d %b %Y %H:%M:%S GMT", seconds)
+        formatUTC("%a, %d %b %Y %H:%M:%S GMT", seconds)
     }
 
     /// The number of whole seconds since the start of 2026 in UTC, or zero if the clock shows an
@@ -102,7 +102,7 @@ package enum WallClock {
     /// Formats a time in seconds since 1970 with `strftime`, in UTC.
     ///
     /// The names of days and months are English, because no program in this project sets a locale.
-    private static func text(_ format: String, _ seconds: Int) -> String {
+    private static func formatUTC(_ format: String, _ seconds: Int) -> String {
         var seconds = seconds
         var parts = unsafe tm()
         unsafe gmtime_r(&seconds, &parts)

@@ -80,7 +80,7 @@ package enum Poll {
         let count = entries.count
         var ready: CInt
         repeat {
-            ready = try retrying("ppoll") {
+            ready = try systemCall("ppoll") {
                 unsafe csystem_poll(&entries, count, nanoseconds(until: deadline))
             }
             // The kernel times the wait with another clock, which may run faster than
@@ -141,7 +141,7 @@ package struct PollList: Sendable {
     ///
     /// The error flag is cleared, and the descriptor stays ready only if `isReadable` says that it
     /// may still have data.
-    package mutating func settle(_ descriptor: CInt, isReadable: Bool) {
+    package mutating func resetReadiness(of descriptor: CInt, isReadable: Bool) {
         guard let index = entries.firstIndex(where: { $0.fd == descriptor }) else { return }
         entries[index].revents = isReadable ? Int16(POLLIN) : 0
     }
@@ -151,17 +151,17 @@ package struct PollList: Sendable {
 ///
 /// If its deadline passes during the sleep, the timer fires as soon as the machine wakes up. The
 /// timeout of ``Poll`` itself would be late in that case.
-package struct WakeTimer: ~Copyable {
-    private let owner: FileDescriptor
+package struct SuspendAwareTimer: ~Copyable {
+    private let ownedDescriptor: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``, which is readable once the timer has fired.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// Creates a timer that is not set.
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
-        owner = try FileDescriptor("timerfd_create") { csystem_timer() }
+        ownedDescriptor = try FileDescriptor("timerfd_create") { csystem_timer() }
     }
 
     /// Sets the timer to fire no later than the deadline, or stops it if the deadline is `nil`.

@@ -15,7 +15,8 @@ func lines(ofPython script: String) throws -> [String] {
 private func python(
     _ script: String, writingTo writer: consuming FileDescriptor
 ) throws -> ChildProcess {
-    try ChildProcess(Launch("python3", ["-c", script], standardOutput: writer.rawValue))
+    try ChildProcess(
+        LaunchConfiguration("python3", ["-c", script], standardOutput: writer.rawValue))
 }
 
 private func everything(from reader: borrowing FileDescriptor) throws -> [UInt8] {

@@ -15,7 +15,7 @@ struct ResponseFile {
     /// The file of that name in `Tests/Peer/Vectors`.
     init(_ name: String) throws {
         let tests = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-        let file = try WholeFile.read("/\(tests)/Vectors/\(name).rsp", atMost: 1 << 20)
+        let file = try FileUtilities.read("/\(tests)/Vectors/\(name).rsp", atMost: 1 << 20)
         var fields: [Substring: Substring] = [:]
         var vectors: [Vector] = []
         for line in file.text.split(whereSeparator: \.isNewline) {

@@ -32,7 +32,7 @@ struct DiskImage {
     func status(of number: Int) -> FileStatus {
         FileStatus(
             id: [UInt64(number)], size: files[number]?.visible.count ?? 0,
-            hasName: directories.values.contains { $0.visible.values.contains(number) })
+            isLinked: directories.values.contains { $0.visible.values.contains(number) })
     }
 
     /// Puts a file on the disk as if it had always been like this.

@@ -20,7 +20,7 @@ final class EndHolder {
     /// Returns when the tracer is attached.
     init(_ process: ProcessID) throws {
         tracer = try ChildProcess(
-            Launch("python3", ["-c", Self.script, "\(process)"], diesWithParent: true))
+            LaunchConfiguration("python3", ["-c", Self.script, "\(process)"], diesWithParent: true))
         let limit = Instant.now + .seconds(5)
         while try Self.tracer(of: process) == "0" {
             try #require(Instant.now < limit, "process \(process) cannot be traced")
@@ -29,7 +29,7 @@ final class EndHolder {
     }
 
     private static func tracer(of process: ProcessID) throws -> Substring? {
-        let status = try WholeFile.read("/proc/\(process)/status", atMost: 8_192)
+        let status = try FileUtilities.read("/proc/\(process)/status", atMost: 8_192)
         let lines = String(decoding: status, as: UTF8.self).split(separator: "\n")
         return lines.first { $0.hasPrefix("TracerPid:") }?.split(separator: "\t").last
     }

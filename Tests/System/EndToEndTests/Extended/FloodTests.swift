@@ -85,7 +85,7 @@ private struct SystemSocket {
     static func all(at address: SocketAddress) throws -> [SystemSocket] {
         guard case .ipv4(let bits) = address.host else { return [] }
         let place = hexadecimal(bits.byteSwapped, 8) + ":" + hexadecimal(UInt32(address.port), 4)
-        let table = try WholeFile.read("/proc/net/udp", atMost: 1 << 20)
+        let table = try FileUtilities.read("/proc/net/udp", atMost: 1 << 20)
         return String(decoding: table, as: UTF8.self).split(separator: "\n").compactMap { line in
             let fields = line.split(separator: " ")
             guard fields.count > 12, fields[1] == place else { return nil }

@@ -28,20 +28,20 @@ final class GuardStage {
     init(_ script: String, cleanup: String? = nil) throws {
         directory = try TemporaryDirectory()
         inbox = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
-        daemon = try ChildProcess(Launch("sleep", ["1000"], diesWithParent: true))
+        daemon = try ChildProcess(LaunchConfiguration("sleep", ["1000"], diesWithParent: true))
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         address = socket.localAddress
-        var pair = try Channel()
+        var pair = try SocketPair()
         let theirs = pair.takeFirst()
-        let watch = try ProcessWatch(daemon.id)
-        let lock = try WakeTimer()
+        let watch = try ProcessExitMonitor(daemon.id)
+        let lock = try SuspendAwareTimer()
         var options = GuardOptions.defaults
         options.command = ["/bin/bash", "-c", script, directory.path]
         options.cleanup = cleanup
         options.grace = .seconds(2)
-        var launch = Launch(raftd, options.arguments)
+        var launch = LaunchConfiguration(raftd, options.arguments)
         launch.name = GuardProcess.name
-        launch.inherited = [
+        launch.inheritedDescriptors = [
             theirs.rawValue, socket.descriptor, lock.descriptor, watch.descriptor,
         ]
         guardian = try ChildProcess(launch)

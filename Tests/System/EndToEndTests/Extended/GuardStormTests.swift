@@ -104,7 +104,7 @@ private final class GuardStorm {
     private var running: [ProcessID] {
         cluster.directory.read("processes").split(separator: "\n").compactMap { line in
             guard let process = CInt(line).flatMap(ProcessID.init),
-                let arguments = try? WholeFile.read("/proc/\(process)/cmdline", atMost: 4_096),
+                let arguments = try? FileUtilities.read("/proc/\(process)/cmdline", atMost: 4_096),
                 // A process that has ended and is not yet reaped has no arguments.
                 String(decoding: arguments, as: UTF8.self).contains("command.sh")
             else { return nil }

@@ -43,7 +43,7 @@ extension RealProcesses {
                     ✗ command ./no-such: not found, or not executable
                     """)
             #expect(run.error == "")
-            #expect(!WholeFile.exists(data))
+            #expect(!FileUtilities.exists(data))
         }
 
         @Test("Without --data-dir it uses its unit's directory, unless it has run in another one")
@@ -61,9 +61,9 @@ extension RealProcesses {
             let local = "raft-data/demo/1"
             #expect(try check("").contains("data directory \(local): can be made, a new peer"))
             for name in ["raft-data", "raft-data/demo", local] {
-                try LocalFiles().makeDirectory(directory.file(name))
+                try LocalFileSystem().makeDirectory(directory.file(name))
             }
-            try WholeFile.write("", to: directory.file("\(local)/identity"))
+            try FileUtilities.write("", to: directory.file("\(local)/identity"))
             let found = try check("STATE_DIRECTORY=\(own)")
             #expect(found.contains("data directory \(local)/identity"))
         }

@@ -127,13 +127,13 @@ private final class LabPeer {
         let writer = back.takeWriter()
         try writer.makeBlocking()
         process = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "/bin/sh",
                 [
                     "-c", "exec \"$0\" \"$@\" <&3 3<&-", siblingProgram("raftlab"), "--id", id,
                     "--peers", ids.joined(separator: ","), "--data-dir",
                     "\(directory.path)/\(id)",
-                ], standardOutput: writer.rawValue, inherited: [reader.rawValue],
+                ], standardOutput: writer.rawValue, inheritedDescriptors: [reader.rawValue],
                 diesWithParent: true))
         input = there.takeWriter()
         output = back.takeReader()

@@ -60,10 +60,10 @@ final class ServeStage {
         #expect(try cluster.waitForLeader() == leadership)
     }
 
-    private var openFiles: Int { WholeFile.paths(matching: "/proc/\(server.id)/fd/*").count }
+    private var openFiles: Int { FileUtilities.paths(matching: "/proc/\(server.id)/fd/*").count }
 
     private func memory(_ field: String) throws -> Int {
-        let status = try WholeFile.text(of: "/proc/\(server.id)/status")
+        let status = try FileUtilities.text(of: "/proc/\(server.id)/status")
         let words = status.split(whereSeparator: \.isWhitespace).drop { $0 != "\(field):" }
         return try #require(words.dropFirst().first.flatMap { Int($0) })
     }

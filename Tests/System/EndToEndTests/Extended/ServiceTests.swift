@@ -187,7 +187,7 @@ extension RealProcesses {
             "The owner of a child that is stuck in its exit stops waiting after a second",
             .needsRoot, .needs("python3"))
         func endlessChild() throws {
-            let child = try ChildProcess(Launch("sleep", ["1000"]))
+            let child = try ChildProcess(LaunchConfiguration("sleep", ["1000"]))
             let holder = try EndHolder(child.id)
             let start = Instant.now
             _ = consume child

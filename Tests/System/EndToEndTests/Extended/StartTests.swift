@@ -78,7 +78,9 @@ extension RealProcesses {
             let refused = try ProgramRun(raftd, arguments)
             #expect(refused.exit == .status(64))
             #expect(refused.error == "raftd: --data-dir \(mistake) (usage: raftd --help)\n")
-            for part in ["~", "~/raft"] { try LocalFiles().makeDirectory(directory.file(part)) }
+            for part in ["~", "~/raft"] {
+                try LocalFileSystem().makeDirectory(directory.file(part))
+            }
             let checked = try ProgramRun(raftd, arguments)
             #expect(checked.exit == .status(78))
             #expect(checked.output.contains("✗ \(mistake)\n"))

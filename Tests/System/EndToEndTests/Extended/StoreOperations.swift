@@ -167,7 +167,7 @@ final class InsideDoor: StoreDoor {
     init(_ file: String) { self.file = file }
 
     func read(_ key: String) -> StoreDoorAnswer {
-        let text = (try? WholeFile.read(file, atMost: 1_000)) ?? []
+        let text = (try? FileUtilities.read(file, atMost: 1_000)) ?? []
         let words = String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard words.count == 2 else { return .unknown }
         term = String(words[0])

@@ -82,7 +82,7 @@ extension RealProcesses {
             let peer = stage.cluster[NodeID(1)]
             peer.send(.terminate)
             _ = try stage.cluster.waitForExit(of: NodeID(1), upTo: .seconds(5))
-            #expect(!WholeFile.exists(path))
+            #expect(!FileUtilities.exists(path))
         }
 
         @Test("a cluster that only elects writes no entry: an earlier version can read its files")
@@ -92,7 +92,7 @@ extension RealProcesses {
             try cluster[first.leader].kill()
             _ = try cluster.waitForLeader(among: cluster.others(than: first.leader))
             for id in cluster.ids {
-                let log = try WholeFile.read(
+                let log = try FileUtilities.read(
                     cluster.directory.file("data-\(id)/log"), atMost: 1_000)
                 #expect(log.count == 96)
             }

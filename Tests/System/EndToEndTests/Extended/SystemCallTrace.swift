@@ -29,7 +29,7 @@ struct SystemCallTrace {
         writing path: String = "/dev/null"
     ) throws -> ChildProcess {
         let strace = try ChildProcess(
-            Launch(
+            LaunchConfiguration(
                 "strace",
                 [
                     "-q", "-f", "-ttt", "-s", "4800", "-o", path, "-e",
@@ -37,9 +37,9 @@ struct SystemCallTrace {
                     "-p", "\(process)",
                 ], diesWithParent: true))
         try cluster.wait(for: "strace to attach", upTo: .seconds(10)) { _ in
-            let threads = WholeFile.paths(matching: "/proc/\(process)/task/*/status")
+            let threads = FileUtilities.paths(matching: "/proc/\(process)/task/*/status")
             let isTraced = try threads.allSatisfy { thread in
-                let status = try WholeFile.read(thread, atMost: 8_192)
+                let status = try FileUtilities.read(thread, atMost: 8_192)
                 return !String(decoding: status, as: UTF8.self).contains("TracerPid:\t0\n")
             }
             return isTraced && !threads.isEmpty ? true : nil

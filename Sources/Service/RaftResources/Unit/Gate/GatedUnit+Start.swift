@@ -24,7 +24,7 @@ extension GatedUnit {
         }
         let othersMayProvideFiles = !isAlone || rules.startsOtherWork
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in
-            !automounts.contains(path) && WholeFile.isMissing(path)
+            !automounts.contains(path) && FileUtilities.isMissing(path)
                 && !Self.mayAppear(path, othersMayProvideFiles)
         }
         return missing.map { "\($0) does not exist" }

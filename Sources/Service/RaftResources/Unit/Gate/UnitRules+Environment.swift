@@ -8,11 +8,11 @@ extension UnitRules {
     /// Such a path is either an environment file or a path in a variable such as `LD_PRELOAD`.
     func changeableLoaderInput(ignoring ownFile: String) -> String? {
         let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
-        let files = patterns.flatMap(WholeFile.paths(matching:))
+        let files = patterns.flatMap(FileUtilities.paths(matching:))
         if let file = (files + patterns).first(where: Self.othersMayChange) { return file }
 
         let lines = files.flatMap { file in
-            let bytes = (try? WholeFile.read(file, atMost: 1 << 20)) ?? []
+            let bytes = (try? FileUtilities.read(file, atMost: 1 << 20)) ?? []
             return String(systemBytes: bytes).split(whereSeparator: \.isNewline).map(String.init)
         }
         return (self["Environment"].texts + lines).flatMap(loaderPaths(in:))
@@ -45,7 +45,7 @@ extension UnitRules {
     private static func othersMayChange(_ path: String) -> Bool {
         // `WorkingDirectory=~` is the home of the unit's user.
         if path.hasPrefix("~") { return true }
-        return (path.pathAndParents + WholeFile.resolved(path).pathAndParents).contains {
+        return (path.pathAndParents + FileUtilities.realPath(path).pathAndParents).contains {
             guard let status = try? FileOwnership(of: $0) else { return false }
             // If an access control list lets another user write, the group's write bit is set.
             return status.user != 0 || status.permissions & 0o022 != 0

@@ -17,7 +17,7 @@ extension UnitRules {
             "openat", "pread64", "prlimit64", "read", "rseq", "rt_sigaction", "set_robust_list",
             "set_tid_address", "statx",
         ]
-        let isBash = WholeFile.resolved("/bin/sh").lastPathComponent == "bash"
+        let isBash = FileUtilities.realPath("/bin/sh").lastPathComponent == "bash"
         return isBash ? always.union(["getpgrp", "rt_sigprocmask", "sysinfo", "uname"]) : always
     }()
 
@@ -49,8 +49,8 @@ extension UnitRules {
             return "NoExecPaths="
         }
         // The gate's programs find the dynamic loader through links in these directories.
-        let directories = ["/bin", "/lib", "/lib64"].filter(WholeFile.exists).map(
-            WholeFile.resolved)
+        let directories = ["/bin", "/lib", "/lib64"].filter(FileUtilities.exists).map(
+            FileUtilities.realPath)
         let needed = Self.codeOfGate + directories + [gate.path]
         for hidden in paths(of: "InaccessiblePaths")
         where needed.contains(where: { $0.isAtOrBelow(hidden) }) {
@@ -103,7 +103,7 @@ extension UnitRules {
     /// Returns the paths in a setting, with the prefixes `-` and `+` removed and symbolic links
     /// resolved.
     private func paths(of key: String) -> [String] {
-        self[key].texts.map { WholeFile.resolved(String($0.drop { "-+".contains($0) })) }
+        self[key].texts.map { FileUtilities.realPath(String($0.drop { "-+".contains($0) })) }
     }
 
     /// The paths of all files that the gate's commands execute.
@@ -111,11 +111,11 @@ extension UnitRules {
     /// These are the programs themselves, and the C library and the dynamic loader, which are found
     /// in this process's own memory map.
     private static let codeOfGate: [String] = {
-        let maps = (try? WholeFile.read("/proc/self/maps", atMost: .max)) ?? []
+        let maps = (try? FileUtilities.read("/proc/self/maps", atMost: .max)) ?? []
         let libraries = String(systemBytes: maps).split(whereSeparator: \.isWhitespace).filter {
             let name = String($0).lastPathComponent
             return name.hasPrefix("libc.so") || name.hasPrefix("ld-")
         }
-        return UnitGate.programs.map(WholeFile.resolved) + Set(libraries).map(String.init)
+        return UnitGate.programs.map(FileUtilities.realPath) + Set(libraries).map(String.init)
     }()
 }

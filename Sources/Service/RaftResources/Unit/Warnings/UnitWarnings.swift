@@ -169,7 +169,7 @@ extension UnitWarnings {
         self.init(
             units: units.map(\.rules), options: options, properties: Self.readProperties,
             readFile: { path in
-                (try? WholeFile.read(path, atMost: 1 << 18)).map {
+                (try? FileUtilities.read(path, atMost: 1 << 18)).map {
                     String(decoding: $0, as: UTF8.self)
                 }
             })

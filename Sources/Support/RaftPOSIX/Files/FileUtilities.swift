@@ -5,7 +5,7 @@ import Glibc
 ///
 /// A peer's durable state does not use these functions. It goes through ``FileSystem``, which tests
 /// can replace.
-package enum WholeFile {
+package enum FileUtilities {
     /// The bytes that were read from a file, and the permissions of that file.
     package struct Content: Hashable, Sendable {
         package let bytes: [UInt8]
@@ -25,7 +25,7 @@ package enum WholeFile {
     {
         let file = try FileDescriptor(reading: path)
         var status = stat()
-        try retrying("fstat", path) { unsafe fstat(file.rawValue, &status) }
+        try systemCall("fstat", path) { unsafe fstat(file.rawValue, &status) }
         var bytes: [UInt8] = []
         while bytes.count < limit {
             let part = min(limit - bytes.count, 1 << 16)
@@ -69,7 +69,7 @@ package enum WholeFile {
 
     /// Returns the absolute path with all symbolic links resolved, or the unchanged path if it
     /// cannot be resolved.
-    package static func resolved(_ path: String) -> String {
+    package static func realPath(_ path: String) -> String {
         guard let found = unsafe realpath(path.systemString, nil) else { return path }
         defer { unsafe free(found) }
         return unsafe String(systemString: found)
@@ -113,7 +113,7 @@ package enum WholeFile {
     /// directory already exists.
     package static func makeReadableDirectory(_ path: String) throws(SystemError) {
         guard !exists(path) else { return }
-        try retrying("mkdir", path) { unsafe mkdir(path.systemString, 0o755) }
+        try systemCall("mkdir", path) { unsafe mkdir(path.systemString, 0o755) }
         // The umask may have removed permissions. A failure is ignored, because some file systems
         // have no permissions.
         _ = unsafe chmod(path.systemString, 0o755)

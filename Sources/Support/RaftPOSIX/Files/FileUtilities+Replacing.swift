@@ -1,10 +1,10 @@
 import Glibc
 
 // Atomic writes, for files that must never be seen half written, such as a backup.
-extension WholeFile {
+extension FileUtilities {
     /// The maximum number of symbolic links to follow in a path, which is the same limit as in
     /// Linux.
-    private static let mostLinks = 40
+    private static let maximumSymlinkDepth = 40
 
     /// Replaces the contents of a file atomically, so that even after a crash the file has either
     /// its old or its new contents.
@@ -16,18 +16,22 @@ extension WholeFile {
     package static func replace(_ path: String, with bytes: [UInt8]) throws(SystemError) {
         var status = stat()
         let fileExists = unsafe stat(path.systemString, &status) == 0
-        guard !fileExists || status.st_mode & S_IFMT == S_IFREG, let target = try target(of: path)
-        else { return try opened(path, O_APPEND).write(all: bytes, to: path) }
-        if fileExists { try retrying("access", path) { unsafe access(target.systemString, W_OK) } }
+        guard !fileExists || status.st_mode & S_IFMT == S_IFREG,
+            let target = try symlinkTarget(of: path)
+        else { return try openForWriting(path, O_APPEND).write(all: bytes, to: path) }
+        if fileExists {
+            try systemCall("access", path) { unsafe access(target.systemString, W_OK) }
+        }
         let temporaryPath = "\(directory(of: target)).raft-\(UInt32.random(in: 0 ... .max)).new"
-        let file = try opened(temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : 0o666)
+        let file = try openForWriting(
+            temporaryPath, O_CREAT | O_EXCL, mode: fileExists ? 0o600 : 0o666)
         if fileExists {
             // Failures are ignored, because only root may change the owner of a file, and some file
             // systems have no permissions.
             _ = fchown(file.rawValue, status.st_uid, status.st_gid)
             _ = fchmod(file.rawValue, status.st_mode & 0o777)
         }
-        try finish(file, temporaryPath, with: bytes, as: target, called: path)
+        try writeAndRename(file, temporaryPath, with: bytes, to: target, reportedAs: path)
     }
 
     /// Writes a system file atomically, with exactly these permissions regardless of the umask.
@@ -42,14 +46,14 @@ extension WholeFile {
     ) throws(SystemError) {
         var groupID: gid_t?
         if let group { groupID = try groupNumber(group) }
-        let target = try target(of: path) ?? path
+        let target = try symlinkTarget(of: path) ?? path
         let directory = directory(of: target)
         let temporaryPath = "\(directory).\(target.dropFirst(directory.count)).new"
         try remove(temporaryPath)
-        let file = try opened(temporaryPath, O_CREAT | O_EXCL, mode: 0o600)
-        if let groupID { try retrying("chown", path) { fchown(file.rawValue, .max, groupID) } }
-        try retrying("chmod", path) { fchmod(file.rawValue, permissions) }
-        try finish(file, temporaryPath, with: bytes, as: target, called: path)
+        let file = try openForWriting(temporaryPath, O_CREAT | O_EXCL, mode: 0o600)
+        if let groupID { try systemCall("chown", path) { fchown(file.rawValue, .max, groupID) } }
+        try systemCall("chmod", path) { fchmod(file.rawValue, permissions) }
+        try writeAndRename(file, temporaryPath, with: bytes, to: target, reportedAs: path)
     }
 
     /// Removes a directory if it is empty.
@@ -67,15 +71,15 @@ extension WholeFile {
     /// Writes and flushes a temporary file, and renames it over the target.
     ///
     /// Errors name `path`, which is the path that the caller asked for.
-    private static func finish(
+    private static func writeAndRename(
         _ file: borrowing FileDescriptor, _ temporaryPath: String, with bytes: [UInt8],
-        as target: String,
-        called path: String
+        to target: String,
+        reportedAs path: String
     ) throws(SystemError) {
         do throws(SystemError) {
             try file.write(all: bytes, to: path)
-            try retrying("fsync", path) { fsync(file.rawValue) }
-            try retrying("rename", path) {
+            try systemCall("fsync", path) { fsync(file.rawValue) }
+            try systemCall("rename", path) {
                 unsafe rename(temporaryPath.systemString, target.systemString)
             }
         } catch {
@@ -84,15 +88,15 @@ extension WholeFile {
         }
         // The file is complete whether or not the rename is flushed, so an unreadable directory is
         // not an error.
-        try? LocalFiles().openDirectory(directory(of: target) + ".").flush()
+        try? LocalFileSystem().openDirectory(directory(of: target) + ".").flush()
     }
 
     /// Follows symbolic links from this path, and returns the path at which they end.
     ///
     /// The result is `nil` if the path refers to an open descriptor, as `/dev/stdout` does.
-    private static func target(of path: String) throws(SystemError) -> String? {
+    private static func symlinkTarget(of path: String) throws(SystemError) -> String? {
         var target = path
-        for _ in 0...mostLinks {
+        for _ in 0...maximumSymlinkDepth {
             guard !target.hasPrefix("/proc/"), !target.hasPrefix("/dev/fd/") else { return nil }
             var text = [CChar](repeating: 0, count: Int(PATH_MAX))
             let count = unsafe readlink(target.systemString, &text, Int(PATH_MAX))
@@ -108,7 +112,7 @@ extension WholeFile {
         path.utf8.lastIndex(of: UInt8(ascii: "/")).map { String(path[..<$0]) + "/" } ?? ""
     }
 
-    private static func opened(
+    private static func openForWriting(
         _ path: String, _ flags: CInt, mode: mode_t = 0
     ) throws(SystemError) -> FileDescriptor {
         try FileDescriptor("open", path) {

@@ -5,10 +5,10 @@ package import Raft
 ///
 /// Unlike ``WakeupPipe``, it needs no file descriptor, but the thread cannot wait for anything else
 /// at the same time.
-@safe package final class Wakeup: @unchecked Sendable {
+@safe package final class WakeupCondition: @unchecked Sendable {
     private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
     private let condition = UnsafeMutablePointer<pthread_cond_t>.allocate(capacity: 1)
-    private var hasRung = false
+    private var isWakeupPending = false
 
     package init() {
         var attributes = pthread_condattr_t()
@@ -27,9 +27,9 @@ package import Raft
     }
 
     /// Wakes the waiting thread, or makes the next wait return immediately if no thread is waiting.
-    package func ring() {
+    package func wake() {
         unsafe pthread_mutex_lock(mutex)
-        hasRung = true
+        isWakeupPending = true
         unsafe pthread_mutex_unlock(mutex)
         unsafe pthread_cond_signal(condition)
     }
@@ -40,7 +40,7 @@ package import Raft
     package func wait(until deadline: Instant? = nil) {
         unsafe pthread_mutex_lock(mutex)
         defer { unsafe pthread_mutex_unlock(mutex) }
-        while !hasRung {
+        while !isWakeupPending {
             guard let deadline else {
                 unsafe pthread_cond_wait(condition, mutex)
                 continue
@@ -53,6 +53,6 @@ package import Raft
             var time = timespec(tv_sec: end / 1_000_000, tv_nsec: end % 1_000_000 * 1_000)
             unsafe pthread_cond_timedwait(condition, mutex, &time)
         }
-        hasRung = false
+        isWakeupPending = false
     }
 }

@@ -5,15 +5,15 @@ import Glibc
 ///
 /// ``descriptor`` is readable when any descriptor in the set is ready, so the cost of a wait does
 /// not grow with the size of the set.
-package struct ReadySet: ~Copyable, Sendable {
-    private let owner: FileDescriptor
+package struct EpollSet: ~Copyable, Sendable {
+    private let ownedDescriptor: FileDescriptor
 
     /// The descriptor to wait on with ``Poll``, which is readable when any descriptor in the set is
     /// ready.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// A report that one of the descriptors in the set is ready.
-    package struct Member: Hashable, Sendable {
+    package struct Event: Hashable, Sendable {
         /// The number that the caller gave the descriptor when adding it to the set.
         package let number: Int
 
@@ -37,7 +37,7 @@ package struct ReadySet: ~Copyable, Sendable {
     ///
     /// - Throws: ``SystemError``, if this process or the machine has too many open files.
     package init() throws(SystemError) {
-        owner = try FileDescriptor("epoll_create1") { csystem_ready_set() }
+        ownedDescriptor = try FileDescriptor("epoll_create1") { csystem_ready_set() }
     }
 
     /// Adds an open descriptor to the set, with a number that identifies it in events.
@@ -46,22 +46,23 @@ package struct ReadySet: ~Copyable, Sendable {
     package borrowing func add(
         _ descriptor: CInt, as number: Int, for interest: Interest = .reading
     ) throws(SystemError) {
-        try watch(descriptor, as: number, isNew: true, interest)
+        try register(descriptor, as: number, isNew: true, interest)
     }
 
     /// Changes the kinds of readiness to watch for on a descriptor that is already in the set.
     package borrowing func change(
         _ descriptor: CInt, as number: Int, to interest: Interest
     ) throws(SystemError) {
-        try watch(descriptor, as: number, isNew: false, interest)
+        try register(descriptor, as: number, isNew: false, interest)
     }
 
-    private borrowing func watch(
+    private borrowing func register(
         _ descriptor: CInt, as number: Int, isNew: Bool, _ interest: Interest
     ) throws(SystemError) {
-        try retrying("epoll_ctl") {
+        try systemCall("epoll_ctl") {
             csystem_ready_set_watch(
-                owner.rawValue, descriptor, UInt64(number), isNew, interest.contains(.reading),
+                ownedDescriptor.rawValue, descriptor, UInt64(number), isNew,
+                interest.contains(.reading),
                 interest.contains(.writing))
         }
     }
@@ -69,11 +70,11 @@ package struct ReadySet: ~Copyable, Sendable {
     /// Returns events for up to 64 ready descriptors, without blocking.
     ///
     /// If more descriptors are ready, the next call returns them.
-    package borrowing func next() throws(SystemError) -> [Member] {
+    package borrowing func readyEvents() throws(SystemError) -> [Event] {
         var ready = Array(repeating: csystem_ready(), count: 64)
-        let count = try retrying("epoll_wait") {
-            unsafe csystem_ready_set_next(owner.rawValue, &ready, 64)
+        let count = try systemCall("epoll_wait") {
+            unsafe csystem_ready_set_next(ownedDescriptor.rawValue, &ready, 64)
         }
-        return ready.prefix(Int(count)).map { Member(number: Int($0.number), canRead: $0.can_read) }
+        return ready.prefix(Int(count)).map { Event(number: Int($0.number), canRead: $0.can_read) }
     }
 }

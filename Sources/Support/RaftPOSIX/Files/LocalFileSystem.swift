@@ -2,13 +2,13 @@ import CRaftSystem
 import Glibc
 
 /// The real file system of this machine, as opposed to the simulated one that tests use.
-package struct LocalFiles: FileSystem {
+package struct LocalFileSystem: FileSystem {
     package init() {}
 
     /// Creates a directory that only the current user can access, unless it already exists.
     package func makeDirectory(_ path: String) throws(SystemError) {
         do {
-            try retrying("mkdir", path) { unsafe mkdir(path.systemString, S_IRWXU) }
+            try systemCall("mkdir", path) { unsafe mkdir(path.systemString, S_IRWXU) }
         } catch let error where error.number == .exists {
             return
         }
@@ -24,7 +24,7 @@ package struct LocalFiles: FileSystem {
     package func status(of path: String) throws(SystemError) -> FileStatus? {
         var status = csystem_file()
         do {
-            try retrying("stat", path) {
+            try systemCall("stat", path) {
                 unsafe csystem_look_at_file(-1, path.systemString, &status)
             }
         } catch let error where error.number == .notFound {
@@ -54,7 +54,7 @@ package final class LocalDirectory: Directory {
     /// behind.
     package func lock() throws(SystemError) -> Bool {
         do {
-            try retrying("flock", path) { flock(descriptor.rawValue, LOCK_EX | LOCK_NB) }
+            try systemCall("flock", path) { flock(descriptor.rawValue, LOCK_EX | LOCK_NB) }
             return true
         } catch let error where error.number == .wouldBlock {
             return false
@@ -75,14 +75,16 @@ package final class LocalDirectory: Directory {
     }
 
     package func rename(_ name: String, to newName: String) throws(SystemError) {
-        try retrying("rename", file(newName)) {
+        try systemCall("rename", fullPath(of: newName)) {
             unsafe renameat(descriptor.rawValue, name, descriptor.rawValue, newName)
         }
     }
 
     package func remove(_ name: String) throws(SystemError) {
         do {
-            try retrying("unlink", file(name)) { unsafe unlinkat(descriptor.rawValue, name, 0) }
+            try systemCall("unlink", fullPath(of: name)) {
+                unsafe unlinkat(descriptor.rawValue, name, 0)
+            }
         } catch let error where error.number == .notFound {
             return
         }
@@ -106,15 +108,15 @@ package final class LocalDirectory: Directory {
     }
 
     package func flush() throws(SystemError) {
-        try retrying("fsync", path) { fsync(descriptor.rawValue) }
+        try systemCall("fsync", path) { fsync(descriptor.rawValue) }
     }
 
     private func open(_ name: String, _ flags: CInt) throws(SystemError) -> LocalFile {
-        let opened = try FileDescriptor("open", file(name)) {
+        let opened = try FileDescriptor("open", fullPath(of: name)) {
             unsafe openat(descriptor.rawValue, name, flags | O_CLOEXEC, S_IRUSR | S_IWUSR)
         }
-        return LocalFile(opened, path: file(name))
+        return LocalFile(opened, path: fullPath(of: name))
     }
 
-    private func file(_ name: String) -> String { "\(path)/\(name)" }
+    private func fullPath(of name: String) -> String { "\(path)/\(name)" }
 }

@@ -1,18 +1,18 @@
 import Glibc
 
-extension Launch {
+extension LaunchConfiguration {
     /// Finds the executable for a program name or path, searching `PATH` if the name has no slash.
     ///
     /// The result is `nil` if there is no such program that this user may run.
     package static func path(ofProgram name: String) -> String? {
-        guard !name.contains("/") else { return isProgram(name) ? name : nil }
+        guard !name.contains("/") else { return isExecutableFile(name) ? name : nil }
         // `execvp(3)` uses these directories if there is no `PATH`.
         let path = Environment.inherited["PATH"] ?? "/bin:/usr/bin"
         return path.split(separator: ":", omittingEmptySubsequences: false)
-            .map { ($0.isEmpty ? "." : $0) + "/\(name)" }.first(where: isProgram)
+            .map { ($0.isEmpty ? "." : $0) + "/\(name)" }.first(where: isExecutableFile)
     }
 
-    private static func isProgram(_ path: String) -> Bool {
+    private static func isExecutableFile(_ path: String) -> Bool {
         var status = stat()
         return unsafe stat(path.systemString, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
             && access(path.systemString, X_OK) == 0
@@ -52,7 +52,7 @@ extension Launch {
     /// The result is `nil` if no problem was found, or if the file is not a script.
     private static func problem(ofScript path: String) -> String? {
         // The kernel also reads only this many bytes of the first line.
-        guard let start = try? WholeFile.read(path, atMost: 256), start.starts(with: "#!".utf8)
+        guard let start = try? FileUtilities.read(path, atMost: 256), start.starts(with: "#!".utf8)
         else {
             return nil
         }
@@ -63,7 +63,9 @@ extension Launch {
         let words = line.split { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
             .map { String(systemBytes: $0) }
         guard let interpreter = words.first else { return nil }
-        guard isProgram(interpreter) else { return "its interpreter \(interpreter) is missing" }
+        guard isExecutableFile(interpreter) else {
+            return "its interpreter \(interpreter) is missing"
+        }
         guard interpreter.hasSuffix("/env"), words.count == 2, !words[1].hasPrefix("-"),
             self.path(ofProgram: words[1]) == nil
         else { return nil }

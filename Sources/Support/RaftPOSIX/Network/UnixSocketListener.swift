@@ -6,27 +6,29 @@ import Glibc
 /// The path is removed when this value is destroyed, and child processes do not inherit the socket.
 /// Every user who can reach the path may connect. Use ``UnixSocketClient`` to find out which user
 /// has connected.
-package struct LocalListener: ~Copyable, Sendable {
-    private var owner: FileDescriptor
+package struct UnixSocketListener: ~Copyable, Sendable {
+    private var ownedDescriptor: FileDescriptor
 
     package let path: String
 
     /// The maximum length in bytes of the path of a Unix domain socket.
-    package static let longestPath = 107
+    package static let maximumPathLength = 107
 
     /// The descriptor to poll, which is readable when a client is waiting to be accepted.
-    package var descriptor: CInt { owner.rawValue }
+    package var descriptor: CInt { ownedDescriptor.rawValue }
 
     /// Listens at this path, and first removes any file that is already there.
     ///
     /// - Throws: ``SystemError``, if the path is too long or the directory is not writable.
     package init(at path: String) throws(SystemError) {
-        owner = try Self.listen(at: path)
+        ownedDescriptor = try Self.listen(at: path)
         self.path = path
     }
 
     /// Replaces the socket with a new one at the same path, which changes ``descriptor``.
-    package mutating func listenAgain() throws(SystemError) { owner = try Self.listen(at: path) }
+    package mutating func listenAgain() throws(SystemError) {
+        ownedDescriptor = try Self.listen(at: path)
+    }
 
     private static func listen(at path: String) throws(SystemError) -> FileDescriptor {
         _ = unsafe unlink(path.systemString)
@@ -41,7 +43,7 @@ package struct LocalListener: ~Copyable, Sendable {
     /// - Throws: ``SystemError``. Its number is ``ErrorNumber/tooManyOpenFiles`` if this process
     ///   has no descriptor left for the connection, in which case the client keeps waiting.
     package borrowing func accept() throws(SystemError) -> FileDescriptor? {
-        let number = uninterrupted { csystem_accept(owner.rawValue) }
+        let number = retryingOnInterrupt { csystem_accept(ownedDescriptor.rawValue) }
         if number >= 0 { return FileDescriptor(owning: number) }
         let error = ErrorNumber.last
         if error == .wouldBlock || error.rawValue == ECONNABORTED { return nil }
@@ -62,7 +64,7 @@ extension FileDescriptor {
 }
 
 /// The process and the user at the other end of a Unix domain socket, as reported by the kernel.
-package struct LocalClient: Hashable, Sendable {
+package struct UnixSocketClient: Hashable, Sendable {
     /// The process that opened the connection.
     ///
     /// The value is `nil` if that process is not visible to the current process.
@@ -99,7 +101,7 @@ package struct LocalClient: Hashable, Sendable {
 extension ProcessID {
     /// The real, effective, saved and file system user ids of the process.
     fileprivate var users: [UInt32] {
-        let status = (try? WholeFile.text(of: "/proc/\(self)/status")) ?? ""
+        let status = (try? FileUtilities.text(of: "/proc/\(self)/status")) ?? ""
         let line = status.split(separator: "\n").first { $0.hasPrefix("Uid:") }
         return line?.dropFirst("Uid:".count).split(separator: "\t").compactMap { UInt32($0) } ?? []
     }

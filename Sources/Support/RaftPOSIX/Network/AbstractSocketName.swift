@@ -5,8 +5,8 @@ import Glibc
 ///
 /// The name is the address of an abstract Unix domain socket that accepts no connections. It
 /// therefore needs no directory, never wakes the process, and leaves nothing behind after a crash.
-package struct LocalName: ~Copyable, Sendable {
-    private let owner: FileDescriptor
+package struct AbstractSocketName: ~Copyable, Sendable {
+    private let ownedDescriptor: FileDescriptor
 
     /// Publishes a name by binding an abstract socket to it.
     ///
@@ -18,22 +18,22 @@ package struct LocalName: ~Copyable, Sendable {
         let family = unsafe withUnsafeBytes(of: sa_family_t(AF_UNIX)) { unsafe Array($0) }
         let address = family + [0] + Array(name.utf8)
         let descriptor = opened.rawValue
-        try retrying("bind", name) {
+        try systemCall("bind", name) {
             unsafe address.withUnsafeBytes { bytes in
                 unsafe bind(
                     descriptor, bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self),
                     socklen_t(address.count))
             }
         }
-        self.owner = opened
+        self.ownedDescriptor = opened
     }
 
     /// Finds all published names that begin with `prefix`, and returns the part of each that
     /// follows the prefix.
     ///
     /// The result is empty if `/proc/net/unix` cannot be read.
-    package static func endings(after prefix: String) -> [String] {
-        let table = (try? WholeFile.read("/proc/net/unix", atMost: .max)) ?? []
+    package static func suffixes(after prefix: String) -> [String] {
+        let table = (try? FileUtilities.read("/proc/net/unix", atMost: .max)) ?? []
         let start = Array("@\(prefix)".utf8)
         return table.split(separator: UInt8(ascii: "\n")).compactMap { line in
             guard let space = line.lastIndex(of: UInt8(ascii: " ")) else { return nil }

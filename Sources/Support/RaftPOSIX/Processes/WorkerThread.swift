@@ -3,7 +3,7 @@
 ///
 /// Jobs and their results travel through pipes. The thread therefore shares no state with other
 /// threads, and the event loop can wait for a result as it does for any other input.
-package final class Worker<Job: Sendable, Output: Sendable> {
+package final class WorkerThread<Job: Sendable, Output: Sendable> {
     private var jobs: FileDescriptor?
     private let thread: SystemThread
     private let results: FileDescriptor
@@ -25,8 +25,8 @@ package final class Worker<Job: Sendable, Output: Sendable> {
         jobs = jobPipe.takeWriter()
         results = resultPipe.takeReader()
         thread = try SystemThread {
-            while let job: Job = try? Parcel.receive(from: reader) {
-                guard (try? Parcel(work(job)).send(to: writer)) != nil else { return }
+            while let job: Job = try? TransferBox.receive(from: reader) {
+                guard (try? TransferBox(work(job)).send(to: writer)) != nil else { return }
             }
         }
     }
@@ -34,9 +34,9 @@ package final class Worker<Job: Sendable, Output: Sendable> {
     /// Queues a job, which starts when all earlier jobs have finished.
     ///
     /// - Precondition: No more than 100 results are outstanding.
-    package func give(_ job: Job) throws(SystemError) {
+    package func submit(_ job: Job) throws(SystemError) {
         switch jobs {
-        case .some(let pipe): try Parcel(job).send(to: pipe)
+        case .some(let pipe): try TransferBox(job).send(to: pipe)
         case .none: preconditionFailure("the worker is not finished")
         }
     }
@@ -50,11 +50,13 @@ package final class Worker<Job: Sendable, Output: Sendable> {
 
     /// Returns the result of the oldest job whose result has not been collected, or `nil` if that
     /// job has not finished.
-    package func nextResult() throws(SystemError) -> Output? { try Parcel.receive(from: results) }
+    package func nextResult() throws(SystemError) -> Output? {
+        try TransferBox.receive(from: results)
+    }
 }
 
 /// A heap box for passing a value to another thread, which receives only the address of the box.
-final class Parcel<Value> {
+final class TransferBox<Value> {
     let value: Value
 
     init(_ value: Value) { self.value = value }
@@ -76,7 +78,7 @@ final class Parcel<Value> {
         case .bytes(let bytes):
             let address = bytes.reversed().reduce(UInt(0)) { $0 << 8 | UInt($1) }
             guard let pointer = unsafe UnsafeRawPointer(bitPattern: address) else { return nil }
-            return unsafe Unmanaged<Parcel>.fromOpaque(pointer).takeRetainedValue().value
+            return unsafe Unmanaged<TransferBox>.fromOpaque(pointer).takeRetainedValue().value
         case .wouldBlock: return nil
         case .ended: throw SystemError(call: "read", number: .brokenPipe)
         }

@@ -11,7 +11,7 @@ import Glibc
 /// There are two ways to start it. ``ChildProcess`` owns the child, and kills it when the value is
 /// destroyed. ``start()`` only returns the process ID, and leaves it to the caller to reap the
 /// child with ``ChildReaper``.
-package struct Launch: Sendable {
+package struct LaunchConfiguration: Sendable {
     /// The path of the program, or a name without a slash that is looked up in the current
     /// process's `PATH`.
     package var program: String
@@ -37,7 +37,7 @@ package struct Launch: Sendable {
     package var name: String?
 
     /// Up to eight descriptors that the child inherits under the numbers 3, 4, and so on.
-    package var inherited: [CInt]
+    package var inheritedDescriptors: [CInt]
 
     /// Whether the kernel kills the child when the thread that started it ends for any reason.
     ///
@@ -62,7 +62,7 @@ package struct Launch: Sendable {
     /// and keeps running after that process exits.
     package init(
         _ program: String, _ arguments: [String] = [], environment: Environment = .inherited,
-        standardOutput: CInt? = nil, standardError: CInt? = nil, inherited: [CInt] = [],
+        standardOutput: CInt? = nil, standardError: CInt? = nil, inheritedDescriptors: [CInt] = [],
         diesWithParent: Bool = false
     ) {
         self.program = program
@@ -70,7 +70,7 @@ package struct Launch: Sendable {
         self.environment = environment
         self.standardOutput = standardOutput
         self.standardError = standardError
-        self.inherited = inherited
+        self.inheritedDescriptors = inheritedDescriptors
         self.diesWithParent = diesWithParent
     }
 
@@ -79,8 +79,8 @@ package struct Launch: Sendable {
     /// The shell is killed when the thread that started it ends.
     package static func shell(
         _ command: String, environment: Environment = .inherited, adoptingOrphans: Bool = false
-    ) -> Launch {
-        var launch = Launch(
+    ) -> LaunchConfiguration {
+        var launch = LaunchConfiguration(
             "/bin/sh", ["-c", command], environment: environment, diesWithParent: true)
         launch.adoptsOrphans = adoptingOrphans
         return launch
@@ -93,16 +93,17 @@ package struct Launch: Sendable {
     ///
     /// - Throws: The same errors as ``ChildProcess/init(_:)``.
     package func start() throws(SystemError) -> ProcessID {
-        precondition(inherited.count <= Int(csystem_most_inherited), "too many descriptors")
-        let result = unsafe withStrings([program, name ?? program] + arguments) { strings in
-            unsafe withStrings(environment.entries) { entries in
-                unsafe inherited.withUnsafeBufferPointer { inherited in
-                    unsafe start(strings, entries, inherited)
+        precondition(
+            inheritedDescriptors.count <= Int(csystem_most_inherited), "too many descriptors")
+        let result = unsafe withCStringArray([program, name ?? program] + arguments) { strings in
+            unsafe withCStringArray(environment.entries) { entries in
+                unsafe inheritedDescriptors.withUnsafeBufferPointer { inheritedDescriptors in
+                    unsafe start(strings, entries, inheritedDescriptors)
                 }
             }
         }
         guard result > 0 else { throw SystemError(call: "start", subject: program) }
-        return ProcessID(certain: result)
+        return ProcessID(knownValid: result)
     }
 
     /// Starts the program from C strings, and returns its process ID, or −1 on failure.
@@ -131,7 +132,7 @@ package struct Launch: Sendable {
 /// Calls `body` with the strings as a null-terminated array of C strings.
 ///
 /// The value of `errno` that `body` has set is preserved.
-private func withStrings<Result>(
+private func withCStringArray<Result>(
     _ strings: [String], _ body: (UnsafePointer<UnsafeMutablePointer<CChar>?>) -> Result
 ) -> Result {
     var pointers: [UnsafeMutablePointer<CChar>?] = unsafe strings.map {
