@@ -7,7 +7,7 @@ internal import RaftJSON
 /// `raftctl serve` uses the page to show a live cluster. `raftsim` writes it to a file together
 /// with recorded runs, which a browser can play without a network or a server.
 ///
-/// The sources are the HTML, CSS and JavaScript files in `CRaftPage/Source`, which a browser can
+/// The sources are the HTML, CSS and JavaScript files in `CRaftPage/PageSource`, which a browser can
 /// also open directly. This type inlines them into one file, and adds the data to display and a
 /// content security policy.
 package struct Page: Sendable {
@@ -16,16 +16,16 @@ package struct Page: Sendable {
 
     /// The `connect-src` value of the content security policy, which lets the page fetch either
     /// nothing or only from its own origin.
-    private let source: String
+    private let connectSource: String
 
     /// Creates a page that plays recorded runs of the simulator.
     ///
     /// - Parameter recordings: The JSON object that the article "Recordings" describes.
     package init(playing recordings: String) { self.init(recordings, fetchingFrom: "'none'") }
 
-    private init(_ data: String, fetchingFrom source: String) {
+    private init(_ data: String, fetchingFrom connectSource: String) {
         self.data = data
-        self.source = source
+        self.connectSource = connectSource
     }
 
     /// The page that shows a live cluster, using the `events` stream of the server that it was
@@ -36,16 +36,16 @@ package struct Page: Sendable {
     /// a header.
     ///
     /// It allows only the page's own style sheet and script, which it identifies by their digests.
-    package var policy: String {
-        "default-src 'none'; script-src \(Source.scripts.asSource); "
-            + "style-src \(Source.style.asSource); img-src data:; connect-src \(source); "
+    package var contentSecurityPolicy: String {
+        "default-src 'none'; script-src \(PageSource.scripts.cspHashSource); "
+            + "style-src \(PageSource.style.cspHashSource); img-src data:; connect-src \(connectSource); "
             + "base-uri 'none'; form-action 'none'"
     }
 
     /// The complete HTML document.
     package var html: String {
-        let lines = Source.frame.split(separator: "\n", omittingEmptySubsequences: false)
-        return lines.compactMap(fill).joined(separator: "\n")
+        let lines = PageSource.template.split(separator: "\n", omittingEmptySubsequences: false)
+        return lines.compactMap(expandTemplateLine).joined(separator: "\n")
     }
 
     /// Replaces a line of the HTML template with the policy, style sheet, data or script that it
@@ -53,14 +53,14 @@ package struct Page: Sendable {
     ///
     /// All scripts are inlined in place of `start.js`, so the result is `nil` for the other script
     /// tags. Any other line is returned unchanged.
-    private func fill(_ line: Substring) -> String? {
+    private func expandTemplateLine(_ line: Substring) -> String? {
         switch line {
         case #"<meta http-equiv="Content-Security-Policy" content="">"#:
-            #"<meta http-equiv="Content-Security-Policy" content="\#(policy)">"#
-        case #"<link rel="stylesheet" href="page.css">"#: "<style>\(Source.style)</style>"
+            #"<meta http-equiv="Content-Security-Policy" content="\#(contentSecurityPolicy)">"#
+        case #"<link rel="stylesheet" href="page.css">"#: "<style>\(PageSource.style)</style>"
         case #"<script type="application/json" id="data"></script>"#:
-            #"<script type="application/json" id="data">\#(data.withoutTags)</script>"#
-        case #"<script src="start.js"></script>"#: "<script>\(Source.scripts)</script>"
+            #"<script type="application/json" id="data">\#(data.escapedForScriptElement)</script>"#
+        case #"<script src="start.js"></script>"#: "<script>\(PageSource.scripts)</script>"
         case let line where line.hasPrefix("<script src="): nil
         default: String(line)
         }
@@ -68,7 +68,7 @@ package struct Page: Sendable {
 }
 
 /// A server-rendered web page that has the same style as ``Page`` and reloads itself every 5 s.
-package struct StillPage: Sendable {
+package struct StaticPage: Sendable {
     /// A script that applies the light or dark theme that the user chose on a live page, or else
     /// the system's theme.
     private static let script = """
@@ -90,7 +90,7 @@ package struct StillPage: Sendable {
             <meta http-equiv="refresh" content="5">
             <link rel="icon" href="data:,">
             <title>\(title)</title>
-            <style>\(Source.style)</style>
+            <style>\(PageSource.style)</style>
             <script>\(Self.script)</script>
             \(body)
 
@@ -98,18 +98,18 @@ package struct StillPage: Sendable {
     }
 
     /// The content security policy that a server should send with this page.
-    package var policy: String {
-        "default-src 'none'; script-src \(Self.script.asSource); "
-            + "style-src \(Source.style.asSource); img-src data:"
+    package var contentSecurityPolicy: String {
+        "default-src 'none'; script-src \(Self.script.cspHashSource); "
+            + "style-src \(PageSource.style.cspHashSource); img-src data:"
     }
 }
 
 /// The HTML template, style sheet and scripts of the web page, which are compiled into the program.
-private enum Source {
+private enum PageSource {
     static let files = (0..<page_file_count()).map { index in
         unsafe String(cString: page_file_at(index).text)
     }
-    static var frame: String { files[0] }
+    static var template: String { files[0] }
     static let style = "\n" + files[1]
     static let scripts = "\n" + files[2...].joined(separator: "\n")
 }
@@ -117,7 +117,7 @@ private enum Source {
 extension String {
     /// The hash source by which a content security policy allows an inline style or script with
     /// this text.
-    fileprivate var asSource: String {
+    fileprivate var cspHashSource: String {
         "'sha256-\(Base64.encode(SHA256.digest(of: Array(utf8)).bytes))'"
     }
 
@@ -125,7 +125,7 @@ extension String {
     /// `<script>` element.
     ///
     /// In JSON, `<` only occurs inside strings, where escaping it does not change the value.
-    fileprivate var withoutTags: String {
+    fileprivate var escapedForScriptElement: String {
         replacing(text: "<", with: "\\u003c")
     }
 }

@@ -27,13 +27,15 @@ struct PageTests {
 
     @Test("its security policy allows only its own style and script, by their digests")
     func hasPolicy() {
-        let policy = Page(playing: "{}").policy
-        #expect(html.contains("http-equiv=\"Content-Security-Policy\" content=\"\(policy)\">"))
-        #expect(policy.hasPrefix("default-src 'none'; script-src 'sha256-"))
-        #expect(occurrences(of: "'sha256-", in: policy) == 2)
-        #expect(occurrences(of: "unsafe", in: policy) == 0)
-        #expect(policy.contains("; connect-src 'none'; "))
-        #expect(Page.live.policy.contains("; connect-src 'self'; "))
+        let contentSecurityPolicy = Page(playing: "{}").contentSecurityPolicy
+        #expect(
+            html.contains(
+                "http-equiv=\"Content-Security-Policy\" content=\"\(contentSecurityPolicy)\">"))
+        #expect(contentSecurityPolicy.hasPrefix("default-src 'none'; script-src 'sha256-"))
+        #expect(occurrences(of: "'sha256-", in: contentSecurityPolicy) == 2)
+        #expect(occurrences(of: "unsafe", in: contentSecurityPolicy) == 0)
+        #expect(contentSecurityPolicy.contains("; connect-src 'none'; "))
+        #expect(Page.live.contentSecurityPolicy.contains("; connect-src 'self'; "))
         #expect(occurrences(of: "onclick=", in: html) + occurrences(of: "style=", in: html) == 0)
     }
 

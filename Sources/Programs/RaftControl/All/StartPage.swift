@@ -112,7 +112,7 @@ extension StartPage {
         let columns = (["service"] + overview.machines + ["state"])
             .map { #"<th scope="col">\#($0.htmlEscaped)</th>"# }
         let rows = zip(overview.rows, headlines).map { htmlRow(for: $0, $1, in: overview) }
-        let page = StillPage(
+        let page = StaticPage(
             title: title,
             body: """
                 <header><div id="headline" data-tone="\(tone.rawValue)"><h1>\(title)</h1>
@@ -123,7 +123,8 @@ extension StartPage {
                 </table></main>
                 """)
         return Response(
-            .ok, .html, page.html, contentSecurityPolicy: page.policy + "; frame-ancestors 'none'")
+            .ok, .html, page.html,
+            contentSecurityPolicy: page.contentSecurityPolicy + "; frame-ancestors 'none'")
     }
 
     /// Returns the one-line status of a cluster for the start page.

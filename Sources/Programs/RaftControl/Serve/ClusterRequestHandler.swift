@@ -58,7 +58,7 @@ struct ClusterRequestHandler {
         headlineBuilder = HeadlineBuilder(MachineNames(configuration))
         page = Response(
             .ok, .html, Page.live.html,
-            contentSecurityPolicy: Page.live.policy + "; frame-ancestors 'none'")
+            contentSecurityPolicy: Page.live.contentSecurityPolicy + "; frame-ancestors 'none'")
     }
 
     /// The numbers of the open connections that receive this cluster's event stream.
