@@ -14,13 +14,13 @@ internal import RaftPOSIX
 /// wakes up at the last time that was set, and cancels the work on peer 1 before peer 2 starts.
 final class LeadCall: Sendable {
     private struct State {
-        var cancelAt = Instant.zero
+        var cancellationTime = Instant.zero
         var cancel: (@Sendable () -> Void)?
 
         /// Whether the watchdog has fired.
         ///
         /// Renewing the lease afterwards does not undo the cancellation.
-        var isOver = false
+        var hasFired = false
     }
 
     /// The term in which the work may run, which is resolved as soon as the peer holds the leader's
@@ -32,10 +32,10 @@ final class LeadCall: Sendable {
 
     /// Sets the time at which the watchdog cancels the leader's work, replacing any earlier
     /// setting.
-    func cancel(at instant: Instant) {
+    func scheduleCancellation(at instant: Instant) {
         let isEarlier = state.withLock { state in
-            defer { state.cancelAt = instant }
-            return instant < state.cancelAt
+            defer { state.cancellationTime = instant }
+            return instant < state.cancellationTime
         }
         if isEarlier { wakeup.wake() }
     }
@@ -43,28 +43,28 @@ final class LeadCall: Sendable {
     /// Starts the watchdog thread, or returns `false` if the time to cancel the work has already
     /// passed.
     func startWatchdog() throws -> Bool {
-        guard Instant.now < state.withLock({ $0.cancelAt }) else { return false }
-        try SystemThread.startWithoutSignals { self.watch() }
+        guard Instant.now < state.withLock({ $0.cancellationTime }) else { return false }
+        try SystemThread.startWithoutSignals { self.runWatchdog() }
         return true
     }
 
     /// Sets the closure that cancels the leader's work.
     ///
     /// If the watchdog has already fired, the closure is called immediately.
-    func attach(_ cancel: @escaping @Sendable () -> Void) {
+    func setCancellationHandler(_ cancel: @escaping @Sendable () -> Void) {
         let isOver = state.withLock { state in
-            if !state.isOver { state.cancel = cancel }
-            return state.isOver
+            if !state.hasFired { state.cancel = cancel }
+            return state.hasFired
         }
         if isOver { cancel() }
     }
 
-    private func watch() {
-        while case let end = state.withLock({ $0.cancelAt }), Instant.now < end {
+    private func runWatchdog() {
+        while case let end = state.withLock({ $0.cancellationTime }), Instant.now < end {
             wakeup.wait(until: end)
         }
         let cancel = state.withLock { state in
-            state.isOver = true
+            state.hasFired = true
             return state.cancel.take()
         }
         cancel?()

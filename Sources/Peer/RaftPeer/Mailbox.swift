@@ -11,7 +11,7 @@ typealias LibraryServer = EmbeddedServer<DetachedStateMachine>
 
 /// A request to the peer's thread, sent by one of the user's tasks or by the state machine's
 /// thread.
-enum Request: Sendable {
+enum PeerRequest: Sendable {
     case propose(Proposal)
     case read(StateMachineThread.Reader)
     case lead(LeadCall)
@@ -23,7 +23,7 @@ enum Request: Sendable {
     case fail(PeerError)
 
     /// Fails the request with `PeerError.stopped`, if a caller is waiting for it.
-    func refuse() {
+    func failAsStopped() {
         switch self {
         case .propose(let proposal): proposal.response.fail(PeerError.stopped)
         case .read(let reader): reader(.failure(.stopped))
@@ -57,7 +57,7 @@ final class Mailbox: Sendable {
     private struct State {
         var phase = Phase.prepared
         var status: PeerStatus
-        var requests: [Request] = []
+        var requests: [PeerRequest] = []
         var observers: [Int: AsyncStream<PeerStatus>.Continuation] = [:]
         var lastObserver = 0
     }
@@ -78,7 +78,7 @@ final class Mailbox: Sendable {
     var status: PeerStatus { state.withLock { $0.status } }
 
     /// Marks the peer as running, or throws if `Peer.run()` has been called before.
-    func start() throws {
+    func markRunning() throws {
         try state.withLock { state in
             guard state.phase != .running else { throw PeerError.alreadyRunning }
             guard state.phase != .stopped else { throw PeerError.stopped }
@@ -89,10 +89,10 @@ final class Mailbox: Sendable {
     /// Posts a request to the peer's thread, and returns `false` if the peer has stopped.
     ///
     /// If the peer has not started yet, the request waits until it does.
-    func post(_ request: Request) -> Bool { post(request, mayWait: true) != .stopped }
+    func post(_ request: PeerRequest) -> Bool { post(request, mayWait: true) != .stopped }
 
     /// Posts a request to the peer's thread, or throws if the peer is not running.
-    func postIfRunning(_ request: Request) throws {
+    func postIfRunning(_ request: PeerRequest) throws {
         switch post(request, mayWait: false) {
         case .prepared: throw PeerError.notLeader(nil)
         case .running: break
@@ -100,7 +100,7 @@ final class Mailbox: Sendable {
         }
     }
 
-    private func post(_ request: Request, mayWait: Bool) -> Phase {
+    private func post(_ request: PeerRequest, mayWait: Bool) -> Phase {
         let (phase, isFirst) = state.withLock { state in
             let waitsForStart = state.phase == .prepared && mayWait
             guard state.phase == .running || waitsForStart else { return (state.phase, false) }
@@ -111,7 +111,7 @@ final class Mailbox: Sendable {
         return phase
     }
 
-    func observe() -> AsyncStream<PeerStatus> {
+    func makeStatusStream() -> AsyncStream<PeerStatus> {
         let (stream, observer) = AsyncStream.makeStream(
             of: PeerStatus.self, bufferingPolicy: .bufferingNewest(1))
         let number: Int? = state.withLock { state in
@@ -148,7 +148,7 @@ final class Mailbox: Sendable {
 
     func takeFiles() -> PeerFiles? { files.withLock { $0.take() } }
 
-    func drainRequests() -> [Request] {
+    func drainRequests() -> [PeerRequest] {
         bell.reset()
         return state.withLock { state in
             defer { state.requests = [] }
@@ -180,7 +180,7 @@ final class Mailbox: Sendable {
             }
             return (state.requests, state.observers.values)
         }
-        for request in pending { request.refuse() }
+        for request in pending { request.failAsStopped() }
         for observer in observers { observer.finish() }
     }
 }

@@ -10,7 +10,7 @@ public struct EmptyStateMachine: StateMachine {
     /// A dummy property that gives the type a nonzero size.
     ///
     /// The thread sanitizer occasionally crashes when generic code passes an empty value around.
-    private var nothing = false
+    private var padding = false
 
     /// Creates the empty state machine.
     public init() {}
@@ -53,10 +53,15 @@ extension Peer {
         electionTimeout: Duration = .seconds(3), bootstrap: Bool = true,
         log: (@Sendable (String) -> Void)? = nil
     ) throws {
-        guard !dataDirectory.isEmpty else { throw refusal("dataDirectory", "a path", "nothing") }
-        guard !keys.contains("") else { throw refusal("keys", "a key", "an empty string") }
+        guard !dataDirectory.isEmpty else {
+            throw invalidArgumentError("dataDirectory", expected: "a path", found: "nothing")
+        }
+        guard !keys.contains("") else {
+            throw invalidArgumentError("keys", expected: "a key", found: "an empty string")
+        }
         guard .milliseconds(200) ... .milliseconds(3_333) ~= electionTimeout else {
-            throw refusal("electionTimeout", "200 ms to 3,333 ms", "\(electionTimeout)")
+            throw invalidArgumentError(
+                "electionTimeout", expected: "200 ms to 3,333 ms", found: "\(electionTimeout)")
         }
         let timeouts = Timing(shortestTimeout: electionTimeout).electionTimeout
         let json = """
@@ -66,7 +71,7 @@ extension Peer {
               "electionTimeoutMilliseconds": \([timeouts.lowerBound, timeouts.upperBound].map(\.milliseconds)),
               "bootstrap": \(bootstrap),
               "keyFile": \(keys.isEmpty ? "null" : "cluster.key".quoted),
-              "peers": [\(try Self.objects(of: peers).joined(separator: ","))
+              "peers": [\(try Self.jsonObjects(for: peers).joined(separator: ","))
               ]
             }
 
@@ -79,13 +84,15 @@ extension Peer {
             file = try ClusterConfiguration(json: Array(json.utf8), fileName: path)
             ring = keys.isEmpty ? nil : try KeyFile.keys(in: keyLines, mode: 0o600)
         } catch let error as ConfigurationError {
-            throw refusal(error.key ?? "peers", error.expected ?? "", error.found)
+            throw invalidArgumentError(
+                error.key ?? "peers", expected: error.expected ?? "", found: error.found)
         } catch let error as KeyFileError {
-            throw refusal("keys", error.expected, error.found)
+            throw invalidArgumentError("keys", expected: error.expected, found: error.found)
         }
         file = file.includingOwner(of: dataDirectory)?.file ?? file
         guard file.peer(id) != nil else {
-            throw refusal("id", "one of the peers \(peers.keys.sorted())", "\(id)")
+            throw invalidArgumentError(
+                "id", expected: "one of the peers \(peers.keys.sorted())", found: "\(id)")
         }
         try self.init(machine, file, at: path, id: id, listen, keyFile: file.keyFile, log) {
             // Lock the directory first, so that a wrong argument cannot overwrite another peer's
@@ -104,21 +111,25 @@ extension Peer {
     ///
     /// The addresses are checked here because the file parser's errors refer to positions in an
     /// array instead of peer ids.
-    private static func objects(of peers: [NodeID: String]) throws -> [String] {
+    private static func jsonObjects(for peers: [NodeID: String]) throws -> [String] {
         var seen = Set<PeerAddress>()
         return try peers.sorted(by: <).map { id, text in
             do {
                 guard seen.insert(try PeerAddress(text)).inserted else {
-                    throw refusal("peers[\(id)]", "an address that no other peer has", text.quoted)
+                    throw invalidArgumentError(
+                        "peers[\(id)]", expected: "an address that no other peer has",
+                        found: text.quoted)
                 }
             } catch let error as PeerAddress.ParseError {
-                throw refusal("peers[\(id)]", error.expected, text.quoted)
+                throw invalidArgumentError(
+                    "peers[\(id)]", expected: error.expected, found: text.quoted)
             }
             return "\n    { \"id\": \(id), \"address\": \(text.quoted) }"
         }
     }
 }
 
-private func refusal(_ argument: String, _ expected: String, _ found: String) -> PeerError {
+private func invalidArgumentError(_ argument: String, expected: String, found: String) -> PeerError
+{
     .failed("\(argument): expected \(expected), found \(found)")
 }

@@ -27,7 +27,7 @@ internal import RaftStorage
 public final class Peer<Machine: StateMachine>: Sendable {
     private let mailbox: Mailbox
     private let stateMachineThread: StateMachineThread
-    private let listening: PeerAddress?
+    private let listenAddress: PeerAddress?
     private let log: (@Sendable (String) -> Void)?
     private let readFiles: @Sendable () throws -> ReloadedFiles
 
@@ -54,7 +54,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ machine: Machine, configuration: String, id: NodeID, dataDirectory: String,
         listen: String? = nil, keyFile: String? = nil, log: (@Sendable (String) -> Void)? = nil
     ) throws {
-        let cluster = try PeerError.describing {
+        let cluster = try PeerError.wrappingErrors {
             let file = try ClusterConfiguration.load(configuration)
             return file.includingOwner(of: dataDirectory)?.file ?? file
         }
@@ -73,7 +73,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ machine: Machine, _ cluster: ClusterConfiguration, at configuration: String, id: NodeID,
         _ listen: String?, keyFile: String?, _ log: PeerThread.Log?, open: () throws -> PeerFiles
     ) throws {
-        listening = try listen.map(Self.address)
+        listenAddress = try listen.map(Self.parseListenAddress)
         self.log = log
         readFiles = {
             let file = try ClusterConfiguration.load(configuration)
@@ -81,7 +81,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
             return ReloadedFiles(
                 configuration: file, change: cluster.change(to: file, for: id), keys: keys)
         }
-        (mailbox, self.stateMachineThread) = try PeerError.describing {
+        (mailbox, self.stateMachineThread) = try PeerError.wrappingErrors {
             let files = try open()
             let snapshot = files.storage.snapshot
             let mailbox = try Mailbox(files)
@@ -94,7 +94,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         }
     }
 
-    private static func address(_ text: String) throws -> PeerAddress {
+    private static func parseListenAddress(_ text: String) throws -> PeerAddress {
         do { return try PeerAddress(listeningOn: text) } catch {
             throw PeerError.failed("listen: must be \(error.expected), not \"\(text)\"")
         }
@@ -110,7 +110,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     ///   machine refuses a snapshot. A second call throws ``PeerError/alreadyRunning`` or
     ///   ``PeerError/stopped``.
     public func run() async throws {
-        try mailbox.start()
+        try mailbox.markRunning()
         try await runThread()
     }
 
@@ -122,15 +122,15 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// If the work returns, the peer remains the leader. This method does not return until the work
     /// has ended.
     public func run(leading work: @escaping @Sendable (Term) async throws -> Void) async throws {
-        try mailbox.start()
+        try mailbox.markRunning()
         _ = mailbox.post(.input(.workExpected))
         try await withThrowingDiscardingTaskGroup { group in
-            group.addTask { try await self.repeatInEachLeadership(work) }
+            group.addTask { try await self.runWheneverLeading(work) }
             group.addTask { try await self.runThread() }
         }
     }
 
-    private func repeatInEachLeadership(_ work: @escaping @Sendable (Term) async throws -> Void)
+    private func runWheneverLeading(_ work: @escaping @Sendable (Term) async throws -> Void)
         async throws
     {
         do {
@@ -151,9 +151,10 @@ public final class Peer<Machine: StateMachine>: Sendable {
         let end = Promise<Void>()
         let mailbox = mailbox
         do {
-            try SystemThread.startWithoutSignals { [stateMachineThread, listening, log] in
+            try SystemThread.startWithoutSignals { [stateMachineThread, listenAddress, log] in
                 let result = Result {
-                    try PeerThread.run(mailbox, stateMachineThread, listening: listening, log: log)
+                    try PeerThread.run(
+                        mailbox, stateMachineThread, listening: listenAddress, log: log)
                 }
                 stateMachineThread.stop { end.resolve(result) }
             }
@@ -172,7 +173,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// - Throws: ``PeerError/failed(_:)`` if a file cannot be used, in which case nothing changes,
     ///   or ``PeerError/stopped`` if the peer has stopped.
     public func reload() throws {
-        let files = try PeerError.describing(readFiles)
+        let files = try PeerError.wrappingErrors(readFiles)
         guard mailbox.post(.reload(files)) else { throw PeerError.stopped }
     }
 
@@ -203,7 +204,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
         try mailbox.postIfRunning(
             .read { machine in
                 if !result.isResolved {
-                    result.resolve(Result { try body(Self.own(machine.get())) })
+                    result.resolve(Result { try body(Self.downcast(machine.get())) })
                 }
             })
         return try await result.value { result.fail(CancellationError()) }
@@ -218,11 +219,13 @@ public final class Peer<Machine: StateMachine>: Sendable {
         _ body: @escaping @Sendable (Machine) -> Value
     ) async -> Value {
         await withCheckedContinuation { continuation in
-            stateMachineThread.readLocally { continuation.resume(returning: body(Self.own($0))) }
+            stateMachineThread.readLocally {
+                continuation.resume(returning: body(Self.downcast($0)))
+            }
         }
     }
 
-    private static func own(_ machine: any StateMachine) -> Machine {
+    private static func downcast(_ machine: any StateMachine) -> Machine {
         guard let machine = machine as? Machine else {
             preconditionFailure("a state machine keeps its type")
         }
@@ -235,7 +238,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
     /// A stream that yields the current status, and then the newest status after each change.
     ///
     /// The stream ends when the peer has stopped.
-    public var statuses: AsyncStream<PeerStatus> { mailbox.observe() }
+    public var statuses: AsyncStream<PeerStatus> { mailbox.makeStatusStream() }
 
     /// Waits until this peer holds the leader's lease, and then runs the work once, passing it the
     /// current term.
@@ -260,8 +263,8 @@ public final class Peer<Machine: StateMachine>: Sendable {
         defer { _ = mailbox.post(.release(call)) }
         // The work has a task of its own, so that its cancellation does not reach the caller.
         let task = Task { try await work(term) }
-        call.attach { task.cancel() }
-        defer { call.cancel(at: .zero) }
+        call.setCancellationHandler { task.cancel() }
+        defer { call.scheduleCancellation(at: .zero) }
         return try await withTaskCancellationHandler {
             try await task.value
         } onCancel: {
@@ -279,7 +282,7 @@ public final class Peer<Machine: StateMachine>: Sendable {
             var hasValidLease = false
             defer { if !hasValidLease { _ = mailbox.post(.release(call)) } }
             let term = try await call.term.value { call.term.fail(CancellationError()) }
-            hasValidLease = try PeerError.describing { try call.startWatchdog() }
+            hasValidLease = try PeerError.wrappingErrors { try call.startWatchdog() }
             if hasValidLease { return (call, term) }
         }
     }

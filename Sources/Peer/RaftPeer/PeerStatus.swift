@@ -69,9 +69,9 @@ public enum PeerError: Error, Hashable, CustomStringConvertible {
 
     /// Runs a closure, and converts any error from an internal module, whose type is not public,
     /// into ``failed(_:)``.
-    static func describing<Value>(_ body: () throws -> Value) throws -> Value {
+    static func wrappingErrors<Value>(_ body: () throws -> Value) throws -> Value {
         do { return try body() } catch {
-            throw error as? PeerError ?? .failed("\(error)".forLibrary)
+            throw error as? PeerError ?? .failed("\(error)".rewordedForLibrary)
         }
     }
 }
@@ -80,7 +80,7 @@ extension String {
     /// This message, which was written for operators of `raftd`, reworded for users of the library.
     ///
     /// For example, the `--listen` flag becomes the `listen:` argument.
-    var forLibrary: String {
+    var rewordedForLibrary: String {
         replacing("--listen", with: "the argument listen:").replacing(
             "RAFT_TERM", with: "the fencing token RAFT_TERM")
     }

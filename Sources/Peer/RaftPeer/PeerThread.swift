@@ -25,8 +25,8 @@ struct PeerThread: Host, ~Copyable {
 
     /// The log level in the most recently loaded cluster file, which may not be in effect yet.
     private var wantedLogLevel: LogLevel
-    private var callers = Callers()
-    private var nextSample = Instant.zero
+    private var pendingCalls = PendingCalls()
+    private var nextActivitySampleTime = Instant.zero
 
     /// Runs a peer until it is asked to stop, and then frees its port and data directory and closes
     /// the mailbox.
@@ -34,22 +34,22 @@ struct PeerThread: Host, ~Copyable {
         _ mailbox: Mailbox, _ machine: StateMachineThread, listening: PeerAddress?,
         log: Log?
     ) throws {
-        var callers = Callers()
+        var callers = PendingCalls()
         defer {
             mailbox.close()
-            callers.end()
+            callers.failAll()
         }
-        try PeerError.describing {
+        try PeerError.wrappingErrors {
             guard let files = mailbox.takeFiles() else { return }
-            try run(files, mailbox, machine, listening, log, leaving: &callers)
+            try bindAndRun(files, mailbox, machine, listening, log, unfinishedCalls: &callers)
         }
         if let failure = callers.failure { throw failure }
     }
 
-    private static func run(
+    private static func bindAndRun(
         _ files: consuming PeerFiles, _ mailbox: Mailbox,
         _ stateMachineThread: StateMachineThread, _ listening: PeerAddress?, _ log: Log?,
-        leaving callers: inout Callers
+        unfinishedCalls pendingCalls: inout PendingCalls
     ) throws {
         guard
             let binding = try BoundSockets.bind(
@@ -74,9 +74,9 @@ struct PeerThread: Host, ~Copyable {
             stateMachineThread: stateMachineThread, id: id,
             log: log, logLevel: level, wantedLogLevel: level)
         defer {
-            thread.callers.cancelWork()
+            thread.pendingCalls.cancelWork()
             thread.flushJobs()
-            callers = thread.callers
+            pendingCalls = thread.pendingCalls
             thread.peerIO.closeDisk()
         }
         _ = try thread.runLoop(&loop, using: &generator)
@@ -96,8 +96,8 @@ struct PeerThread: Host, ~Copyable {
     /// Doing this just before the event loop waits wakes that thread only once per iteration, after
     /// datagrams have been sent and any write has started.
     private mutating func flushJobs() {
-        let jobs = callers.drainJobs()
-        if !jobs.isEmpty { stateMachineThread.add(jobs) }
+        let jobs = pendingCalls.drainJobs()
+        if !jobs.isEmpty { stateMachineThread.enqueue(jobs) }
     }
 
     mutating func nextNetworkInput() throws(HostFailure) -> ServerInput? {
@@ -109,15 +109,15 @@ struct PeerThread: Host, ~Copyable {
     {
         defer { write(peerIO.drainLogLines()) }
         var inputs = peerIO.collectBackgroundResults().map(HostedServer.input)
-        if now >= nextSample {
-            nextSample = now + .milliseconds(50)
+        if now >= nextActivitySampleTime {
+            nextActivitySampleTime = now + .milliseconds(50)
             inputs.append(.sampled(stateMachineThread.activity))
         }
         guard peerIO.isReady(mailbox.descriptor) else { return inputs }
-        callers.hasLeft = server.peer.hasLeft
+        pendingCalls.isShuttingDown = server.peer.hasLeft
         for var request in mailbox.drainRequests() {
-            if case .reload(let files) = request { request = .reload(follow(files)) }
-            inputs += callers.handle(request)
+            if case .reload(let files) = request { request = .reload(applyReload(files)) }
+            inputs += pendingCalls.handle(request)
         }
         return inputs
     }
@@ -127,7 +127,7 @@ struct PeerThread: Host, ~Copyable {
     ///
     /// A less verbose level takes effect only when the server asks for it, so that the change
     /// itself is still logged.
-    private mutating func follow(_ files: consuming ReloadedFiles) -> ReloadedFiles {
+    private mutating func applyReload(_ files: consuming ReloadedFiles) -> ReloadedFiles {
         peerIO.updatePeers(from: files.configuration)
         let level = files.configuration.logLevel ?? .info
         files.change.logLevel = level == wantedLogLevel ? nil : level
@@ -155,18 +155,18 @@ struct PeerThread: Host, ~Copyable {
                 term: node.durable.term, leader: node.leader, isLeader: node.isLeader,
                 isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.node.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
-        callers.hasLeft = server.peer.hasLeft
-        return results + callers.serve(actions)
+        pendingCalls.isShuttingDown = server.peer.hasLeft
+        return results + pendingCalls.dispatch(actions)
     }
 
     mutating func write(_ lines: [LogLine]) {
         guard let log else { return }
         for line in lines where line.level <= logLevel {
-            log("\(line.level.rawValue) peer \(id): \(line.message.forLibrary)")
+            log("\(line.level.rawValue) peer \(id): \(line.message.rewordedForLibrary)")
         }
     }
 
     func endsLoop(_ actions: HostedServer.Actions) -> Bool {
-        actions.hasStopped || callers.failure != nil
+        actions.hasStopped || pendingCalls.failure != nil
     }
 }

@@ -28,7 +28,7 @@ final class StateMachineThread: Sendable {
         /// Finishes a job without using the state machine, because the peer is stopping.
         ///
         /// A waiting proposal or read fails, but a plain closure is still called.
-        fileprivate func drop() {
+        fileprivate func abandon() {
             switch self {
             case .server(_, let response): response?.fail(PeerError.outcomeUnknown)
             case .read(let reader): reader(.failure(.stopped))
@@ -59,13 +59,14 @@ final class StateMachineThread: Sendable {
     /// one.
     init(
         _ stateMachine: any StateMachine, restoring snapshot: Snapshot?,
-        post: @escaping @Sendable (Request) -> Void
+        post: @escaping @Sendable (PeerRequest) -> Void
     ) throws {
         state = Locked(
-            State(worker: Worker(stateMachine: stateMachine, saved: snapshot, post: post)))
+            State(worker: Worker(stateMachine: stateMachine, initialSnapshot: snapshot, post: post))
+        )
         try SystemThread.startWithoutSignals { [state, wakeup] in
             guard var worker = state.withLock({ $0.worker.take() }) else { return }
-            while worker.work(on: state, wakeup) {}
+            while worker.runNext(from: state, wakeup) {}
         }
     }
 
@@ -79,7 +80,7 @@ final class StateMachineThread: Sendable {
     /// The value is `nil` while the thread is idle.
     var activity: StateMachineActivity? { state.withLock { $0.activity } }
 
-    func add(_ jobs: [Job]) {
+    func enqueue(_ jobs: [Job]) {
         state.withLock { $0.jobs += jobs }
         wakeup.wake()
     }
@@ -95,8 +96,8 @@ final class StateMachineThread: Sendable {
             defer { state.jobs = [] }
             return state.jobs
         }
-        for job in dropped { job.drop() }
-        add([.call(body)])
+        for job in dropped { job.abandon() }
+        enqueue([.call(body)])
     }
 
     /// The state machine and the other state that only the state machine's thread accesses.
@@ -104,30 +105,32 @@ final class StateMachineThread: Sendable {
         var stateMachine: any StateMachine
 
         /// The snapshot from the data directory, or `nil` if there is none or it has been restored.
-        var saved: Snapshot?
+        var initialSnapshot: Snapshot?
         /// Posts a request to the peer's thread.
-        let post: @Sendable (Request) -> Void
+        let post: @Sendable (PeerRequest) -> Void
 
         /// Whether the state machine has rejected a snapshot.
         ///
         /// All later jobs are then abandoned, because they assume the state in that snapshot.
-        var isLost = false
+        var hasRejectedSnapshot = false
         var activity = StateMachineActivity()
 
         /// How much more of the thread's time local reads have used than jobs, since jobs began to
         /// wait.
-        var readersAhead = Duration.zero
+        var excessReadTime = Duration.zero
 
         /// Runs the next job or local read, or waits until one arrives.
         ///
         /// The result is `false` when the thread should exit, because nothing is queued and the
         /// peer has been released.
-        mutating func work(on state: Locked<State>, _ wakeup: WakeupCondition) -> Bool {
-            if let snapshot = saved.take() { restore(snapshot, from: "in the data directory") }
+        mutating func runNext(from state: Locked<State>, _ wakeup: WakeupCondition) -> Bool {
+            if let snapshot = initialSnapshot.take() {
+                restore(snapshot, from: "in the data directory")
+            }
             activity.call += 1
             let (reader, job, isReleased) = state.withLock { state in
-                if state.jobs.isEmpty { readersAhead = .zero }
-                let mayRead = !state.localReaders.isEmpty && readersAhead < .milliseconds(10)
+                if state.jobs.isEmpty { excessReadTime = .zero }
+                let mayRead = !state.localReaders.isEmpty && excessReadTime < .milliseconds(10)
                 let reader = mayRead ? state.localReaders.popFirst() : nil
                 let job = reader == nil ? state.jobs.popFirst() : nil
                 state.localReaders.releaseRemoved()
@@ -139,11 +142,11 @@ final class StateMachineThread: Sendable {
             if let reader {
                 let start = Instant.now
                 reader(stateMachine)
-                readersAhead += Instant.now - start
+                excessReadTime += Instant.now - start
             } else if let job {
-                let start = readersAhead > .zero ? Instant.now : nil
-                if isLost { job.drop() } else { perform(job) }
-                if let start { readersAhead = max(.zero, readersAhead - (Instant.now - start)) }
+                let start = excessReadTime > .zero ? Instant.now : nil
+                if hasRejectedSnapshot { job.abandon() } else { perform(job) }
+                if let start { excessReadTime = max(.zero, excessReadTime - (Instant.now - start)) }
             } else {
                 if isReleased { return false }
                 wakeup.wait()
@@ -179,7 +182,7 @@ final class StateMachineThread: Sendable {
                 activity.lastApplied = snapshot.last.index
                 return stateMachine = restored
             }
-            isLost = true
+            hasRejectedSnapshot = true
             let reason =
                 "\(type(of: stateMachine)) refuses the snapshot \(origin); run the same state machine on all "
                 + "peers, and let it read the snapshots of its earlier versions"

@@ -12,7 +12,7 @@ internal import RaftServer
 /// state.
 ///
 /// Proposals wait in a backlog while the server already has 256 KiB of unanswered commands.
-struct Callers {
+struct PendingCalls {
     typealias Input = LibraryServer.Input
     typealias Job = StateMachineThread.Job
 
@@ -27,7 +27,7 @@ struct Callers {
     private var proposedBytes = 0
 
     /// The length of the backlog above which cancelled proposals are next removed from it.
-    private var nextSweep = 0
+    private var sweepThreshold = 0
 
     /// The jobs collected in this iteration of the event loop, which go to the state machine's
     /// thread together.
@@ -37,7 +37,7 @@ struct Callers {
     ///
     /// While this is `true`, proposals stay in the backlog, because the event loop may exit before
     /// it answers them.
-    var hasLeft = false
+    var isShuttingDown = false
 
     /// The error that forces the peer to stop, or `nil` if there is none.
     private(set) var failure: PeerError?
@@ -45,7 +45,7 @@ struct Callers {
     /// The unfinished calls of `lead`, oldest first.
     ///
     /// Only the first call waits for the leader's lease or holds it.
-    private var leaderships: [LeadCall] = []
+    private var leadCalls: [LeadCall] = []
 
     /// The limit on the total size of unanswered proposals, which keeps a burst of proposals from
     /// delaying heartbeats.
@@ -55,24 +55,24 @@ struct Callers {
     private static var entryOverheadBytes: Int { 64 }
 
     /// Registers a request from the mailbox, and returns the resulting inputs for the server.
-    mutating func handle(_ request: Request) -> [Input] {
+    mutating func handle(_ request: PeerRequest) -> [Input] {
         switch request {
         case .propose(let proposal):
-            if backlog.count > nextSweep { sweep() }
+            if backlog.count > sweepThreshold { removeCancelledProposals() }
             backlog.append(proposal)
-            return admit()
+            return admitProposals()
         case .read(let reader):
             lastTicket += 1
             reads[lastTicket] = reader
             return [.read(ticket: lastTicket)]
         case .lead(let call):
-            leaderships.append(call)
-            return leaderships.count == 1 ? [.workWaits] : []
+            leadCalls.append(call)
+            return leadCalls.count == 1 ? [.workWaits] : []
         case .release(let call):
-            let wasFirst = leaderships.first === call
-            leaderships.removeAll { $0 === call }
+            let wasFirst = leadCalls.first === call
+            leadCalls.removeAll { $0 === call }
             guard wasFirst else { return [] }
-            return leaderships.isEmpty ? [.workEnded] : [.workEnded, .workWaits]
+            return leadCalls.isEmpty ? [.workEnded] : [.workEnded, .workWaits]
         case .reload(let files): return files.inputs.map(Input.peer)
         case .input(let input): return [input]
         case .fail(let error):
@@ -84,19 +84,19 @@ struct Callers {
 
     /// Passes the server's actions on to the waiting calls and the state machine, and returns the
     /// proposals from the backlog that now fit.
-    mutating func serve(_ actions: LibraryServer.Actions) -> [Input] {
+    mutating func dispatch(_ actions: LibraryServer.Actions) -> [Input] {
         for order in actions.orders {
             switch order {
             case .start(let term, let instant):
-                leaderships.first?.cancel(at: instant)
-                leaderships.first?.term.resolve(.success(term))
-            case .cancel(let instant): leaderships.first?.cancel(at: instant)
+                leadCalls.first?.scheduleCancellation(at: instant)
+                leadCalls.first?.term.resolve(.success(term))
+            case .cancel(let instant): leadCalls.first?.scheduleCancellation(at: instant)
             }
         }
         var unqueued = actions.jobs[...]
         for answer in actions.responses { completeCall(with: answer, after: &unqueued) }
         jobs += unqueued.lazy.map { .server($0) }
-        return admit()
+        return admitProposals()
     }
 
     /// Fails the call that an answer belongs to, or queues the call for the state machine's thread
@@ -132,9 +132,10 @@ struct Callers {
         return jobs
     }
 
-    private mutating func admit() -> [Input] {
+    private mutating func admitProposals() -> [Input] {
         var inputs: [Input] = []
-        while !hasLeft, proposedBytes < Self.maximumProposedBytes, let proposal = backlog.popFirst()
+        while !isShuttingDown, proposedBytes < Self.maximumProposedBytes,
+            let proposal = backlog.popFirst()
         {
             guard let command = proposal.takeCommand() else { continue }
             let bytes = command.count + Self.entryOverheadBytes
@@ -147,21 +148,21 @@ struct Callers {
         return inputs
     }
 
-    private mutating func sweep() {
+    private mutating func removeCancelledProposals() {
         backlog.removeAll { $0.response.isResolved }
-        nextSweep = 2 * backlog.count
+        sweepThreshold = 2 * backlog.count
     }
 
     /// Cancels the closure that `lead` is running, because a stopped peer can no longer renew its
     /// lease.
-    func cancelWork() { leaderships.first?.cancel(at: .zero) }
+    func cancelWork() { leadCalls.first?.scheduleCancellation(at: .zero) }
 
     /// Fails all waiting calls, because the peer has stopped.
-    func end() {
+    func failAll() {
         for proposal in proposals.values { proposal.response.fail(PeerError.outcomeUnknown) }
         for proposal in backlog { proposal.response.fail(PeerError.stopped) }
         for reader in reads.values { reader(.failure(.stopped)) }
-        for call in leaderships { call.term.fail(PeerError.stopped) }
+        for call in leadCalls { call.term.fail(PeerError.stopped) }
     }
 }
 
