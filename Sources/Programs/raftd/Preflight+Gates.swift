@@ -26,7 +26,7 @@ extension Preflight {
                 "the gate of \(unit.gate.unit) is out of date: run raftctl update "
                     + "\(run.configuration.cluster.shellQuoted), or replace its drop-in as below")
         }
-        let missing = units.filter { !$0.rules.isHeld(by: $0.gate) }
+        let missing = units.filter { !$0.settings.canBeBlocked(by: $0.gate) }
         if !missing.isEmpty { checklist.add(.bad, "\(MissingGates(units: missing))") }
         let toWrite = units.filter { $0.hasOutdatedGate || missing.contains($0) }
         if !toWrite.isEmpty { appendix = MissingGates(units: toWrite).dropIns }

@@ -9,7 +9,7 @@ extension Preflight {
         guard !run.service.addresses.isEmpty else { return }
         if let problem = run.addressOfPeer { return checklist.add(.bad, "\(problem)") }
         do {
-            _ = try AddressHolder(run.service.addresses, announces: false)
+            _ = try FloatingAddressDriver(run.service.addresses, announces: false)
         } catch {
             checklist.add(.bad, "\(error)")
         }
@@ -20,7 +20,7 @@ extension Preflight {
             }
             checkNames(without: floating)
             do {
-                let placement = try floating.place()
+                let placement = try floating.findPlacement()
                 let found = "/\(placement.prefix) on \(placement.interface.name.printable)"
                 checklist.add(
                     placement.problem == nil ? .good : .doubtful,
@@ -29,7 +29,7 @@ extension Preflight {
                 checklist.add(
                     .bad, "\(name): \(error); correct it, or write ADDRESS/PREFIX%INTERFACE")
             }
-            guard floating.isHere, !floating.isLeasedHere else { continue }
+            guard floating.isAssignedLocally, !floating.isAssignedWithLifetime else { continue }
             checklist.add(
                 .doubtful,
                 "this machine has \(floating.host) already, and raftd takes it over; on every "
@@ -51,7 +51,7 @@ extension Preflight {
                 .map { $0.lowercased() }
         }
         let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].flatMap(words)
-        guard servers.contains(where: floating.isNamed) else { return }
+        guard servers.contains(where: floating.isMentioned) else { return }
         let known = words("/etc/hosts")
         let names = run.configuration.peers.map(\.address).filter {
             $0.isName && !known.contains($0.host.lowercased())
@@ -68,7 +68,7 @@ extension Preflight {
     /// ones.
     mutating func checkServiceUnits() -> [InstalledUnit] {
         let units = run.service.units.compactMap { name -> InstalledUnit? in
-            do throws(ResourceProblem) {
+            do throws(ResourceError) {
                 let unit = try InstalledUnit(name)
                 checklist.add(.good, "unit \(unit.name): installed")
                 return unit

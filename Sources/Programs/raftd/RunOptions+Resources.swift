@@ -19,7 +19,7 @@ extension RunOptions {
         }
         let cluster = configuration.cluster
         let ungated = try options.guardOptions.units
-            .filter { !$0.rules.has(UnitGate($0.name, cluster: cluster)) }
+            .filter { !$0.settings.hasGate(UnitGate($0.name, cluster: cluster)) }
             .map { try GatedUnit($0.name, cluster: cluster) }
         guard ungated.isEmpty else { throw MissingGates(units: ungated) }
         return (options, try HeldResources(options.guardOptions, cluster: cluster, id: "\(id)"))
@@ -29,7 +29,7 @@ extension RunOptions {
     /// it to the leader.
     ///
     /// The value is `nil` if there is no such conflict.
-    var addressOfPeer: ResourceProblem? {
+    var addressOfPeer: ResourceError? {
         guard !service.addresses.isEmpty else { return nil }
         let peers = configuration.peers.flatMap { peer in
             let found = try? resolve(host: peer.address.host, port: peer.address.port)
@@ -42,7 +42,7 @@ extension RunOptions {
                 peers.first { $0.address.hostBytes == floating.address.hostBytes }?.id
                 ?? (floating.isNeeded(toReach: peers.map(\.address)) ? id : nil)
             guard let owner else { continue }
-            return ResourceProblem(
+            return ResourceError(
                 "--floating-ip \(floating.host) is the address of peer \(owner): choose an address "
                     + "that no machine has")
         }

@@ -97,7 +97,7 @@ struct RunOptions {
         let unsignedWarning = configuration.unsignedSettingWarning(keyFile: options.keyFile)
         warnings =
             [unsignedWarning, capabilityWarning].compactMap(\.self)
-            + arguments.conflicts(except: ServiceOptions.repeatable).map {
+            + arguments.conflicts(except: ServiceOptions.repeatableFlags).map {
                 "\($0); the last one counts"
             }
         options.warnings = toleratedErrors + warnings

@@ -28,7 +28,7 @@ func leave(
 func status(after error: any Error) -> ExitStatus {
     switch error {
     case is ConfigurationError, is MissingGates: .badConfiguration
-    case let error as ResourceProblem: error.mayPass ? .systemCallFailed : .badConfiguration
+    case let error as ResourceError: error.mayBeTransient ? .systemCallFailed : .badConfiguration
     case let error as UnclearPeer: error.exitStatus
     case let error as HostFailure: error.exitStatus
     case _: .systemCallFailed

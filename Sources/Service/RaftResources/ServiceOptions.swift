@@ -51,13 +51,13 @@ package struct ServiceOptions: Hashable, Sendable {
     ]
 
     /// The flags that may be given several times, with each occurrence adding a value.
-    package static let repeatable: [Flag] = [.unit, .floatingAddress]
+    package static let repeatableFlags: [Flag] = [.unit, .floatingAddress]
 
     /// Returns the path of the file with which `raftctl` tells a running `raftd` that its service
     /// options have changed, so that it needs a restart.
     ///
     /// `invocation` is systemd's `INVOCATION_ID` for that run of `raftd`.
-    package static func restartMark(of invocation: String) -> String {
+    package static func restartMarkerPath(of invocation: String) -> String {
         "/run/raft/.\(invocation).restart"
     }
 
@@ -72,8 +72,9 @@ package struct ServiceOptions: Hashable, Sendable {
     package init(_ arguments: ParsedArguments) throws(UsageError) {
         let defaults = (plan: GuardPlan(), check: HealthCheckPlan())
         command = arguments.trailingArguments ?? []
-        units = try arguments.distinct(.unit, "a service of systemd, such as nginx", UnitName.init)
-        addresses = try arguments.distinct(
+        units = try arguments.distinctValues(
+            .unit, "a service of systemd, such as nginx", UnitName.init)
+        addresses = try arguments.distinctValues(
             .floatingAddress, "ADDRESS[/PREFIX][%INTERFACE], such as 10.0.1.99/24",
             FloatingAddress.init)
         isStandby = arguments.has(.standby)
@@ -132,7 +133,7 @@ package struct ServiceOptions: Hashable, Sendable {
 
 extension ParsedArguments {
     /// Parses all values of a repeatable flag, and drops duplicates.
-    fileprivate func distinct<Value: Equatable>(
+    fileprivate func distinctValues<Value: Equatable>(
         _ flag: Flag, _ expected: String, _ parse: (String) -> Value?
     ) throws(UsageError) -> [Value] {
         var found: [Value] = []

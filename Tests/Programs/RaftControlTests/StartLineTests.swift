@@ -100,7 +100,8 @@ struct StartLineTests {
         let gates = [UnitGate(try #require(UnitName("nginx")), cluster: "web")]
         #expect(
             try dropIn(["--unit", "nginx"], gates: gates)
-                == ["\(start) --unit nginx"] + UnitGate.supervision + gates.map(\.lastResort)
+                == ["\(start) --unit nginx"] + UnitGate.peerUnitSettings
+                + gates.map(\.fallbackStopLine)
                 + ["TimeoutStopSec=86450", "TimeoutStartSec=86480"])
     }
 

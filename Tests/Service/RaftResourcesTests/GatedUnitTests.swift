@@ -39,8 +39,8 @@ private func unit(_ settings: Settings...) throws -> GatedUnit {
     let name = try #require(UnitName("app"))
     let usual: Settings = ["LoadState": .text("loaded"), "User": .text("app")]
     let all = settings.reduce(usual) { $0.merging($1) { $1 } }
-    let rules = UnitRules(name, .list(all.map { .list([.text($0), $1]) }))
-    return GatedUnit(gate: UnitGate(name, cluster: "web"), rules: rules)
+    let rules = UnitSettings(name, .list(all.map { .list([.text($0), $1]) }))
+    return GatedUnit(gate: UnitGate(name, cluster: "web"), settings: rules)
 }
 
 extension GatedUnit {
@@ -56,7 +56,10 @@ struct GatedUnitTests {
             ["NoExecPaths": texts("/"), "ExecPaths": texts("/usr", "/bin", "/lib", "/lib64")],
             ["InaccessiblePaths": texts("-/run/dbus", "/run/raftx")],
             ["SystemCallFilter": systemCalls(allowing: false, ["mount:EPERM", "swapon"])],
-            ["SystemCallFilter": systemCalls(allowing: true, Array(UnitRules.systemCallsOfGate))],
+            [
+                "SystemCallFilter": systemCalls(
+                    allowing: true, Array(UnitSettings.systemCallsOfGate))
+            ],
             ["ExecStartPreEx": rootPreparation], ["WorkingDirectory": .text("/srv/app")],
         ]
         for settings in harmless {

@@ -54,12 +54,13 @@ import Testing
     }
 
     @Test func anAccentOrAPrefixHidesNoSpecialByte() {
-        #expect("a\"\u{301}\u{600}$".inEnvironmentFile == "\"a\\\"\u{301}\u{600}\\$\"")
+        #expect("a\"\u{301}\u{600}$".quotedForEnvironmentFile == "\"a\\\"\u{301}\u{600}\\$\"")
         #expect(UnitName("a\u{600}") == nil)
     }
 
     @Test func theGroupOfAUnitLiesInAllItsSlices() throws {
-        let group = InstalledUnit.group(of: try #require(UnitName("cpu")), in: "system-db.slice")
+        let group = InstalledUnit.controlGroupPath(
+            of: try #require(UnitName("cpu")), in: "system-db.slice")
         #expect(group == "/system.slice/system-db.slice/_cpu.service")
     }
 
@@ -68,14 +69,14 @@ import Testing
         let address = try #require(SocketAddress(host: host, port: 0))
         let own = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 1])
         let other = NeighbourFrames(about: address, from: [2, 0, 0, 0, 0, 2])
-        #expect(own.holder(in: other.announcement(isRouter: false)) == [2, 0, 0, 0, 0, 2])
-        #expect(own.holder(in: own.announcement(isRouter: false)) == nil)
-        #expect(own.holder(in: other.probe) == nil)
+        #expect(own.otherHolder(in: other.announcement(isRouter: false)) == [2, 0, 0, 0, 0, 2])
+        #expect(own.otherHolder(in: own.announcement(isRouter: false)) == nil)
+        #expect(own.otherHolder(in: other.probe) == nil)
     }
 
     @Test func aMessageOfTheBusIsReadOnlyWhenItIsComplete() throws {
         let names = try ["a", "nginx"].map { try #require(UnitName($0)) }
-        let bytes = BusCall.list(names).bytes(serial: 1)
+        let bytes = BusCall.listUnits(names).bytes(serial: 1)
         for count in 0..<bytes.count {
             var part = bytes.prefix(count)
             #expect(BusMessage(from: &part) == nil)

@@ -9,8 +9,8 @@ struct UnitRulesTests {
 
     private static func texts(_ texts: String...) -> BusValue { .list(texts.map(BusValue.text)) }
 
-    private func rules(_ properties: [String: BusValue]) -> UnitRules {
-        UnitRules(app, .list(properties.map { .list([.text($0), $1]) }))
+    private func rules(_ properties: [String: BusValue]) -> UnitSettings {
+        UnitSettings(app, .list(properties.map { .list([.text($0), $1]) }))
     }
 
     @Test("a timer's job is refused, and a server that a timer starts late is not")
@@ -31,7 +31,7 @@ struct UnitRulesTests {
             "Wants": Self.texts("work.service", "log.service"),
             "ConsistsOf": Self.texts("work.service"),
         ])
-        #expect(rules.workers(besides: [app]) == ["work.service"])
+        #expect(rules.workerUnits(besides: [app]) == ["work.service"])
         #expect(rules.reasonToRefuse(among: [app, try #require(UnitName("work"))]) == nil)
     }
 

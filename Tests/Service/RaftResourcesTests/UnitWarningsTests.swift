@@ -170,7 +170,7 @@ struct UnitWarningsTests {
         }
         let options = try Self.options(machine.flags)
         let warnings = UnitWarnings(
-            units: options.units.map { UnitRules($0, properties($0.description)) },
+            units: options.units.map { UnitSettings($0, properties($0.description)) },
             options: options, properties: properties, readFile: { machine.files[$0] }
         ).all
         try #require(warnings.count == machine.expected.count, "\(warnings)")

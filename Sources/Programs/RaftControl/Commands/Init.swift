@@ -93,7 +93,7 @@ extension Command {
         let setup = try founding.makeCheckedSetup(on: machine)
         let id = setup.id
         try setup.requireSuitableUnits()
-        if let taken = setup.service.options.addresses.first(where: \.isLeasedHere) {
+        if let taken = setup.service.options.addresses.first(where: \.isAssignedWithLifetime) {
             throw CommandError(
                 "this machine has \(taken.host) already, from another cluster or DHCP")
         }
@@ -164,7 +164,7 @@ extension ValidatedSetup {
         let secondProbeTime = Instant.now + .milliseconds(600)
         try checkPortIsClosedElsewhere(isForced: isForced)
         for address in service.options.addresses {
-            guard let holder = try address.otherHolder() else { continue }
+            guard let holder = try address.probeForOtherHolder() else { continue }
             throw CommandError("another machine has \(address.address.hostText) already: \(holder)")
         }
         _ = try Poll.wait(for: [], until: secondProbeTime)

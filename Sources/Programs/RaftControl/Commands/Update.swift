@@ -283,8 +283,9 @@ extension ValidatedSetup {
         where !clusterAddresses.contains(address.host) {
             guard runsService || address.problem == nil else { continue }
             guard
-                let holder = address.isHere
-                    ? "this machine" : try address.otherHolder().map({ "another machine (\($0))" })
+                let holder = address.isAssignedLocally
+                    ? "this machine"
+                    : try address.probeForOtherHolder().map({ "another machine (\($0))" })
             else { continue }
             throw CommandError("\(holder) has \(address.host) already")
         }

@@ -93,8 +93,8 @@ package enum Raftctl {
         // contain warnings.
         let isQuiet =
             arguments.has(.json) && storeCommands.contains { $0.syntax.name == arguments.command }
-        let repeatable = [Flag.host, .witness, .without] + ServiceOptions.repeatable
-        for conflict in arguments.conflicts(except: repeatable) where !isQuiet {
+        let repeatableFlags = [Flag.host, .witness, .without] + ServiceOptions.repeatableFlags
+        for conflict in arguments.conflicts(except: repeatableFlags) where !isQuiet {
             guard !arguments.has(.all) else { throw arguments.usageError(conflict) }
             StandardStream.error.write("raftctl: warning: \(conflict); the last one counts\n")
         }
@@ -172,7 +172,7 @@ extension ExitStatus {
         case let error as CommandError: self = error.status
         case is UsageError: self = .usage
         case let problem as StoreProblem: self.init(problem)
-        case is ConfigurationError, is ResourceProblem: self = .badConfiguration
+        case is ConfigurationError, is ResourceError: self = .badConfiguration
         case _: self = .systemCallFailed
         }
     }

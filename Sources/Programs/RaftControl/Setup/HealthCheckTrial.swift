@@ -56,7 +56,7 @@ struct HealthCheckTrial {
         guard !isWaived else { return .skip(reason: "of \(Flag.untriedCheck.name)") }
         guard isServiceRunning else { return .skip(reason: "its service does not run here") }
         for address in service.addresses
-        where address.isNamed(in: check) && !presentAddresses.contains(address.host) {
+        where address.isMentioned(in: check) && !presentAddresses.contains(address.host) {
             return .skip(reason: "this machine does not have \(address.host) yet")
         }
         let needsCluster = check.contains(text: "RAFT_") || check.contains(text: "raftctl")

@@ -138,7 +138,7 @@ extension ValidatedSetup {
     /// The units in `old` are not checked, because the cluster already has them.
     func requireSuitableUnits(except old: [UnitName] = []) throws {
         for unit in units where !old.contains(unit) {
-            guard let reason = try InstalledUnit(unit).rules.reasonToRefuse(among: units) else {
+            guard let reason = try InstalledUnit(unit).settings.reasonToRefuse(among: units) else {
                 continue
             }
             throw CommandError(reason, status: .badConfiguration)

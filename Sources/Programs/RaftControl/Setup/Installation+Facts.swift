@@ -10,7 +10,7 @@ extension Installation {
         var facts = try facts(cluster: setup.configuration.cluster, units: setup.units)
         if let path = setup.configuration.keyFile { facts.files[path] = try readFile(at: path) }
         facts.overridingDropIn = try overridingDropIn()
-        for address in setup.service.options.addresses where address.isHere {
+        for address in setup.service.options.addresses where address.isAssignedLocally {
             let shown = try CompletedProcess("ip", ["-o", "address", "show", "to", address.host])
             let words = shown.output.split(separator: " ").map(String.init)
             guard words.count > 3, words[2].hasPrefix("inet") else { continue }

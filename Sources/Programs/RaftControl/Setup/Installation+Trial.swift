@@ -23,8 +23,10 @@ extension Installation {
         guard new.check != nil else { return trial }
         let running = try peerProcessID().flatMap(ServiceDefinition.init)?.options
         trial.knownChecks = [configuredService?.options.check, running?.check].compactMap(\.self)
-        trial.presentAddresses = (new.addresses + (running?.addresses ?? [])).filter(\.isHere)
-            .map(\.host)
+        trial.presentAddresses = (new.addresses + (running?.addresses ?? [])).filter(
+            \.isAssignedLocally
+        )
+        .map(\.host)
         if !new.units.isEmpty {
             trial.isServiceRunning = try new.units.allSatisfy {
                 ["active", "reloading"].contains(try unitProperty("ActiveState", of: "\($0)"))

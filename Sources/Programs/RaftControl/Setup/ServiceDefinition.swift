@@ -58,7 +58,8 @@ struct ServiceDefinition: Equatable {
         do throws(UsageError) {
             let new = try ServiceDefinition(words).options
             for old in options.addresses
-            where old.isNamed(in: new.check ?? "") && !new.addresses.map(\.host).contains(old.host)
+            where old.isMentioned(in: new.check ?? "")
+                && !new.addresses.map(\.host).contains(old.host)
             {
                 throw UsageError(
                     "the health check names the former address \(old.host); change --check-command too"
@@ -145,7 +146,7 @@ struct ServiceDefinition: Equatable {
             return
                 "Every machine runs the health check (--check-on all), so it must test its own machine."
         }
-        let named = options.addresses.first { $0.isNamed(in: check) }
+        let named = options.addresses.first { $0.isMentioned(in: check) }
         return "Only the leader runs the health check (--check-on leader)"
             + (named.map { ", because it names \($0.host)." } ?? ".")
     }
@@ -167,8 +168,8 @@ struct ServiceDefinition: Equatable {
                 "\($0)=\(FloatingAddress.capabilities)"
             }
         }
-        if needsRoot { lines += UnitGate.supervision }
-        lines += gates.map(\.lastResort)
+        if needsRoot { lines += UnitGate.peerUnitSettings }
+        lines += gates.map(\.fallbackStopLine)
         return (lines + timeoutSettings).map { $0 + "\n" }.joined()
     }
 
@@ -217,7 +218,7 @@ extension ServiceOptions {
             return [flag.name, ExitPolicy.resign.rawValue]
         }
         guard flag.name == Flag.checkOn.name, let check = addressOnlyHealthCheck,
-            !addresses.contains(where: { $0.isNamed(in: check) })
+            !addresses.contains(where: { $0.isMentioned(in: check) })
         else { return [] }
         return [flag.name, HealthCheckScope.all.rawValue]
     }

@@ -35,7 +35,7 @@ struct NetworkWatch {
         changes?.consumeChanges()
         let previous = self
         problem = addresses.compactMap(\.problem).first
-        isPresent = addresses.contains(where: \.isHere)
+        isPresent = addresses.contains(where: \.isAssignedLocally)
         var inputs: [ServiceInput] = []
         if problem != previous.problem { inputs.append(.networkChanged(problem: problem)) }
         if isPresent != previous.isPresent { inputs.append(.addressChanged(isPresent: isPresent)) }

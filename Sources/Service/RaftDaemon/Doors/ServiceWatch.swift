@@ -123,12 +123,14 @@ private struct ServiceInspector: Sendable {
         // A unit that systemd cannot load cannot start, with or without a gate.
         let loaded = units.filter(\.isLoaded)
         let isDropInRemoved = !dropIns.allSatisfy(FileUtilities.exists)
-        inspection.lacksGate = isDropInRemoved || loaded.contains { !$0.rules.isHeld(by: $0.gate) }
-        inspection.ungatedUnit = loaded.flatMap { $0.rules.workers(besides: unitNames) }.first
+        inspection.lacksGate =
+            isDropInRemoved || loaded.contains { !$0.settings.canBeBlocked(by: $0.gate) }
+        inspection.ungatedUnit =
+            loaded.flatMap { $0.settings.workerUnits(besides: unitNames) }.first
         inspection.hasOutdatedGate = loaded.contains(where: \.hasOutdatedGate)
         inspection.pathThatExposesRoot = loaded.compactMap(\.pathThatExposesRoot).first
         if !loaded.isEmpty, loaded.count == unitNames.count {
-            inspection.longestStop = loaded.map(\.rules.longestStop).reduce(.zero, +)
+            inspection.longestStop = loaded.map(\.settings.longestStop).reduce(.zero, +)
         }
         return inspection
     }

@@ -69,7 +69,7 @@ struct SettingsFiles: Sendable {
             var change = configuration.change(to: other, for: id)
             change.logLevel = wanted == level ? nil : wanted
             // `raftctl` creates this file if it has changed the service since `raftd` started.
-            let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMark)
+            let mark = Environment.inherited["INVOCATION_ID"].map(ServiceOptions.restartMarkerPath)
             if let mark, FileUtilities.exists(mark) {
                 change.restartKeys.append(ServiceOptions.restartKey)
             }

@@ -164,7 +164,9 @@ package final class GuardProcess {
         for event in resources.units?.receive() ?? [] where perform(.unit(event)) { return true }
         tasks.checkOutput?.read()
         if try reap() || perform(.clockAdvanced) { return true }
-        if resources.addresses?.isDisturbed() == true, perform(.addressNeedsRenewal) { return true }
+        if resources.addresses?.needsRenewal() == true, perform(.addressNeedsRenewal) {
+            return true
+        }
         // If there was no child to kill, no SIGCHLD will arrive to show that all children are gone.
         return needsReapAfterKill ? try reap() : false
     }
@@ -218,7 +220,7 @@ package final class GuardProcess {
         case .kill(let task): tasks.kill(task)
         case .findSuspendedProcess:
             return [.suspensionChecked(suspendedProcess: tasks.suspendedProcess)]
-        case .holdAddress: return resources.addresses.map { [$0.hold()] } ?? []
+        case .holdAddress: return resources.addresses.map { [$0.addOrRenew()] } ?? []
         case .announceAddress: resources.addresses?.announce()
         case .releaseAddress: resources.addresses?.release()
         case .unit(let action): return resources.units?.perform(action).map(GuardInput.unit) ?? []

@@ -215,7 +215,7 @@ extension GuardTasks {
 
     /// Returns the report with details for the log filled in, such as why the command could not
     /// start or what a failed health check printed.
-    func addingDetails(to report: GuardReport, units: UnitHolder? = nil) -> GuardReport {
+    func addingDetails(to report: GuardReport, units: UnitDriver? = nil) -> GuardReport {
         switch report {
         case .cannotStart(let term, let errno, _):
             let problem = options.command.first.flatMap {
@@ -235,7 +235,7 @@ extension GuardTasks {
 
     /// Describes, for the log, a process of the service that has survived being killed, and why it
     /// has survived.
-    private func describeSurvivor(units: UnitHolder?) -> String {
+    private func describeSurvivor(units: UnitDriver?) -> String {
         let survivors = (ProcessID.current.descendants() + (units?.processes ?? [])).filter {
             $0.state != .ended
         }

@@ -9,8 +9,8 @@ package import RaftResources
 /// `raftd` and its guard process each open their own handles, so that `raftd` can release the
 /// resources if the guard fails.
 package struct HeldResources {
-    let addresses: AddressHolder?
-    let units: UnitHolder?
+    let addresses: FloatingAddressDriver?
+    let units: UnitDriver?
 
     /// How long start-up waits for leftover systemd units to stop, after their grace period is
     /// over.
@@ -27,11 +27,11 @@ package struct HeldResources {
     /// - Throws: `ResourceError` if this process lacks the privileges to manage an address.
     package init(
         _ options: GuardOptions, cluster: String, id: String, isGuard: Bool = false
-    ) throws(ResourceProblem) {
+    ) throws(ResourceError) {
         addresses =
             options.addresses.isEmpty
-            ? nil : try AddressHolder(options.addresses, announces: isGuard)
-        units = options.units.isEmpty ? nil : UnitHolder(options.units, cluster: cluster, id: id)
+            ? nil : try FloatingAddressDriver(options.addresses, announces: isGuard)
+        units = options.units.isEmpty ? nil : UnitDriver(options.units, cluster: cluster, id: id)
     }
 
     /// Removes any floating addresses and stops any systemd units that are active on this machine

@@ -47,7 +47,7 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
         self.address = address
         prefix = parts.count == 2 ? UInt8(parts[1]).map(Int.init) ?? 0 : nil
         interface = named.count == 2 ? String(named[1]) : nil
-        let isPrefixValid = prefix.map { (1...bits).contains($0) } ?? true
+        let isPrefixValid = prefix.map { (1...bitWidth).contains($0) } ?? true
         let isInterfaceValid = interface?.isInterfaceName ?? true
         guard isPrefixValid, isInterfaceValid else { return nil }
     }
@@ -59,10 +59,10 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     /// The IP address in its shortest text form, without the prefix and the interface.
     package var host: String { address.hostText }
 
-    private var bits: Int { address.family == .ipv4 ? 32 : 128 }
+    private var bitWidth: Int { address.family == .ipv4 ? 32 : 128 }
 
     /// Returns whether a text, such as a shell command, contains this address in any notation.
-    package func isNamed(in command: String) -> Bool {
+    package func isMentioned(in command: String) -> Bool {
         let alphabet = address.family == .ipv4 ? "0123456789." : "0123456789abcdefABCDEF:"
         return command.split { !alphabet.contains($0) }
             .contains { SocketAddress(host: String($0), port: 0) == address }
@@ -71,32 +71,35 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     /// Determines the interface and prefix length with which to add the address on this machine.
     ///
     /// - Throws: ``ResourceError`` if this machine lacks the interface or the network.
-    package func place() throws(ResourceProblem) -> Placement {
-        let routing = try ResourceProblem.calling(for: host, RoutingSocket.init)
-        return try place(among: present(routing), routing)
+    package func findPlacement() throws(ResourceError) -> Placement {
+        let routing = try ResourceError.wrappingSystemErrors(for: host, RoutingSocket.init)
+        return try findPlacement(among: readLocalAddresses(routing), routing)
     }
 
     /// Why this machine currently cannot serve clients at the address, or `nil` if it can.
     package var problem: String? {
-        do { return try place().problem } catch { return "\(error)" }
+        do { return try findPlacement().problem } catch { return "\(error)" }
     }
 
     /// Whether the address is assigned to any interface of this machine, no matter which program
     /// added it.
-    package var isHere: Bool { present.contains { $0.address == address } }
+    package var isAssignedLocally: Bool { localAddresses.contains { $0.address == address } }
 
     /// Whether the address is assigned to this machine with a limited lifetime, for example by
     /// another `raftd` or by DHCP.
-    package var isLeasedHere: Bool { present.contains { $0.address == address && !$0.isPermanent } }
+    package var isAssignedWithLifetime: Bool {
+        localAddresses.contains { $0.address == address && !$0.isPermanent }
+    }
 
     /// Returns whether this machine has the address and has no other address from which it could
     /// reach the given peers.
     package func isNeeded(toReach peers: [SocketAddress]) -> Bool {
-        let present = present.filter { !$0.address.isLoopback }
-        guard let own = present.first(where: { $0.address == address }),
-            !present.contains(where: { $0.address != address && $0.networkContains(address) })
+        let localAddresses = localAddresses.filter { !$0.address.isLoopback }
+        guard let own = localAddresses.first(where: { $0.address == address }),
+            !localAddresses.contains(where: { $0.address != address && $0.networkContains(address) }
+            )
         else { return false }
-        let isOnlyAddress = own.isPermanent && present == [own]
+        let isOnlyAddress = own.isPermanent && localAddresses == [own]
         return peers.contains(where: own.networkContains) || isOnlyAddress
     }
 
@@ -105,42 +108,44 @@ package struct FloatingAddress: Hashable, Sendable, CustomStringConvertible {
     ///
     /// A /31 network has no broadcast address (RFC 3021).
     package var isBroadcast: Bool {
-        let known = present.filter { $0.address != address && $0.networkContains(address) }
+        let known = localAddresses.filter { $0.address != address && $0.networkContains(address) }
         let ones = (~address.hostBytes.reduce(0) { $0 << 8 | UInt32($1) }).trailingZeroBitCount
-        let length = known.map(\.prefix).max() ?? prefix ?? bits
-        return bits == 32 && length < 31 && length + ones >= 32
+        let length = known.map(\.prefix).max() ?? prefix ?? bitWidth
+        return bitWidth == 32 && length < 31 && length + ones >= 32
     }
 
-    private var present: [InterfaceAddress] { (try? present(RoutingSocket())) ?? [] }
+    private var localAddresses: [InterfaceAddress] {
+        (try? readLocalAddresses(RoutingSocket())) ?? []
+    }
 
     /// Returns the addresses of this machine that are in the same family (IPv4 or IPv6) as the
     /// floating address.
-    func present(_ routing: RoutingSocket) throws(ResourceProblem) -> [InterfaceAddress] {
-        try ResourceProblem.calling(for: host) { () throws(SystemError) in
+    func readLocalAddresses(_ routing: RoutingSocket) throws(ResourceError) -> [InterfaceAddress] {
+        try ResourceError.wrappingSystemErrors(for: host) { () throws(SystemError) in
             try routing.addresses(address.family)
         }
     }
 
-    func place(
+    func findPlacement(
         among present: [InterfaceAddress], _ routing: RoutingSocket
-    ) throws(ResourceProblem) -> Placement {
+    ) throws(ResourceError) -> Placement {
         let networks = present.filter { $0.address != address && $0.networkContains(address) }
         let nearest = networks.max { $0.prefix < $1.prefix }
         guard interface != nil || nearest != nil else {
-            throw ResourceProblem("no interface has a network that contains \(host)")
+            throw ResourceError("no interface has a network that contains \(host)")
         }
-        let found = try ResourceProblem.calling(for: host) { () throws(SystemError) in
+        let found = try ResourceError.wrappingSystemErrors(for: host) { () throws(SystemError) in
             try routing.interface(
                 named: interface, index: interface == nil ? nearest?.interface ?? 0 : 0)
         }
         guard let found else {
-            throw ResourceProblem("there is no interface \((interface ?? "for \(host)").printable)")
+            throw ResourceError("there is no interface \((interface ?? "for \(host)").printable)")
         }
         // If the interface already has the network, the address is added as /32 or /128. With the
         // network's prefix, it could become the primary address. It would then be the source of
         // outgoing traffic, and removing it would also remove the machine's own address.
         let hasNetwork = networks.contains { $0.interface == found.index }
-        return Placement(interface: found, prefix: hasNetwork ? bits : prefix ?? bits)
+        return Placement(interface: found, prefix: hasNetwork ? bitWidth : prefix ?? bitWidth)
     }
 }
 

@@ -7,65 +7,70 @@ internal import RaftPOSIX
 /// IPv4 uses ARP (RFC 5227), and IPv6 uses neighbour discovery (RFC 4861).
 struct NeighbourFrames {
     private let address: [UInt8]
-    private let own: [UInt8]
+    private let ownHardwareAddress: [UInt8]
 
     /// Creates a builder for frames about an IP address, which will be sent from the interface with
-    /// the Ethernet address `own`.
-    init(about address: SocketAddress, from own: [UInt8]) {
+    /// the Ethernet address `ownHardwareAddress`.
+    init(about address: SocketAddress, from ownHardwareAddress: [UInt8]) {
         self.address = address.hostBytes
-        self.own = own
+        self.ownHardwareAddress = ownHardwareAddress
     }
 
     private var isIPv4: Bool { address.count == 4 }
 
     /// The EtherType of the frames, which selects ARP for an IPv4 address and IPv6 for an IPv6
     /// address.
-    var kind: UInt16 { isIPv4 ? 0x0806 : 0x86DD }
+    var etherType: UInt16 { isIPv4 ? 0x0806 : 0x86DD }
 
     /// Returns the frame that tells the neighbours to send traffic for the address to this machine.
     ///
     /// `isRouter` must be true on an IPv6 router, because hosts stop using a router whose
     /// advertisement lacks the router flag.
     func announcement(isRouter: Bool) -> [UInt8] {
-        guard !isIPv4 else { return request(from: address) }
+        guard !isIPv4 else { return arpRequest(from: address) }
         let flags: UInt8 = isRouter ? 0xA0 : 0x20
         let allNodes: [UInt8] = [0xFF, 2] + zeros(13) + [1]
-        let message = [[136, 0, 0, 0, flags, 0, 0, 0], address, [2, 1], own].flatMap(\.self)
-        return discovery(message, from: address, to: allNodes)
+        let message = [[136, 0, 0, 0, flags, 0, 0, 0], address, [2, 1], ownHardwareAddress].flatMap(
+            \.self)
+        return icmpv6Frame(message, from: address, to: allNodes)
     }
 
     /// The frame that asks which machine has the address.
     ///
     /// Its source IP address is unspecified, so it does not change any neighbour's cache.
     var probe: [UInt8] {
-        guard !isIPv4 else { return request(from: zeros(4)) }
+        guard !isIPv4 else { return arpRequest(from: zeros(4)) }
         let group = [[0xFF, 2], zeros(9), [1, 0xFF], Array(address.suffix(3))].flatMap(\.self)
-        return discovery([135] + zeros(7) + address, from: zeros(16), to: group)
+        return icmpv6Frame([135] + zeros(7) + address, from: zeros(16), to: group)
     }
 
     /// Returns the sender's Ethernet address if the frame shows that another machine has the IP
     /// address, and `nil` otherwise.
-    func holder(in frame: [UInt8]) -> [UInt8]? {
+    func otherHolder(in frame: [UInt8]) -> [UInt8]? {
         func part(_ start: Int, _ count: Int) -> [UInt8] {
             Array(frame.dropFirst(start).prefix(count))
         }
         let isAdvertisement = part(20, 1) == [58] && part(54, 1) == [136]
         let isNeighbourClaim = isAdvertisement && part(62, 16) == address
         let isClaim = isIPv4 ? part(28, 4) == address : isNeighbourClaim
-        return isClaim && part(6, 6) != own ? part(6, 6) : nil
+        return isClaim && part(6, 6) != ownHardwareAddress ? part(6, 6) : nil
     }
 
     private func zeros(_ count: Int) -> [UInt8] { Array(repeating: 0, count: count) }
 
     /// Returns a broadcast ARP request for the address, with the given sender IP address.
-    private func request(from sender: [UInt8]) -> [UInt8] {
+    private func arpRequest(from sender: [UInt8]) -> [UInt8] {
         let everybody = [UInt8](repeating: 0xFF, count: 6)
-        return [everybody, own, [8, 6], [0, 1, 8, 0, 6, 4, 0, 1], own, sender, zeros(6), address]
-            .flatMap(\.self)
+        return [
+            everybody, ownHardwareAddress, [8, 6], [0, 1, 8, 0, 6, 4, 0, 1], ownHardwareAddress,
+            sender, zeros(6), address,
+        ]
+        .flatMap(\.self)
     }
 
     /// Wraps an ICMPv6 message in a frame to a multicast group, and fills in its checksum.
-    private func discovery(_ message: [UInt8], from source: [UInt8], to group: [UInt8]) -> [UInt8] {
+    private func icmpv6Frame(_ message: [UInt8], from source: [UInt8], to group: [UInt8]) -> [UInt8]
+    {
         let length = UInt8(message.count)
         let covered = [source, group, [0, length, 0, 58], message].flatMap(\.self)
         var sum = covered.enumerated().reduce(0) { $0 + Int($1.element) << (8 - $1.offset % 2 * 8) }
@@ -73,7 +78,7 @@ struct NeighbourFrames {
         var message = message
         message[2] = ~UInt8(sum >> 8)
         message[3] = ~UInt8(sum & 0xFF)
-        let ethernet = [[0x33, 0x33], Array(group.suffix(4)), own, [0x86, 0xDD]]
+        let ethernet = [[0x33, 0x33], Array(group.suffix(4)), ownHardwareAddress, [0x86, 0xDD]]
         return (ethernet + [[0x60, 0, 0, 0, 0, length, 58, 255], source, group, message])
             .flatMap(\.self)
     }
@@ -86,22 +91,23 @@ extension FloatingAddress {
     ///   `timeout`.
     /// - Throws: ``ResourceError`` if the interface is missing or has no carrier, or if this
     ///   process lacks `CAP_NET_RAW`.
-    package func otherHolder(
+    package func probeForOtherHolder(
         within timeout: Duration = .milliseconds(600)
-    ) throws(ResourceProblem) -> String? {
-        let placement = try place()
-        if let problem = placement.problem { throw ResourceProblem(problem) }
+    ) throws(ResourceError) -> String? {
+        let placement = try findPlacement()
+        if let problem = placement.problem { throw ResourceError(problem) }
         guard let own = placement.interface.hardwareAddress else { return nil }
         let frames = NeighbourFrames(about: address, from: own)
         let index = placement.interface.index
-        let holder = try ResourceProblem.calling(for: host) { () throws(SystemError) -> [UInt8]? in
-            let socket = try EthernetSocket(receiving: frames.kind, on: index)
+        let holder = try ResourceError.wrappingSystemErrors(for: host) {
+            () throws(SystemError) -> [UInt8]? in
+            let socket = try EthernetSocket(receiving: frames.etherType, on: index)
             for _ in 0..<3 {
                 try socket.send(frames.probe, through: index)
                 let end = Instant.now + timeout / 3
                 while Instant.now < end {
                     _ = try Poll.wait(for: [socket.descriptor], until: end)
-                    if let holder = socket.receive().flatMap(frames.holder) { return holder }
+                    if let holder = socket.receive().flatMap(frames.otherHolder) { return holder }
                 }
             }
             return nil

@@ -13,66 +13,68 @@ package struct InstalledUnit: Hashable, Sendable {
     /// The unit's systemd settings.
     ///
     /// They are empty if another process looked up the unit, as `raftd` does for its guard.
-    package private(set) var rules: UnitRules
+    package private(set) var settings: UnitSettings
 
     /// Creates a unit without settings from the name and the control group that another process has
     /// looked up.
     package init(_ name: UnitName, controlGroup: String) {
         self.name = name
         self.controlGroup = controlGroup
-        rules = UnitRules(name, .list([]))
+        settings = UnitSettings(name, .list([]))
     }
 
     /// Looks up a unit in systemd, and checks that this process can start and kill it.
     ///
     /// - Throws: ``ResourceError`` if this process would be unable to start or to kill the unit.
-    package init(_ given: UnitName) throws(ResourceProblem) {
+    package init(_ given: UnitName) throws(ResourceError) {
         guard FileUtilities.exists("/run/systemd/system") else {
-            throw ResourceProblem(
+            throw ResourceError(
                 "--unit needs systemd, which does not run here: give raftd the service's command")
         }
         guard ProcessID.isRoot else {
-            throw ResourceProblem(
+            throw ResourceError(
                 "--unit needs root, which alone may start and kill \(given): run raftd as root, or "
                     + "give its unit User=root")
         }
-        let replies = try ResourceProblem.calling(for: "systemd does not answer") {
+        let replies = try ResourceError.wrappingSystemErrors(for: "systemd does not answer") {
             () throws(SystemError) in
             let calls: [BusCall] = [
-                .list([given]), .property("ControlGroup"), .properties(of: given),
+                .listUnits([given]), .property("ControlGroup"), .properties(of: given),
             ]
             let limit = Instant.now + SystemdConnection.timeout
             return try SystemdConnection().sendAndWait(calls, until: limit).map { $0.body[0] }
         }
         let entry = replies[0][0]
-        let rootGroup = Self.hierarchy + replies[1].text
+        let rootGroup = Self.cgroupMountPoint + replies[1].text
         guard entry[2].text == "loaded", let name = UnitName(entry[0].text) else {
-            throw Self.problem(of: given, inState: entry[2].text)
+            throw Self.loadError(of: given, inState: entry[2].text)
         }
         guard FileUtilities.isWritable("\(rootGroup)/init.scope/cgroup.kill") else {
-            throw ResourceProblem(
+            throw ResourceError(
                 "--unit needs cgroup.kill, which is missing or read-only here: use Linux 5.14 or "
                     + "later with cgroup v2, and no ProtectControlGroups= in the unit of raftd")
         }
-        let rules = UnitRules(name, replies[2])
-        self.init(name, controlGroup: rootGroup + Self.group(of: name, in: rules["Slice"].text))
-        self.rules = rules
+        let rules = UnitSettings(name, replies[2])
+        self.init(
+            name, controlGroup: rootGroup + Self.controlGroupPath(of: name, in: rules["Slice"].text)
+        )
+        self.settings = rules
     }
 
-    private static func problem(of unit: UnitName, inState state: String) -> ResourceProblem {
+    private static func loadError(of unit: UnitName, inState state: String) -> ResourceError {
         switch state {
         case "not-found", "":
-            ResourceProblem("systemd has no unit \(unit): install it, or correct --unit")
-        case "masked": ResourceProblem("\(unit) is masked: run systemctl unmask \(unit)")
+            ResourceError("systemd has no unit \(unit): install it, or correct --unit")
+        case "masked": ResourceError("\(unit) is masked: run systemctl unmask \(unit)")
         case _:
-            ResourceProblem(
+            ResourceError(
                 "systemd cannot load \(unit) (\(state.printable)): see systemctl status \(unit)")
         }
     }
 
     /// The mount point of the cgroup v2 hierarchy, which depends on whether cgroup v1 is mounted as
     /// well.
-    static var hierarchy: String {
+    static var cgroupMountPoint: String {
         FileUtilities.exists("/sys/fs/cgroup/cgroup.controllers")
             ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified"
     }
@@ -80,7 +82,7 @@ package struct InstalledUnit: Hashable, Sendable {
     /// Returns the path of the control group that systemd creates for a unit in the given slice.
     ///
     /// Slices are nested by name, so `a-b.slice` is inside `a.slice`.
-    static func group(of unit: UnitName, in slice: String) -> String {
+    static func controlGroupPath(of unit: UnitName, in slice: String) -> String {
         let components = slice.dropLast(".slice".count).split(separator: "-")
         let slices = components.indices.map { components[...$0].joined(separator: "-") + ".slice" }
         return (slices + ["\(unit)"]).map { "/\(isReserved($0) ? "_" : "")\($0)" }.joined()

@@ -18,28 +18,28 @@ struct UnitObservation {
     /// The names of the systemd properties that ``init(_:property:)`` reads.
     static let properties = ["Type", "RemainAfterExit", "ExecStart", "ExecStop", "ControlPID"]
 
-    private let phase: UnitPhase
+    private let phase: SystemdUnitState
     private let remainsAfterExit: Bool
     private let hasStopCommand: Bool
-    private let control: ProcessID?
+    private let controlProcess: ProcessID?
     /// The process that ran `ExecStart=`.
     ///
     /// The value is `nil` unless the unit has `Type=forking` and is running.
-    private let starter: ProcessID?
+    private let startProcess: ProcessID?
 
     /// The contents of the control group at the time of systemd's reply.
     var contents = Contents()
 
-    init(_ phase: UnitPhase, property: (String) -> BusValue) {
+    init(_ phase: SystemdUnitState, property: (String) -> BusValue) {
         func process(_ value: BusValue) -> ProcessID? {
             ProcessID(rawValue: CInt(truncatingIfNeeded: value.number))
         }
         self.phase = phase
         remainsAfterExit = property("RemainAfterExit").number != 0
         hasStopCommand = !property("ExecStop").list.isEmpty
-        control = process(property("ControlPID"))
+        controlProcess = process(property("ControlPID"))
         let hasForked = property("Type").text == "forking" && phase.subState == "running"
-        starter = hasForked ? process(property("ExecStart")[0][7]) : nil
+        startProcess = hasForked ? process(property("ExecStart")[0][7]) : nil
     }
 
     /// Whether the control group has to be read, because the unit could have a dead daemon or run a
@@ -52,11 +52,12 @@ struct UnitObservation {
     func inspect(_ group: ControlGroup) -> Contents {
         var contents = Contents()
         guard needsInspection else { return contents }
-        contents.isContainer = hasStopCommand && group.holdsOnlyDockerClient(besides: control)
+        contents.isContainer =
+            hasStopCommand && group.holdsOnlyDockerClient(besides: controlProcess)
         guard remainsAfterExit else { return contents }
         if group.isEmpty {
             contents.processes = .empty
-        } else if let starter, group.holdsProcess(detachedFrom: starter) {
+        } else if let startProcess, group.holdsProcess(detachedFrom: startProcess) {
             contents.processes = .daemon
         } else {
             contents.processes = .other
@@ -89,7 +90,7 @@ struct UnitObservation {
 }
 
 /// A unit's `ActiveState` and `SubState` as systemd reports them, and whether the unit has a job.
-struct UnitPhase {
+struct SystemdUnitState {
     let activeState: String
     let subState: String
     let hasJob: Bool
@@ -109,7 +110,7 @@ struct UnitPhase {
     }
 }
 
-extension UnitPhase {
+extension SystemdUnitState {
     /// Creates the state from an entry in systemd's reply to `ListUnitsByNames`.
     init(_ entry: BusValue) {
         self.init(activeState: entry[3].text, subState: entry[4].text, hasJob: entry[7].number != 0)

@@ -121,7 +121,7 @@ struct MachineFacts {
 
     /// The path of the marker file that tells the running peer that its service has changed and
     /// needs a restart.
-    var restartMarkPath: String { ServiceOptions.restartMark(of: invocationID) }
+    var restartMarkPath: String { ServiceOptions.restartMarkerPath(of: invocationID) }
 
     func gatePath(of unit: UnitName) -> String { UnitGate(unit, cluster: cluster).dropInPath }
 

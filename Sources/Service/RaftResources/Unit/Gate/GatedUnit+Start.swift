@@ -11,7 +11,7 @@ extension GatedUnit {
     /// `isAlone` is true if the service has no other units. Otherwise another unit might mount a
     /// disk with the files that are missing now.
     package func reasonStartWouldFail(isAlone: Bool) -> String? {
-        if let problem = Self.description(ofLoadState: rules["LoadState"].text) {
+        if let problem = Self.description(ofLoadState: settings["LoadState"].text) {
             return "\(gate.unit) \(problem)"
         }
         if let required = brokenRequirement,
@@ -22,7 +22,7 @@ extension GatedUnit {
         if let setting = settingThatShutsGate {
             return "\(setting) keeps its gate shut"
         }
-        let othersMayProvideFiles = !isAlone || rules.startsOtherWork
+        let othersMayProvideFiles = !isAlone || settings.startsUnitsThatMayProvideFiles
         let missing = (requiredEnvironmentFiles + firstProgram).first { path in
             !automounts.contains(path) && FileUtilities.isMissing(path)
                 && !Self.mayAppear(path, othersMayProvideFiles)
@@ -40,7 +40,7 @@ extension GatedUnit {
     }
 
     private var requiredEnvironmentFiles: [String] {
-        rules["EnvironmentFiles"].list.filter { $0[1].number == 0 }.map { $0[0].text }
+        settings["EnvironmentFiles"].list.filter { $0[1].number == 0 }.map { $0[0].text }
             .filter { !$0.contains(where: "*?[".contains) }
     }
 
@@ -50,13 +50,13 @@ extension GatedUnit {
     ///
     /// The programs of later commands are not checked, because an earlier command may install them.
     private var firstProgram: [String] {
-        let commands = ["ExecCondition", "ExecStartPre", "ExecStart"].flatMap { rules[$0].list }
+        let commands = ["ExecCondition", "ExecStartPre", "ExecStart"].flatMap { settings[$0].list }
         guard let first = commands.first(where: { !gate.isOwnCondition($0[1].texts) }) else {
             return []
         }
         let program = first[0].text
         let ignoresFailure = first[2].number != 0
-        guard program.hasPrefix("/"), !ignoresFailure, !rules.mountsOwnFiles(at: program) else {
+        guard program.hasPrefix("/"), !ignoresFailure, !settings.mountsOwnFiles(at: program) else {
             return []
         }
         return [program]

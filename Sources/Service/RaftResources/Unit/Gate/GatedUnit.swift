@@ -14,7 +14,7 @@ internal import RaftPOSIX
 /// gate shut.
 package struct GatedUnit: Hashable, Sendable {
     package let gate: UnitGate
-    package let rules: UnitRules
+    package let settings: UnitSettings
 
     /// Whether the unit has `PermissionsStartOnly=`, which makes systemd run every `ExecCondition=`
     /// as root.
@@ -37,7 +37,7 @@ package struct GatedUnit: Hashable, Sendable {
     /// Whether systemd has loaded the unit's settings.
     ///
     /// This is false for a masked or missing unit.
-    package var isLoaded: Bool { rules["LoadState"].text == "loaded" }
+    package var isLoaded: Bool { settings["LoadState"].text == "loaded" }
 
     /// The text of the systemd drop-in that installs the gate for this unit.
     package var dropIn: String { gate.dropIn(asRoot: reasonForRoot != nil) }
@@ -48,7 +48,7 @@ package struct GatedUnit: Hashable, Sendable {
     /// releases do, or if it needs root to open but does not run as root.
     package var hasOutdatedGate: Bool {
         let needsRootPrefix = reasonForRoot != nil
-        return rules.has(gate) && loadedGateHasRootPrefix != needsRootPrefix
+        return settings.hasGate(gate) && loadedGateHasRootPrefix != needsRootPrefix
     }
 
     /// A path that a non-root user can change to make the gate's commands run that user's code as
@@ -58,8 +58,8 @@ package struct GatedUnit: Hashable, Sendable {
     /// unit itself runs as root.
     package var pathThatExposesRoot: String? {
         let gateRunsAsRoot = runsConditionsAsRoot || reasonForRoot != nil
-        guard gateRunsAsRoot, !rules.runsAsRoot else { return nil }
-        return rules.changeableLoaderInput(ignoring: gate.environmentPath)
+        guard gateRunsAsRoot, !settings.runsAsRoot else { return nil }
+        return settings.loaderInputWritableByNonRoot(ignoring: gate.environmentPath)
     }
 
     /// A warning that a user could become root through ``pathThatExposesRoot``, or `nil` if there
@@ -79,8 +79,10 @@ package struct GatedUnit: Hashable, Sendable {
     ///
     /// This happens if the sandbox was tightened after the gate was installed.
     var settingThatShutsGate: String? {
-        guard rules.has(gate), !loadedGateHasRootPrefix, !runsConditionsAsRoot else { return nil }
-        return rules.settingThatHidesFiles(of: gate)
+        guard settings.hasGate(gate), !loadedGateHasRootPrefix, !runsConditionsAsRoot else {
+            return nil
+        }
+        return settings.settingThatHidesFiles(of: gate)
     }
 
     /// The setting that forces the gate's commands to run as root, with the prefix `+`.
@@ -88,12 +90,14 @@ package struct GatedUnit: Hashable, Sendable {
     /// The value is `nil` if the gate opens without that prefix.
     private var reasonForRoot: String? {
         guard !runsConditionsAsRoot else { return nil }
-        if isGateDirectoryPrivate, !rules.runsAsRoot { return "the peer's RuntimeDirectoryMode=" }
-        return rules.settingThatMayBlock(gate)
+        if isGateDirectoryPrivate, !settings.runsAsRoot {
+            return "the peer's RuntimeDirectoryMode="
+        }
+        return settings.settingThatMayBlock(gate)
     }
 
     private var loadedGateHasRootPrefix: Bool {
-        rules["ExecConditionEx"].list.contains { command in
+        settings["ExecConditionEx"].list.contains { command in
             gate.isOwnCondition(command[1].texts) && command[2].texts.contains("privileged")
         }
     }
@@ -103,8 +107,8 @@ extension GatedUnit {
     /// Reads a unit's settings from systemd, even if the unit is masked or missing.
     ///
     /// - Throws: ``ResourceError`` if systemd does not reply.
-    package init(_ name: UnitName, cluster: String) throws(ResourceProblem) {
-        self = try ResourceProblem.calling(for: "systemd does not answer") {
+    package init(_ name: UnitName, cluster: String) throws(ResourceError) {
+        self = try ResourceError.wrappingSystemErrors(for: "systemd does not answer") {
             () throws(SystemError) in
             try Self.query(SystemdConnection(), about: UnitGate(name, cluster: cluster))
         }
@@ -119,8 +123,8 @@ extension GatedUnit {
             let reply = try systemd.sendAndWait([call], until: limit)[0]
             return reply.kind == .reply ? reply.body[0] : .list([])
         }
-        let rules = UnitRules(gate.unit, try result(of: .properties(of: gate.unit)))
-        var unit = GatedUnit(gate: gate, rules: rules)
+        let rules = UnitSettings(gate.unit, try result(of: .properties(of: gate.unit)))
+        var unit = GatedUnit(gate: gate, settings: rules)
         unit.automounts = .ofThisMachine
 
         // systemd leaves this deprecated setting out of the list of all properties.
@@ -135,7 +139,7 @@ extension GatedUnit {
 
         let required = rules.requiredServices
         guard !required.isEmpty else { return unit }
-        unit.brokenRequirement = try result(of: .list(required)).list
+        unit.brokenRequirement = try result(of: .listUnits(required)).list
             .map { Requirement(name: $0[0].text, loadState: $0[2].text) }
             .first { ["masked", "not-found"].contains($0.loadState) }
         return unit

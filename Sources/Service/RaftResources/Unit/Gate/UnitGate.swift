@@ -5,7 +5,7 @@ package struct UnitName: Hashable, Sendable, CustomStringConvertible {
     /// The name without `.service`.
     package var stem: String { String(description.dropLast(".service".count)) }
 
-    private static let otherKinds = [
+    private static let otherUnitTypes = [
         "socket", "timer", "target", "mount", "automount", "swap", "path", "slice", "scope",
         "device",
     ]
@@ -17,7 +17,7 @@ package struct UnitName: Hashable, Sendable, CustomStringConvertible {
         description = text.hasSuffix(".service") ? text : text + ".service"
         guard description.utf8.count <= 255, !stem.isEmpty, stem.first != "@", stem.last != "@",
             description.utf8.allSatisfy({ $0.isPlain || ":\\@".utf8.contains($0) }),
-            !Self.otherKinds.contains(where: { text.hasSuffix(".\($0)") })
+            !Self.otherUnitTypes.contains(where: { text.hasSuffix(".\($0)") })
         else { return nil }
     }
 }
@@ -43,31 +43,31 @@ package struct UnitGate: Hashable, Sendable {
 
     package init(_ unit: UnitName, cluster: String) {
         self.unit = unit
-        self.cluster = cluster.plain
+        self.cluster = cluster.escapedForPath
     }
 
     /// The runtime directory of `raftd@CLUSTER`, which systemd removes when that unit ends.
     var directory: String { "/run/raft/\(cluster)" }
 
     /// The path of the gate file, which exists only while the unit is allowed to start.
-    var path: String { "\(directory)/\(unit.description.plain).gate" }
+    var path: String { "\(directory)/\(unit.description.escapedForPath).gate" }
 
     /// The path of the file with the unit's `RAFT_` environment variables, which exists from the
     /// opening of the gate until the unit has ended.
-    var environmentPath: String { "\(directory)/\(unit.description.plain).env" }
+    var environmentPath: String { "\(directory)/\(unit.description.escapedForPath).env" }
 
     /// The path of the marker file that exempts the unit from being killed.
     ///
     /// The file exists while the unit is active without a process or runs only the Docker client,
     /// and during the stop that follows. Only `ExecStop=` can end the work of such a unit. The file
     /// name ends in `.exited` because the drop-ins of earlier releases look for that name.
-    var exitedPath: String { "\(directory)/\(unit.description.plain).exited" }
+    var sparedMarkerPath: String { "\(directory)/\(unit.description.escapedForPath).exited" }
 
     /// The shell script of the gate's second `ExecCondition=`.
     ///
     /// It exits with 254 if the gate file is missing, because some units treat status 1 as a
     /// success.
-    var script: String { "test -e \(path) || exit 254" }
+    var conditionScript: String { "test -e \(path) || exit 254" }
 
     package var dropInPath: String { "/etc/systemd/system/\(unit).d/raft-\(cluster).conf" }
 
@@ -92,7 +92,7 @@ package struct UnitGate: Hashable, Sendable {
             ConditionPathExists=\(path)
             [Service]
             ExecCondition=\(prefix)/usr/bin/test -e \(path)
-            ExecCondition=\(prefix)/bin/sh -c '\(script)'
+            ExecCondition=\(prefix)/bin/sh -c '\(conditionScript)'
             EnvironmentFile=-\(environmentPath)
 
             """
@@ -100,24 +100,26 @@ package struct UnitGate: Hashable, Sendable {
 
     /// Returns whether a command line is one of the `ExecCondition=` commands of this gate.
     func isOwnCondition(_ arguments: [String]) -> Bool {
-        arguments.dropFirst() == ["-e", path] || arguments.last == script
+        arguments.dropFirst() == ["-e", path] || arguments.last == conditionScript
     }
 
     /// The `[Service]` settings for `raftd@NAME` that allow `raftd` to kill units, and make systemd
     /// kill `raftd` if it freezes.
-    package static let supervision = ["User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL"]
+    package static let peerUnitSettings = [
+        "User=root", "WatchdogSec=2500ms", "WatchdogSignal=SIGKILL",
+    ]
 
     /// The `ExecStopPost=` line for `raftd@NAME` that ends the unit if `raftd` and its guard have
     /// exited without doing so.
     ///
     /// The command runs as root, whichever user `raftd` runs as.
-    package var lastResort: String {
+    package var fallbackStopLine: String {
         let name = unit.description.split(separator: "\\", omittingEmptySubsequences: false)
             .joined(separator: "\\\\")
         let script =
             #"[ -e \#(environmentPath) ] || exit 0; rm -f \#(path); "#
             + #"systemctl stop --no-block -- "$$0"; "#
-            + #"[ -e \#(exitedPath) ] || systemctl kill --signal=KILL -- "$$0""#
+            + #"[ -e \#(sparedMarkerPath) ] || systemctl kill --signal=KILL -- "$$0""#
         return "ExecStopPost=-+/bin/sh -c '\(script)' \(name)"
     }
 }
@@ -135,7 +137,7 @@ extension UInt8 {
 extension String {
     /// The string escaped for use as a path component, with each special byte replaced by `+` and
     /// two hexadecimal digits.
-    fileprivate var plain: String {
+    fileprivate var escapedForPath: String {
         let areDots = allSatisfy { $0 == "." }
         return utf8.map { byte in
             let isKept = byte.isPlain && !areDots

@@ -94,14 +94,14 @@ struct BusMessage: Hashable {
     /// not complete yet.
     init?(from unread: inout ArraySlice<UInt8>) {
         var reader = BusReader(unread)
-        guard unread.count >= 16, let start = reader.value(of: "(yyyyuuu)") else { return nil }
+        guard unread.count >= 16, let start = reader.readValue(of: "(yyyyuuu)") else { return nil }
         let length = (16 + Int(start[6].number) + 7) & ~7 + Int(start[4].number)
         guard unread.count >= length else { return nil }
         reader = BusReader(unread.prefix(length))
         unread = unread.dropFirst(length)
         kind = Kind(rawValue: UInt8(start[1].number))
         var signature = ""
-        for field in reader.value(of: "(yyyyuua(yv))")?[6].list ?? [] {
+        for field in reader.readValue(of: "(yyyyuua(yv))")?[6].list ?? [] {
             switch field[0].number {
             case 1: path = field[1].text
             case 3: member = field[1].text
@@ -109,7 +109,7 @@ struct BusMessage: Hashable {
             case _: break
             }
         }
-        if kind != .signal { body = reader.value(of: "(\(signature))") ?? body }
+        if kind != .signal { body = reader.readValue(of: "(\(signature))") ?? body }
     }
 }
 
@@ -122,26 +122,26 @@ private struct BusReader {
 
     /// Reads a value with the given D-Bus type signature, or returns `nil` if the bytes do not
     /// contain such a value.
-    mutating func value(of signature: String) -> BusValue? {
+    mutating func readValue(of signature: String) -> BusValue? {
         var types = signature[...]
-        return value(of: &types)
+        return readValue(of: &types)
     }
 
-    private mutating func value(of types: inout Substring) -> BusValue? {
+    private mutating func readValue(of types: inout Substring) -> BusValue? {
         switch types.popFirst() {
-        case "y": return number(1).map(BusValue.number)
-        case "n", "q": return number(2).map(BusValue.number)
-        case "b", "i", "u", "h": return number(4).map(BusValue.number)
-        case "x", "t", "d": return number(8).map(BusValue.number)
-        case "s", "o": return text(lengthBytes: 4)
-        case "g": return text(lengthBytes: 1)
-        case "v": return text(lengthBytes: 1).flatMap { value(of: $0.text) }
-        case "a": return array(of: types.removeFirstType())
+        case "y": return readNumber(1).map(BusValue.number)
+        case "n", "q": return readNumber(2).map(BusValue.number)
+        case "b", "i", "u", "h": return readNumber(4).map(BusValue.number)
+        case "x", "t", "d": return readNumber(8).map(BusValue.number)
+        case "s", "o": return readText(lengthBytes: 4)
+        case "g": return readText(lengthBytes: 1)
+        case "v": return readText(lengthBytes: 1).flatMap { readValue(of: $0.text) }
+        case "a": return readArray(of: types.removeFirstType())
         case "(", "{":
             align(to: 8)
             var fields: [BusValue] = []
             while types.first != ")", types.first != "}" {
-                guard let field = value(of: &types) else { return nil }
+                guard let field = readValue(of: &types) else { return nil }
                 fields.append(field)
             }
             types.removeFirst()
@@ -150,13 +150,13 @@ private struct BusReader {
         }
     }
 
-    private mutating func array(of type: String) -> BusValue? {
-        guard let length = number(4), let first = type.first else { return nil }
+    private mutating func readArray(of type: String) -> BusValue? {
+        guard let length = readNumber(4), let first = type.first else { return nil }
         if "({xtd".contains(first) { align(to: 8) }
         let end = offset + Int(length)
         var elements: [BusValue] = []
         while case let start = offset, start < end {
-            guard let element = value(of: type), offset > start else { return nil }
+            guard let element = readValue(of: type), offset > start else { return nil }
             elements.append(element)
         }
         return .list(elements)
@@ -170,7 +170,7 @@ private struct BusReader {
         return bytes.dropFirst(offset).prefix(count)
     }
 
-    private mutating func number(_ size: Int) -> UInt64? {
+    private mutating func readNumber(_ size: Int) -> UInt64? {
         align(to: size)
         guard let digits = readBytes(size) else { return nil }
         let isLittleEndian = bytes.first == UInt8(ascii: "l")
@@ -179,8 +179,8 @@ private struct BusReader {
         }
     }
 
-    private mutating func text(lengthBytes: Int) -> BusValue? {
-        guard let length = number(lengthBytes), let text = readBytes(Int(length) + 1) else {
+    private mutating func readText(lengthBytes: Int) -> BusValue? {
+        guard let length = readNumber(lengthBytes), let text = readBytes(Int(length) + 1) else {
             return nil
         }
         return .text(String(decoding: text.dropLast(), as: UTF8.self))

@@ -94,7 +94,7 @@ extension BusCall {
 
     /// Returns the call that reads the states and jobs of the given units as one consistent
     /// snapshot.
-    static func list(_ units: [UnitName]) -> BusCall {
+    static func listUnits(_ units: [UnitName]) -> BusCall {
         BusCall(
             path: root, interface: "\(prefix).Manager", member: "ListUnitsByNames",
             arguments: [.list(units.map { .text("\($0)") })])

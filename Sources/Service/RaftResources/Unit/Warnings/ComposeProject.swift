@@ -26,7 +26,7 @@ struct ComposeProject {
     }
 
     func restartPolicy(readFile: (String) -> String?) -> RestartPolicy {
-        let paths = namedFiles.isEmpty ? usualFiles(readFile: readFile) : namedFiles
+        let paths = namedFiles.isEmpty ? defaultFiles(readFile: readFile) : namedFiles
         let policies = paths.map { path in
             readFile(path).map { Self.restartPolicy(in: $0, path: path) } ?? .unknown
         }
@@ -36,7 +36,7 @@ struct ComposeProject {
 
     /// Returns the Compose files that are used by default, or an empty array if there are none or
     /// `.env` selects other files.
-    private func usualFiles(readFile: (String) -> String?) -> [String] {
+    private func defaultFiles(readFile: (String) -> String?) -> [String] {
         func firstFile(endingIn suffix: String) -> String? {
             ["compose", "docker-compose"]
                 .flatMap { ["\($0)\(suffix).yaml", "\($0)\(suffix).yml"] }

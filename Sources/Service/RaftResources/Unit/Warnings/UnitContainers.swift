@@ -2,19 +2,19 @@ internal import RaftCommandLine
 
 /// The Docker containers that a unit starts, which run outside the unit's control group.
 struct UnitContainers {
-    private let unit: UnitRules
+    private let unit: UnitSettings
     private let readFile: (String) -> String?
     private var commands: [DockerCommand] = []
 
     /// The last Docker command that starts a long-running container, or `nil` if there is none.
-    private(set) var start: DockerCommand?
+    private(set) var startCommand: DockerCommand?
 
-    init(of unit: UnitRules, readFile: @escaping (String) -> String?) {
+    init(of unit: UnitSettings, readFile: @escaping (String) -> String?) {
         self.unit = unit
         self.readFile = readFile
-        var reader = CommandReader(readFile: readFile)
+        var reader = ShellCommandParser(readFile: readFile)
         reader.directory = unit.workingDirectory.resolved(in: "/")
-        for variable in unit["Environment"].list { reader.assign(variable.text) }
+        for variable in unit["Environment"].list { reader.recordAssignment(variable.text) }
         for file in unit["EnvironmentFiles"].list { reader.readVariables(from: file[0].text) }
         for key in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
             let programs = unit.commands(key).flatMap { words in
@@ -30,7 +30,7 @@ struct UnitContainers {
                 let keepsRunning = isService || !command.waitsForContainer
                 return command.startsContainer && keepsRunning
             }
-            start = lasting ?? start
+            startCommand = lasting ?? startCommand
         }
     }
 
@@ -61,7 +61,7 @@ struct UnitContainers {
                     + "On every machine, remove --restart from that command, and from an existing "
                     + "container with \(repair) \(names)"
             }
-            if command.action == .start, !command.containers.allSatisfy(choosesPolicy) {
+            if command.action == .start, !command.containers.allSatisfy(controlsRestartPolicy) {
                 return "\(unit.name) starts an existing container. If that has a restart policy, "
                     + "\(risk). To remove the policy, run on every machine: \(repair) \(names)"
             }
@@ -77,28 +77,28 @@ struct UnitContainers {
     /// `raftd` lets `ExecStop=` finish only if the client is alone in the control group, or if the
     /// group is empty.
     var crashWarning: String? {
-        guard let start else { return nil }
+        guard let startCommand else { return nil }
         let hasStop = !unit.commands("ExecStop").isEmpty
-        if start.isWrapped, !unit.remainsAfterExit {
+        if startCommand.isWrapped, !unit.remainsAfterExit {
             return "\(unit.name) runs Docker's client under a shell or another program, so its "
                 + "container survives a crash of raftd. Start the client directly or with exec"
                 + (hasStop ? "" : ", and add an ExecStop= that stops the container")
         }
         guard !hasStop else { return nil }
         let remedy =
-            if start.project != nil {
+            if startCommand.project != nil {
                 "Add an ExecStop= that runs docker compose down for the same project"
-            } else if start.containers.isEmpty {
+            } else if startCommand.containers.isEmpty {
                 "Give the container a --name, and add an ExecStop= that runs docker stop NAME"
             } else {
-                "Add an ExecStop= that runs docker stop \(Self.names(in: start))"
+                "Add an ExecStop= that runs docker stop \(Self.names(in: startCommand))"
             }
         return "\(unit.name) has no ExecStop=, so nothing stops its container after a crash of "
             + "raftd. \(remedy)"
     }
 
     /// Returns whether the unit itself creates this container or sets its restart policy.
-    private func choosesPolicy(of container: String) -> Bool {
+    private func controlsRestartPolicy(of container: String) -> Bool {
         commands.contains { command in
             let setsPolicy = command.action == .create || command.restartPolicy != nil
             return setsPolicy && command.containers.contains(container)

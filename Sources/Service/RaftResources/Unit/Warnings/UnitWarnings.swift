@@ -9,7 +9,7 @@ internal import RaftPOSIX
 /// cover work that `raftd` cannot kill, such as containers and mounts, units that belong together
 /// but do not start together or in order, and failures that nothing would detect.
 package struct UnitWarnings {
-    let units: [UnitRules]
+    let units: [UnitSettings]
     let options: ServiceOptions
 
     /// Returns the properties of a unit of any type, or an empty list if systemd does not reply.
@@ -31,7 +31,7 @@ package struct UnitWarnings {
         return (units.flatMap(warnings) + general).compactMap(\.self)
     }
 
-    private func warnings(about unit: UnitRules) -> [String?] {
+    private func warnings(about unit: UnitSettings) -> [String?] {
         let containers = UnitContainers(of: unit, readFile: readFile)
         // A cleanup such as `docker rm -f app` also stops the container.
         let words = Set(options.cleanup?.split { !$0.isLetter }.map { String($0) } ?? [])
@@ -39,14 +39,14 @@ package struct UnitWarnings {
         let hasCleanup = words.contains("docker") && stopsSomething
         return [
             containers.restartPolicyWarning, hasCleanup ? nil : containers.crashWarning,
-            outsideWorkWarning(about: unit, hasContainer: containers.start != nil),
+            outsideWorkWarning(about: unit, hasContainer: containers.startCommand != nil),
             helperWarning(about: unit), mountWarning(about: unit), timeoutWarning(about: unit),
         ]
     }
 
     // MARK: Work that raftd cannot kill
 
-    private func outsideWorkWarning(about unit: UnitRules, hasContainer: Bool) -> String? {
+    private func outsideWorkWarning(about unit: UnitSettings, hasContainer: Bool) -> String? {
         guard unit.remainsAfterExit, !unit.doesNothing, !unit.commands("ExecStop").isEmpty else {
             return nil
         }
@@ -70,7 +70,7 @@ package struct UnitWarnings {
     ///
     /// An ordinary dependency, such as `docker.service`, is meant to run on every machine and
     /// causes no warning.
-    private func helperWarning(about unit: UnitRules) -> String? {
+    private func helperWarning(about unit: UnitSettings) -> String? {
         let pulledIn = unit.dependencies().filter { !isInService($0) }
         guard pulledIn.contains(where: unit.dependents.contains) else { return nil }
         let helpers = pulledIn.filter(canBeAdded)
@@ -80,10 +80,10 @@ package struct UnitWarnings {
             + "machines, add it with --unit"
     }
 
-    private func mountWarning(about unit: UnitRules) -> String? {
+    private func mountWarning(about unit: UnitSettings) -> String? {
         let kernelPrefixes = ["proc-", "sys-", "dev-"]
         let mounts = unit.dependencies(ofType: "mount").filter { mount in
-            !UnitRules.implicitMounts.contains(mount)
+            !UnitSettings.implicitMounts.contains(mount)
                 && !kernelPrefixes.contains { mount.hasPrefix($0) }
         }
         guard !mounts.isEmpty else { return nil }
@@ -108,10 +108,10 @@ package struct UnitWarnings {
         return "\(companions.listed(with: "and")) \(isOne ? "stops" : "stop") with "
             + "\(causes.map(\.name.description).listed(with: "or")), but the next leader does not "
             + "start \(isOne ? "it" : "them"). To change that, give raftctl update the flags "
-            + UnitRules.flags(for: units.map(\.name.description) + companions)
+            + UnitSettings.flags(for: units.map(\.name.description) + companions)
     }
 
-    private func orderWarning(about units: [UnitRules]) -> String? {
+    private func orderWarning(about units: [UnitSettings]) -> String? {
         let names = units.map(\.name.description)
         guard names.count > 1, !StartOrder(properties: properties).connects(names) else {
             return nil
@@ -131,7 +131,7 @@ package struct UnitWarnings {
     /// Kerberos.
     private func canBeAdded(_ unit: String) -> Bool {
         guard let name = UnitName(unit) else { return false }
-        let settings = UnitRules(name, properties(unit))
+        let settings = UnitSettings(name, properties(unit))
         let meetsConditions =
             settings["Conditions"].list.isEmpty || settings["ActiveState"].text == "active"
         return settings["LoadState"].text == "loaded"
@@ -140,7 +140,7 @@ package struct UnitWarnings {
 
     // MARK: Failures that nobody would notice
 
-    private func timeoutWarning(about unit: UnitRules) -> String? {
+    private func timeoutWarning(about unit: UnitSettings) -> String? {
         guard unit["TimeoutStartUSec"].number == .max else { return nil }
         let waitsForMain = !["simple", "exec", "idle"].contains(unit["Type"].text)
         let keys = ["ExecStartPre", "ExecStartPost"] + (waitsForMain ? ["ExecStart"] : [])
@@ -155,7 +155,7 @@ package struct UnitWarnings {
             + "on every machine"
     }
 
-    private func healthCheckWarning(about units: [UnitRules]) -> String? {
+    private func healthCheckWarning(about units: [UnitSettings]) -> String? {
         let names = units.filter(\.remainsAfterExit).map(\.name.description)
         guard options.check == nil, !names.isEmpty else { return nil }
         return "systemd calls \(names.listed(with: "and")) active even without a process, so "
@@ -167,7 +167,7 @@ extension UnitWarnings {
     /// Creates the warnings for the given units, using this machine's systemd and file system.
     package init(units: [InstalledUnit], options: ServiceOptions) {
         self.init(
-            units: units.map(\.rules), options: options, properties: Self.readProperties,
+            units: units.map(\.settings), options: options, properties: Self.readProperties,
             readFile: { path in
                 (try? FileUtilities.read(path, atMost: 1 << 18)).map {
                     String(decoding: $0, as: UTF8.self)

@@ -5,7 +5,7 @@ internal import RaftPOSIX
 //
 // Only the settings that the prefix `+` lifts matter here. `RootDirectory=`, `BindPaths=` and
 // `TemporaryFileSystem=` apply even to a command with that prefix.
-extension UnitRules {
+extension UnitSettings {
     /// The system calls that the gate's commands need (for the dynamic loader, `test` and the
     /// shell) and that `SystemCallFilter=` can forbid.
     static let systemCallsOfGate: Set<String> = {
@@ -45,13 +45,13 @@ extension UnitRules {
     /// Returns a sandbox setting that is certain to make the gate's commands fail unless they run
     /// as root (prefix `+`), or `nil` if there is none.
     func settingThatHidesFiles(of gate: UnitGate) -> String? {
-        if !paths(of: "NoExecPaths").isEmpty, !Self.codeOfGate.allSatisfy(mayExecute) {
+        if !paths(of: "NoExecPaths").isEmpty, !Self.executablesOfGate.allSatisfy(mayExecute) {
             return "NoExecPaths="
         }
         // The gate's programs find the dynamic loader through links in these directories.
         let directories = ["/bin", "/lib", "/lib64"].filter(FileUtilities.exists).map(
             FileUtilities.realPath)
-        let needed = Self.codeOfGate + directories + [gate.path]
+        let needed = Self.executablesOfGate + directories + [gate.path]
         for hidden in paths(of: "InaccessiblePaths")
         where needed.contains(where: { $0.isAtOrBelow(hidden) }) {
             return "InaccessiblePaths="
@@ -110,7 +110,7 @@ extension UnitRules {
     ///
     /// These are the programs themselves, and the C library and the dynamic loader, which are found
     /// in this process's own memory map.
-    private static let codeOfGate: [String] = {
+    private static let executablesOfGate: [String] = {
         let maps = (try? FileUtilities.read("/proc/self/maps", atMost: .max)) ?? []
         let libraries = String(systemBytes: maps).split(whereSeparator: \.isWhitespace).filter {
             let name = String($0).lastPathComponent

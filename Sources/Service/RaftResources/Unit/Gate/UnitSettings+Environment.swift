@@ -1,22 +1,22 @@
 internal import RaftPOSIX
 
 // Determines whether a non-root user can make the unit's commands load code of that user's choice.
-extension UnitRules {
+extension UnitSettings {
     /// Returns a path that influences the dynamic loader of the unit's commands and that a non-root
     /// user can change, or `nil` if there is none.
     ///
     /// Such a path is either an environment file or a path in a variable such as `LD_PRELOAD`.
-    func changeableLoaderInput(ignoring ownFile: String) -> String? {
+    func loaderInputWritableByNonRoot(ignoring ownFile: String) -> String? {
         let patterns = self["EnvironmentFiles"].list.map { $0[0].text }.filter { $0 != ownFile }
         let files = patterns.flatMap(FileUtilities.paths(matching:))
-        if let file = (files + patterns).first(where: Self.othersMayChange) { return file }
+        if let file = (files + patterns).first(where: Self.isWritableByNonRoot) { return file }
 
         let lines = files.flatMap { file in
             let bytes = (try? FileUtilities.read(file, atMost: 1 << 20)) ?? []
             return String(systemBytes: bytes).split(whereSeparator: \.isNewline).map(String.init)
         }
         return (self["Environment"].texts + lines).flatMap(loaderPaths(in:))
-            .first(where: Self.othersMayChange)
+            .first(where: Self.isWritableByNonRoot)
     }
 
     /// Returns the paths from which an assignment such as `LD_LIBRARY_PATH=/a:/b` makes programs
@@ -42,7 +42,7 @@ extension UnitRules {
 
     /// Returns whether a non-root user can write to a file, or can replace it through one of its
     /// parent directories.
-    private static func othersMayChange(_ path: String) -> Bool {
+    private static func isWritableByNonRoot(_ path: String) -> Bool {
         // `WorkingDirectory=~` is the home of the unit's user.
         if path.hasPrefix("~") { return true }
         return (path.pathAndParents + FileUtilities.realPath(path).pathAndParents).contains {

@@ -1,5 +1,5 @@
 // The other units, the mounts and the working directory that are involved when a unit starts.
-extension UnitRules {
+extension UnitSettings {
     /// The mount units that systemd adds as dependencies by itself, for example for `PrivateTmp=`
     /// and `StateDirectory=`.
     static let implicitMounts = ["-", "run", "tmp", "usr", "var", "var-tmp", "var-log"].map {
@@ -21,7 +21,7 @@ extension UnitRules {
     }
 
     /// Whether starting this unit also starts another unit that could mount a disk or write files.
-    var startsOtherWork: Bool {
+    var startsUnitsThatMayProvideFiles: Bool {
         let harmless =
             Self.implicitMounts
             + ["sysinit", "basic", "network", "network-online", "nss-lookup", "time-sync"].map {

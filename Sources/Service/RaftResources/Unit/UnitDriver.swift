@@ -19,7 +19,7 @@ package import RaftPOSIX
 /// records that decision for the guard, `raftd` and the fallback in `raftd`'s own unit.
 ///
 /// No method blocks or starts a process.
-package final class UnitHolder {
+package final class UnitDriver {
     private let gates: [UnitGate]
     private let variables: String
 
@@ -31,7 +31,7 @@ package final class UnitHolder {
     /// The settings and states that the units had when `raftd` started.
     ///
     /// In the guard process, each entry is empty.
-    private let initialRules: [UnitRules]
+    private let initialSettings: [UnitSettings]
 
     /// What systemd last reported about each unit.
     ///
@@ -51,8 +51,8 @@ package final class UnitHolder {
     package init(_ units: [InstalledUnit], cluster: String, id: String) {
         gates = units.map { UnitGate($0.name, cluster: cluster) }
         groups = units.map { ControlGroup(path: $0.controlGroup) }
-        initialRules = units.map(\.rules)
-        variables = "RAFT_CLUSTER=\(cluster.inEnvironmentFile)\nRAFT_ID=\(id)\n"
+        initialSettings = units.map(\.settings)
+        variables = "RAFT_CLUSTER=\(cluster.quotedForEnvironmentFile)\nRAFT_ID=\(id)\n"
     }
 
     /// The file descriptor to wait on before calling ``receive()``.
@@ -69,14 +69,14 @@ package final class UnitHolder {
     /// The marker files of the earlier `raftd` are lost, because systemd has emptied the runtime
     /// directory.
     package func spareContainersOfEarlierRun() {
-        for (index, settings) in initialRules.enumerated() {
-            let state = UnitPhase(
+        for (index, settings) in initialSettings.enumerated() {
+            let state = SystemdUnitState(
                 activeState: settings["ActiveState"].text, subState: settings["SubState"].text,
                 hasJob: false)
             let observation = UnitObservation(state) { settings[$0] }
             guard observation.inspect(groups[index]).isContainer else { continue }
             try? makeDirectory(of: gates[index])
-            spare(true, gates[index])
+            setSpared(true, gates[index])
         }
     }
 
@@ -90,8 +90,8 @@ package final class UnitHolder {
         case .shutGate: _ = shutGates()
         case .kill:
             let areShut = shutGates()
-            let killable = zip(groups, gates).filter { !FileUtilities.exists($1.exitedPath) }.map(
-                \.0)
+            let killable = zip(groups, gates).filter { !FileUtilities.exists($1.sparedMarkerPath) }
+                .map(\.0)
             // `map` kills every group before `allSatisfy` can stop at one that was not empty.
             let wereEmpty = killable.map { $0.kill() }.allSatisfy(\.self)
             return [.killed(isEmpty: wereEmpty && areShut)]
@@ -127,15 +127,16 @@ package final class UnitHolder {
         for (index, unit) in observations.enumerated() where FileUtilities.exists(gates[index].path)
         {
             guard let isSpared = unit.mustSpareAtStop(unit.inspect(groups[index])) else { continue }
-            spare(isSpared, gates[index])
+            setSpared(isSpared, gates[index])
         }
         return gates.map { try? FileUtilities.remove($0.path) }.allSatisfy { $0 != nil }
     }
 
     /// Creates or removes the marker file that exempts a unit from being killed.
-    private func spare(_ isSpared: Bool, _ gate: UnitGate) {
+    private func setSpared(_ isSpared: Bool, _ gate: UnitGate) {
         try? isSpared
-            ? FileUtilities.write("", to: gate.exitedPath) : FileUtilities.remove(gate.exitedPath)
+            ? FileUtilities.write("", to: gate.sparedMarkerPath)
+            : FileUtilities.remove(gate.sparedMarkerPath)
     }
 
     /// The processes in the units' control groups, excluding those in subgroups.
@@ -143,7 +144,7 @@ package final class UnitHolder {
 }
 
 // Requests to systemd, and the handling of its replies.
-extension UnitHolder {
+extension UnitDriver {
     private var units: [UnitName] { gates.map(\.unit) }
 
     private func send(_ request: UnitRequest) -> [UnitEvent] {
@@ -177,7 +178,7 @@ extension UnitHolder {
         case .queryStatus:
             // The calls are in this order so that a restart between two of them is not counted
             // twice.
-            return properties(["NRestarts"]) + [.list(units), .property("SystemState")]
+            return properties(["NRestarts"]) + [.listUnits(units), .property("SystemState")]
                 + properties(["Result", "MainPID", "ExecMainCode", "ExecMainStatus"])
                 + properties(["ControlGroup", "Restart", "RestartUSec"])
                 + properties(["RestartForceExitStatus", "RuntimeMaxUSec"])
@@ -190,7 +191,8 @@ extension UnitHolder {
             return names.map { .manager("StopUnit", $0, "ignore-dependencies") }
                 + calls(for: .queryStopProgress(resets: resets))
         case .queryStopProgress(let resets):
-            return [.list(units), .listJobs, .ownUnitName] + units.map { .laterUnits(than: $0) }
+            return [.listUnits(units), .listJobs, .ownUnitName]
+                + units.map { .laterUnits(than: $0) }
                 + (resets ? reset : [])
         }
     }
@@ -215,17 +217,17 @@ extension UnitHolder {
     ///
     /// Once a unit's gate is shut, the unit can no longer become exempt. Otherwise a killed unit
     /// would be spared as soon as its `ExecStop=` runs the Docker client.
-    private func updateSparing(_ phases: [UnitPhase], isWatching: Bool) {
+    private func updateSparedMarkers(_ phases: [SystemdUnitState], isWatching: Bool) {
         for (index, phase) in phases.enumerated() {
             let gate = gates[index]
             if phase.hasEnded {
-                spare(false, gate)
+                setSpared(false, gate)
             } else if isWatching, FileUtilities.exists(gate.path) {
                 let unit = observations[index]
-                if let isSpared = unit.mustSpare(unit.contents) { spare(isSpared, gate) }
+                if let isSpared = unit.mustSpare(unit.contents) { setSpared(isSpared, gate) }
             } else if !phase.isInTransition, !phase.isExited, !groups[index].holdsDockerClient {
                 // The unit has started again since it was spared.
-                spare(false, gate)
+                setSpared(false, gate)
             }
         }
     }
@@ -239,7 +241,7 @@ extension UnitHolder {
         func value(_ call: BusCall) -> BusValue {
             exchanges.first { $0 == call && $1.kind == .reply }?.1.body[0] ?? .list([])
         }
-        let entries = value(.list(units)).list
+        let entries = value(.listUnits(units)).list
         guard entries.count == units.count else {
             disconnect()
             return [.disconnected]
@@ -247,10 +249,10 @@ extension UnitHolder {
         for (index, unit) in units.enumerated() {
             let group = value(.property("ControlGroup", of: unit)).text
             if !group.isEmpty {
-                groups[index] = ControlGroup(path: InstalledUnit.hierarchy + group)
+                groups[index] = ControlGroup(path: InstalledUnit.cgroupMountPoint + group)
             }
         }
-        let phases = entries.map { UnitPhase($0) }
+        let phases = entries.map { SystemdUnitState($0) }
         let isWatching = exchanges.contains { call, _ in call == .property("SystemState") }
         observations = []
         for index in gates.indices where isWatching {
@@ -259,7 +261,7 @@ extension UnitHolder {
             observation.contents = observation.inspect(groups[index])
             observations.append(observation)
         }
-        updateSparing(phases, isWatching: isWatching)
+        updateSparedMarkers(phases, isWatching: isWatching)
         let jobs = value(.listJobs).list.map {
             SystemdJobQueue.Job(
                 unit: $0[1].text, type: $0[2].text, isRunning: $0[3].text == "running")
@@ -269,7 +271,7 @@ extension UnitHolder {
             var status = UnitStatus(gate.unit, entries[index]) {
                 value(.property($0, of: gate.unit))
             }
-            status.isSpared = FileUtilities.exists(gate.exitedPath)
+            status.isSpared = FileUtilities.exists(gate.sparedMarkerPath)
             status.isStopDeadlocked = queue.isStopDeadlocked(of: status.name)
             status.stopsAfter = value(.laterUnits(than: gate.unit)).texts
             if isWatching {
@@ -321,7 +323,7 @@ extension String {
     ///
     /// The escaping works on Unicode scalars, because a `Character` can hide a quotation mark under
     /// a combining accent.
-    var inEnvironmentFile: String {
+    var quotedForEnvironmentFile: String {
         let special = #"\"$`"#.unicodeScalars
         let escaped = unicodeScalars.map { special.contains($0) ? "\\\($0)" : "\($0)" }
         return "\"\(escaped.joined())\""

@@ -7,7 +7,7 @@ internal import RaftCommandLine
 /// systemd's names. `reasonToRefuse(among:)` rejects units that cannot work as a service at all,
 /// such as timer jobs. The extensions analyze the unit's sandbox, environment and dependencies for
 /// ``GatedUnit`` and ``UnitWarnings``.
-package struct UnitRules: Hashable, Sendable {
+package struct UnitSettings: Hashable, Sendable {
     let name: UnitName
     private let properties: BusValue
 
@@ -27,7 +27,7 @@ package struct UnitRules: Hashable, Sendable {
         self[key].list.map { $0[1].list.map(\.text) }
     }
 
-    private func succeeds(with status: UInt64) -> Bool {
+    private func treatsAsSuccess(exitStatus status: UInt64) -> Bool {
         self["SuccessExitStatus"][0].list.contains(.number(status))
     }
 
@@ -54,7 +54,7 @@ package struct UnitRules: Hashable, Sendable {
     /// Returns the programs that a setting such as `ExecStart=` runs, including those inside `sh
     /// -c`.
     func programs(_ key: String) -> [SimpleCommand] {
-        var reader = CommandReader()
+        var reader = ShellCommandParser()
         return commands(key).flatMap { reader.commands(in: $0) }
     }
 
@@ -66,7 +66,7 @@ package struct UnitRules: Hashable, Sendable {
 
     /// Returns whether systemd has loaded a drop-in with this gate, no matter which release wrote
     /// it.
-    package func has(_ gate: UnitGate) -> Bool {
+    package func hasGate(_ gate: UnitGate) -> Bool {
         commands("ExecCondition").contains { $0.dropFirst() == ["-e", gate.path] }
     }
 
@@ -74,10 +74,10 @@ package struct UnitRules: Hashable, Sendable {
     ///
     /// A gate can be ineffective because `SuccessExitStatus=` also applies to its `ExecCondition=`
     /// commands.
-    package func isHeld(by gate: UnitGate) -> Bool {
-        let isBlockedByTest = has(gate) && !succeeds(with: 1)
-        let hasScript = commands("ExecCondition").contains { $0.last == gate.script }
-        let isBlockedByScript = hasScript && !succeeds(with: 254)
+    package func canBeBlocked(by gate: UnitGate) -> Bool {
+        let isBlockedByTest = hasGate(gate) && !treatsAsSuccess(exitStatus: 1)
+        let hasScript = commands("ExecCondition").contains { $0.last == gate.conditionScript }
+        let isBlockedByScript = hasScript && !treatsAsSuccess(exitStatus: 254)
         return isBlockedByTest || isBlockedByScript
     }
 
@@ -88,7 +88,7 @@ package struct UnitRules: Hashable, Sendable {
     ///
     /// systemd starts such units before it checks this unit's gate, so they could run on any
     /// machine. A unit that does work of its own, such as `nfs-server`, has helpers but no workers.
-    package func workers(besides held: [UnitName]) -> [String] {
+    package func workerUnits(besides held: [UnitName]) -> [String] {
         guard isOneshot, remainsAfterExit, programs("ExecStart").allSatisfy(\.doesNothing) else {
             return []
         }
@@ -103,7 +103,7 @@ package struct UnitRules: Hashable, Sendable {
     /// `nil` if it can.
     package func reasonToRefuse(among held: [UnitName]) -> String? {
         if name.description.hasPrefix("raftd@") { return "\(name) is a peer, and not a service" }
-        if case let workers = workers(besides: held), !workers.isEmpty {
+        if case let workers = workerUnits(besides: held), !workers.isEmpty {
             return
                 "\(name) only pulls in \(workers.listed(with: "and")), which would run on any machine: "
                 + "write \(Self.flags(for: workers)) instead"
@@ -117,7 +117,7 @@ package struct UnitRules: Hashable, Sendable {
                 + "without end: see \"Run a job once a night\" in the manual"
                 + (isOneshot ? "" : "; if it is a server, stop and disable the timer")
         }
-        guard succeeds(with: 1), succeeds(with: 254) else { return nil }
+        guard treatsAsSuccess(exitStatus: 1), treatsAsSuccess(exitStatus: 254) else { return nil }
         return "no gate can hold \(name): remove 1 or 254 from its SuccessExitStatus="
     }
 

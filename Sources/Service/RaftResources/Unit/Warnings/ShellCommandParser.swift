@@ -29,7 +29,7 @@ struct SimpleCommand: Hashable {
 ///
 /// The parser understands only common shell syntax, and never executes anything. Unknown variables
 /// are left unexpanded.
-struct CommandReader {
+struct ShellCommandParser {
     var directory = "/"
     var variables: [String: String] = [:]
 
@@ -54,7 +54,7 @@ struct CommandReader {
     /// shell script that it calls.
     mutating func commands(in line: [String]) -> [SimpleCommand] {
         var words = line.flatMap { expanded($0) }.drop { Self.keywords.contains($0) }
-        while let word = words.first, assign(word) { words.removeFirst() }
+        while let word = words.first, recordAssignment(word) { words.removeFirst() }
         let program = words.first?.lastPathComponent ?? ""
         if Self.waitingWrappers.contains(program) { isWrapped = true }
         if Self.wrappers.contains(program) {
@@ -84,19 +84,22 @@ struct CommandReader {
             isShell || Self.isShellScript(script)
         else { return [command] }
         // The nested parser reads no further scripts, because a script may call itself.
-        let reader = CommandReader(directory: directory, variables: variables, isWrapped: isWrapped)
+        let reader = ShellCommandParser(
+            directory: directory, variables: variables, isWrapped: isWrapped)
         return [command] + reader.commands(inScript: script)
     }
 
     /// Records the variables of a file such as `/etc/default/app`.
     mutating func readVariables(from path: String) {
-        for words in Self.split(readFile(path) ?? "") { assign(words.joined(separator: " ")) }
+        for words in Self.tokenize(readFile(path) ?? "") {
+            recordAssignment(words.joined(separator: " "))
+        }
     }
 
     /// Records a variable if the word has the form `NAME=VALUE`, and returns whether it has that
     /// form.
     @discardableResult
-    mutating func assign(_ word: String) -> Bool {
+    mutating func recordAssignment(_ word: String) -> Bool {
         let name = word.prefix(while: \.isPartOfVariableName)
         guard !name.isEmpty, word.dropFirst(name.count).first == "=" else { return false }
         variables[String(name)] = String(word.dropFirst(name.count + 1))
@@ -105,7 +108,7 @@ struct CommandReader {
 
     private func commands(inScript script: String, execsLast: Bool = false) -> [SimpleCommand] {
         var reader = self
-        let lines = Self.split(script).filter { !$0.isEmpty }
+        let lines = Self.tokenize(script).filter { !$0.isEmpty }
         return lines.indices.flatMap { index in
             let isLast = index == lines.count - 1
             let isImplicitExec = execsLast && isLast
@@ -149,7 +152,7 @@ struct CommandReader {
 
     /// Splits a shell script into commands and each command into words, removing quotes and
     /// comments.
-    private static func split(_ script: String) -> [[String]] {
+    private static func tokenize(_ script: String) -> [[String]] {
         var commands: [[String]] = [[]]
         var word: String?
         var rest = script[...]

@@ -10,16 +10,16 @@ internal import RaftPOSIX
 ///
 /// The addresses are added with a lifetime of a few seconds, which the guard keeps renewing with
 /// ``addOrRenew()``. So the kernel removes them even if `raftd` and its guard are both killed.
-package final class AddressHolder {
+package final class FloatingAddressDriver {
     private let addresses: [FloatingAddress]
     private let routing: RoutingSocket
     private let frames: EthernetSocket?
-    private let changes: InterfaceMonitor?
+    private let interfaceWatch: InterfaceMonitor?
 
     /// The addresses as they were last added, each with its interface and prefix length.
-    private var held: [Held] = []
+    private var held: [AddedAddress] = []
 
-    private typealias Held = (address: InterfaceAddress, place: FloatingAddress.Placement)
+    private typealias AddedAddress = (address: InterfaceAddress, place: FloatingAddress.Placement)
 
     /// Opens the sockets that are needed to manage the given addresses.
     ///
@@ -27,47 +27,48 @@ package final class AddressHolder {
     /// socket would delay the exit of the process by 10 ms, and therefore the hand-over too.
     ///
     /// - Throws: ``ResourceError`` if this process lacks the necessary capabilities.
-    package init(_ addresses: [FloatingAddress], announces: Bool) throws(ResourceProblem) {
+    package init(_ addresses: [FloatingAddress], announces: Bool) throws(ResourceError) {
         self.addresses = addresses
-        routing = try ResourceProblem.calling(for: "--floating-ip", RoutingSocket.init)
+        routing = try ResourceError.wrappingSystemErrors(for: "--floating-ip", RoutingSocket.init)
         let rights = FloatingAddress.capabilities
         guard routing.mayChangeAddresses, let frames = try? EthernetSocket() else {
-            throw ResourceProblem(
+            throw ResourceError(
                 "--floating-ip needs the rights to add and to announce an address: run raftd as "
                     + "root, or give its unit AmbientCapabilities=\(rights) and "
                     + "CapabilityBoundingSet=\(rights)")
         }
         self.frames = announces ? frames : nil
-        changes =
+        interfaceWatch =
             announces
-            ? try ResourceProblem.calling(for: "--floating-ip", InterfaceMonitor.init) : nil
+            ? try ResourceError.wrappingSystemErrors(for: "--floating-ip", InterfaceMonitor.init)
+            : nil
     }
 
     /// The file descriptor to wait on before calling ``needsRenewal()``.
     ///
     /// The value is `nil` while no address is held.
-    package var descriptor: CInt? { held.isEmpty ? nil : changes?.descriptor }
+    package var descriptor: CInt? { held.isEmpty ? nil : interfaceWatch?.descriptor }
 
     /// Returns whether the kernel has reported that an address has disappeared, or that its
     /// interface or network has changed.
-    package func isDisturbed() -> Bool {
-        guard !held.isEmpty, changes?.consumeChanges() == true else { return false }
+    package func needsRenewal() -> Bool {
+        guard !held.isEmpty, interfaceWatch?.consumeChanges() == true else { return false }
         return zip(addresses, held).contains { floating, held in
-            let present = (try? floating.present(routing)) ?? []
+            let present = (try? floating.readLocalAddresses(routing)) ?? []
             return !present.contains(held.address)
-                || (try? floating.place(among: present, routing)) != held.place
+                || (try? floating.findPlacement(among: present, routing)) != held.place
         }
     }
 
     /// Adds the floating addresses or renews their lifetime, and returns the outcome as an input
     /// for the guard.
-    package func hold() -> GuardInput {
+    package func addOrRenew() -> GuardInput {
         var isNew = false
-        var added: [Held] = []
-        do throws(ResourceProblem) {
+        var added: [AddedAddress] = []
+        do throws(ResourceError) {
             for floating in addresses {
-                let present = try floating.present(routing)
-                let placement = try floating.place(among: present, routing)
+                let present = try floating.readLocalAddresses(routing)
+                let placement = try floating.findPlacement(among: present, routing)
                 let index = placement.interface.index
                 // An existing address keeps its prefix length. With another length, the kernel
                 // would add an IPv4 address a second time.
@@ -101,11 +102,11 @@ package final class AddressHolder {
 
     private func add(
         _ address: InterfaceAddress, to interface: NetworkInterface
-    ) throws(ResourceProblem) {
+    ) throws(ResourceError) {
         do {
             try routing.add(address, forSeconds: GuardPlan.addressLifetime)
         } catch {
-            throw ResourceProblem(
+            throw ResourceError(
                 "\(address.address.hostText) cannot be added to \(interface.name.printable): "
                     + "\(error.number)")
         }
@@ -132,11 +133,11 @@ package final class AddressHolder {
     package func release() {
         held = []
         for floating in addresses {
-            let present = (try? floating.present(routing)) ?? []
+            let present = (try? floating.readLocalAddresses(routing)) ?? []
             for found in present where found.address == floating.address {
                 let isOwn =
                     !found.isPermanent
-                    || (try? floating.place(among: present, routing))?.interface.index
+                    || (try? floating.findPlacement(among: present, routing))?.interface.index
                         == found.interface
                 if isOwn { try? routing.remove(found) }
             }
