@@ -18,10 +18,10 @@ package struct ElectionChecker: Sendable {
     private var terms: [NodeID: Term] = [:]
 
     /// The candidacies whose process died before the candidate had saved its vote for itself.
-    private var unsaved: Set<Ballot> = []
+    private var unsavedCandidacies: Set<Ballot> = []
 
     /// The votes that still count, although their voter has lost the disk on which they were saved.
-    private var forgotten: Set<Ballot> = []
+    private var forgottenVotes: Set<Ballot> = []
 
     /// A voter and a term, which together identify at most one legitimate vote.
     private struct Ballot: Hashable {
@@ -58,7 +58,7 @@ package struct ElectionChecker: Sendable {
     {
         terms[voter] = max(terms[voter] ?? .zero, term)
         let ballot = Ballot(voter: voter, term: term)
-        if candidate == voter { unsaved.remove(ballot) }
+        if candidate == voter { unsavedCandidacies.remove(ballot) }
         guard let other = votes[ballot] else {
             votes[ballot] = candidate
             return []
@@ -90,8 +90,8 @@ package struct ElectionChecker: Sendable {
     /// Records that a candidate died before it had saved its vote for itself, so that the votes it
     /// received can no longer elect it.
     package mutating func recordUnsavedCandidacy(of peer: NodeID, in term: Term) {
-        unsaved.insert(Ballot(voter: peer, term: term))
-        for ballot in forgotten where ballot.term == term && votes[ballot] == peer {
+        unsavedCandidacies.insert(Ballot(voter: peer, term: term))
+        for ballot in forgottenVotes where ballot.term == term && votes[ballot] == peer {
             votes[ballot] = nil
         }
     }
@@ -111,9 +111,9 @@ package struct ElectionChecker: Sendable {
         votes = votes.filter { ballot, candidate in
             guard ballot.voter == peer else { return true }
             let candidacy = Ballot(voter: candidate, term: ballot.term)
-            return candidate != peer && !unsaved.contains(candidacy)
+            return candidate != peer && !unsavedCandidacies.contains(candidacy)
         }
-        forgotten.formUnion(votes.keys.filter { $0.voter == peer })
+        forgottenVotes.formUnion(votes.keys.filter { $0.voter == peer })
     }
 
     /// Records that a peer has a different disk, in a cluster that identifies its voters by their

@@ -18,7 +18,7 @@ package import Raft
 package struct EntryChecker: Sendable {
     /// For every entry that has been written to a disk, its command and the term of the entry
     /// before it.
-    private var known: [LogPosition: (previous: Term, command: [UInt8])] = [:]
+    private var knownEntries: [LogPosition: (previous: Term, command: [UInt8])] = [:]
 
     /// The committed entries by their index, each with the term in which it was first known to be
     /// committed.
@@ -30,19 +30,21 @@ package struct EntryChecker: Sendable {
     /// Whether the cluster was created by recovering an earlier cluster.
     ///
     /// In that case, a snapshot may end with an entry that this checker has never seen.
-    private let isContinuation: Bool
+    private let isRecoveredCluster: Bool
 
     /// For each peer, the index of the last entry that the peer has applied since it started.
-    private var applied: [Int: LogIndex] = [:]
+    private var lastApplied: [Int: LogIndex] = [:]
 
     /// For each peer whose disk was replaced, the highest term that was known at the time of the
     /// latest replacement.
-    private var wipes: [NodeID: Term] = [:]
+    private var termsAtDiskLoss: [NodeID: Term] = [:]
 
-    package init(isContinuation: Bool = false) { self.isContinuation = isContinuation }
+    package init(isRecoveredCluster: Bool = false) { self.isRecoveredCluster = isRecoveredCluster }
 
     /// All committed entries, in the order of their indexes.
-    package var committed: [LogEntry] { commits.values.map(\.entry).sorted { $0.index < $1.index } }
+    package var committedEntries: [LogEntry] {
+        commits.values.map(\.entry).sorted { $0.index < $1.index }
+    }
 
     /// Records a write to a peer's log, and checks that it satisfies Log Matching and deletes no
     /// committed entry.
@@ -55,10 +57,10 @@ package struct EntryChecker: Sendable {
             return ["it writes entry \(change.start), but its disk ends at \(log.last) (§5.3)"]
         }
         var previous = log.term(at: change.start.previous) ?? .zero
-        var broken = deletions(change, from: log)
+        var broken = checkForDeletedCommits(change, from: log)
         for entry in change.entries {
-            let other = known[entry.position] ?? (previous, entry.command)
-            known[entry.position] = other
+            let other = knownEntries[entry.position] ?? (previous, entry.command)
+            knownEntries[entry.position] = other
             if other != (previous, entry.command) {
                 broken.append(
                     "two different logs contain \(entry.position) (log matching, Figure 3)")
@@ -70,7 +72,7 @@ package struct EntryChecker: Sendable {
 
     /// Returns a violation if the change would remove a committed entry from the log, or replace it
     /// with a different entry.
-    private func deletions(_ change: LogChange, from log: Log) -> [String] {
+    private func checkForDeletedCommits(_ change: LogChange, from log: Log) -> [String] {
         for number in stride(from: change.start.number, through: log.last.index.number, by: 1) {
             guard let entry = commits[LogIndex(number)]?.entry, log[entry.index] == entry else {
                 continue
@@ -96,14 +98,14 @@ package struct EntryChecker: Sendable {
     ) -> [String] {
         if let base {
             let term = committedTerm(at: base.index)
-            let isFromEarlierCluster = term == nil && isContinuation
+            let isFromEarlierCluster = term == nil && isRecoveredCluster
             guard term == base.term || isFromEarlierCluster else {
                 return ["it restores a snapshot up to \(base), which is not committed (§7)"]
             }
-            applied[peerIndex] = base.index
+            lastApplied[peerIndex] = base.index
         }
         var broken = entries.flatMap { checkApplied($0, by: peerIndex, in: node.durable.term) }
-        let last = applied[peerIndex] ?? .zero
+        let last = lastApplied[peerIndex] ?? .zero
         if last != node.commitIndex {
             broken.append(
                 "it has applied entries up to \(last), but its commit index is "
@@ -117,7 +119,7 @@ package struct EntryChecker: Sendable {
     private mutating func checkApplied(_ entry: LogEntry, by peerIndex: Int, in term: Term)
         -> [String]
     {
-        let last = applied.updateValue(entry.index, forKey: peerIndex) ?? .zero
+        let last = lastApplied.updateValue(entry.index, forKey: peerIndex) ?? .zero
         guard entry.index == last.next else {
             return ["it applies entry \(entry.index) after entry \(last) (Figure 2)"]
         }
@@ -137,14 +139,14 @@ package struct EntryChecker: Sendable {
     /// Records that a peer has started, and will apply entries again from the end of its snapshot
     /// at `base`.
     package mutating func recordStart(of peerIndex: Int, after base: LogIndex = .zero) {
-        applied[peerIndex] = base
+        lastApplied[peerIndex] = base
     }
 
     /// Returns a violation if the leader lacks an entry that was committed in an earlier term.
     ///
     /// Leader Completeness: "if a log entry is committed in a given term, then that entry will be
     /// present in the logs of the leaders for all higher-numbered terms" (Figure 3).
-    package func missing(in leader: RaftNode) -> [String] {
+    package func checkLeaderCompleteness(of leader: RaftNode) -> [String] {
         let lacking = commits.values.filter { entry, term in
             term < leader.durable.term && entry.index > leader.log.base.index
                 && leader.log[entry.index] != entry
@@ -164,23 +166,25 @@ package struct EntryChecker: Sendable {
     ///
     /// A leader of that term or an earlier one may believe that the peer still has its old log, so
     /// its match index for the peer is not checked.
-    package mutating func recordLostDisk(of peer: NodeID, upTo term: Term) { wipes[peer] = term }
+    package mutating func recordLostDisk(of peer: NodeID, upTo term: Term) {
+        termsAtDiskLoss[peer] = term
+    }
 
     /// Checks that a follower's disk really holds the entry that the leader's match index for that
     /// follower points to.
     ///
     /// "Index of highest log entry known to be replicated on server" (Figure 2, matchIndex).
-    package func check(
+    package func checkMatchIndex(
         _ match: LogIndex, of peer: NodeID, by leader: RaftNode, _ disk: DurableState, _ log: Log
     ) -> [String] {
         func term(in log: Log) -> Term? {
             match < log.base.index ? committedTerm(at: match) : log.term(at: match)
         }
-        let isDiskOlderThanTerm = wipes[peer].map { $0 < disk.term } ?? true
+        let isDiskOlderThanTerm = termsAtDiskLoss[peer].map { $0 < disk.term } ?? true
         guard disk.term == leader.durable.term, isDiskOlderThanTerm,
             term(in: log) != term(in: leader.log)
         else { return [] }
-        if isContinuation {
+        if isRecoveredCluster {
             // The terms of entries that were inherited in a snapshot may be unknown.
             guard term(in: leader.log) != nil, match >= log.base.index else { return [] }
         }

@@ -21,28 +21,28 @@ package enum Linearizability {
     /// - Returns: A reduced set of operations that no order explains, or `nil` if the operations
     ///   are linearizable.
     package static func contradiction(in operations: [KeyOperation]) -> [KeyOperation]? {
-        guard !isExplained(operations) else { return nil }
-        return simplified(shortestBeginning(of: operations.sorted { $0.start < $1.start }))
+        guard !isLinearizable(operations) else { return nil }
+        return simplified(shortestFailingPrefix(of: operations.sorted { $0.start < $1.start }))
             .sorted { $0.start < $1.start }
     }
 
-    private static func isExplained(_ operations: [KeyOperation]) -> Bool {
+    private static func isLinearizable(_ operations: [KeyOperation]) -> Bool {
         var search = LinearizationSearch(operations)
-        return search.findsOrder()
+        return search.findsValidOrder()
     }
 
     /// Returns the history up to the first response that no order can explain, which it finds by
     /// binary search.
-    private static func shortestBeginning(of operations: [KeyOperation]) -> [KeyOperation] {
+    private static func shortestFailingPrefix(of operations: [KeyOperation]) -> [KeyOperation] {
         let responseTimes = operations.compactMap(\.end).sorted()
         var first = 0
         var last = responseTimes.count - 1
         while first < last {
             let middle = (first + last) / 2
-            let isPrefixValid = isExplained(operations.beginning(until: responseTimes[middle]))
+            let isPrefixValid = isLinearizable(operations.truncated(at: responseTimes[middle]))
             if isPrefixValid { first = middle + 1 } else { last = middle }
         }
-        return operations.beginning(until: responseTimes[first])
+        return operations.truncated(at: responseTimes[first])
     }
 
     /// Shrinks a history that is not linearizable by removing operations that the contradiction
@@ -57,8 +57,8 @@ package enum Linearizability {
             var start = 0
             while start < operations.count {
                 let range = start..<min(start + chunkSize, operations.count)
-                let simpler = operations.weakened(in: range)
-                if simpler != operations, !isExplained(simpler) {
+                let simpler = operations.removingUnneeded(in: range)
+                if simpler != operations, !isLinearizable(simpler) {
                     start += chunkSize - (operations.count - simpler.count)
                     operations = simpler
                 } else {
@@ -76,7 +76,7 @@ extension [KeyOperation] {
     ///
     /// A write that was still in progress becomes a write without a response. Any other operation
     /// that was still in progress is left out.
-    fileprivate func beginning(until time: Int64) -> [KeyOperation] {
+    fileprivate func truncated(at time: Int64) -> [KeyOperation] {
         filter { $0.start <= time }.compactMap { operation in
             guard let end = operation.end, end > time else { return operation }
             guard case .value(let value) = operation.effect else { return nil }
@@ -89,7 +89,7 @@ extension [KeyOperation] {
     ///
     /// Removing such a write would create a false contradiction, such as a read of a value that
     /// nobody wrote.
-    fileprivate func weakened(in range: Range<Int>) -> [KeyOperation] {
+    fileprivate func removingUnneeded(in range: Range<Int>) -> [KeyOperation] {
         let rest = enumerated().filter { !range.contains($0.offset) || $0.element.effect != .none }
         let conditions = Set(rest.map(\.element.condition))
         let hasConflicts = conditions.contains {

@@ -16,18 +16,18 @@ struct LinearizationSearch {
     struct Operation {
         /// The value that the key must have for this operation to take effect, or `nil` if no
         /// particular value is required.
-        var needed: Int?
+        var requiredValue: Int?
         /// The value that the key must not have for this operation to take effect, or `nil` if no
         /// value is excluded.
-        var refused: Int?
+        var excludedValue: Int?
         /// The value that this operation writes, or `nil` if it leaves the key unchanged.
-        var written: Int?
+        var writtenValue: Int?
         var hasResponse: Bool
 
         /// Returns whether this operation can take effect while the key has the given value.
         func isPossible(at value: Int) -> Bool {
-            let hasRequiredValue = needed == nil || needed == value
-            return hasRequiredValue && refused != value
+            let hasRequiredValue = requiredValue == nil || requiredValue == value
+            return hasRequiredValue && excludedValue != value
         }
     }
 
@@ -47,28 +47,28 @@ struct LinearizationSearch {
     }
 
     /// The request or the response of the operation with the given index.
-    private enum Moment { case request(Int), response(Int) }
+    private enum HistoryEvent { case request(Int), response(Int) }
 
     /// The number that stands for all values that no response depends on, since the search need not
     /// tell them apart.
-    static let unseen = -1
+    static let unobservedValue = -1
     /// The number that stands for a key that does not exist.
-    private static let missing = 0
+    private static let missingValue = 0
 
     private var operations: [Operation] = []
     /// All requests and responses, in chronological order.
-    private var moments: [Moment] = []
+    private var events: [HistoryEvent] = []
 
     /// For each value, the number of operations that write it.
     ///
     /// The initial absence of the key counts as one write.
-    private var writers: [Int: Int] = [missing: 1]
+    private var writeCounts: [Int: Int] = [missingValue: 1]
     /// For each value, the position in `events` of the last request that requires the value and
     /// gets a response.
-    private var lastNeeded: [Int: Int] = [:]
+    private var lastRequestRequiring: [Int: Int] = [:]
     /// Whether any operation requires the key not to have some value, as a rejected conditional
     /// write does.
-    private var hasRefusals = false
+    private var hasConflicts = false
 
     /// The indexes of the operations whose request has been processed, and whose response is still
     /// to come.
@@ -77,39 +77,43 @@ struct LinearizationSearch {
     /// The indexes of the writes that have been requested but never get a response, oldest first.
     ///
     /// They are grouped by the value that they require, and then by the value that they write.
-    private var unanswered: [Int?: [Int: [Int]]] = [:]
+    private var unansweredWrites: [Int?: [Int: [Int]]] = [:]
 
-    private var states: Set<State> = [State(value: missing)]
+    private var states: Set<State> = [State(value: missingValue)]
 
     init(_ observed: [KeyOperation]) {
-        var numbers = Self.numbers(in: observed)
-        numbers[nil] = Self.missing
+        var numbers = Self.numberObservedValues(in: observed)
+        numbers[nil] = Self.missingValue
         let order = observed.indices.flatMap { index in
             let operation = observed[index]
-            let request = [(operation.start, 0, Moment.request(index))]
+            let request = [(operation.start, 0, HistoryEvent.request(index))]
             return request + (operation.end.map { [($0, 1, .response(index))] } ?? [])
         }
         // If a request and a response have the same time, the request comes first, so that the two
         // operations count as concurrent.
-        moments = order.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
+        events = order.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2)
         operations = observed.map { Operation($0, numbers) }
-        for written in operations.compactMap(\.written) { writers[written, default: 0] += 1 }
-        for case (let now, .request(let index)) in moments.enumerated()
-        where operations[index].hasResponse {
-            if let needed = operations[index].needed { lastNeeded[needed] = now }
+        for writtenValue in operations.compactMap(\.writtenValue) {
+            writeCounts[writtenValue, default: 0] += 1
         }
-        hasRefusals = operations.contains { $0.refused != nil }
+        for case (let now, .request(let index)) in events.enumerated()
+        where operations[index].hasResponse {
+            if let requiredValue = operations[index].requiredValue {
+                lastRequestRequiring[requiredValue] = now
+            }
+        }
+        hasConflicts = operations.contains { $0.excludedValue != nil }
     }
 
     /// Runs the search, and returns whether some order of the operations explains all responses.
-    mutating func findsOrder() -> Bool {
-        for (now, moment) in moments.enumerated() {
+    mutating func findsValidOrder() -> Bool {
+        for (now, moment) in events.enumerated() {
             switch moment {
             case .request(let index): processRequest(index)
             case .response(let index):
                 states = states(afterResponseTo: index, now)
                 pendingOperations.removeAll { $0 == index }
-                forgetWhatIsCertain()
+                discardSettledWrites()
                 if states.isEmpty { return false }
             }
         }
@@ -121,10 +125,12 @@ struct LinearizationSearch {
         let operation = operations[index]
         guard !operation.hasResponse else { return pendingOperations.append(index) }
         // Skip a write whose effect no client can observe.
-        guard let written = operation.written, operation.needed != Self.unseen,
-            written != Self.unseen || hasRefusals
+        guard let writtenValue = operation.writtenValue,
+            operation.requiredValue != Self.unobservedValue,
+            writtenValue != Self.unobservedValue || hasConflicts
         else { return }
-        unanswered[operation.needed, default: [:]][written, default: []].append(index)
+        unansweredWrites[operation.requiredValue, default: [:]][writtenValue, default: []].append(
+            index)
     }
 
     /// Returns every state that is reachable from the current states, and in which the given
@@ -139,8 +145,10 @@ struct LinearizationSearch {
             if let position = state.applied.firstIndex(of: index) {
                 state.applied.remove(at: position)
                 found.insert(state)
-            } else if !isBound(state.value, now) {
-                open += changes(of: state, for: index, now).map { after($0, in: state) }
+            } else if !mustKeep(state.value, now) {
+                open += candidateWrites(in: state, for: index, now).map {
+                    applyingWrite($0, to: state)
+                }
             }
         }
         return found
@@ -150,7 +158,7 @@ struct LinearizationSearch {
     /// in the given state.
     private func applyReads(to state: inout State) {
         for index in pendingOperations
-        where operations[index].written == nil && operations[index].isPossible(at: state.value)
+        where operations[index].writtenValue == nil && operations[index].isPossible(at: state.value)
             && !state.applied.contains(index)
         {
             state.apply(index, writing: nil)
@@ -159,32 +167,37 @@ struct LinearizationSearch {
 
     /// Returns whether the key must keep the given value, because a later operation requires it and
     /// no other operation writes it again.
-    private func isBound(_ value: Int, _ now: Int) -> Bool {
-        guard writers[value] == 1, let lastRequest = lastNeeded[value] else { return false }
+    private func mustKeep(_ value: Int, _ now: Int) -> Bool {
+        guard writeCounts[value] == 1, let lastRequest = lastRequestRequiring[value] else {
+            return false
+        }
         return lastRequest > now
     }
 
     /// Returns the writes that are worth applying next in a state, on the way to completing the
     /// operation at `index`.
-    private func changes(of state: State, for index: Int, _ now: Int) -> [Int] {
+    private func candidateWrites(in state: State, for index: Int, _ now: Int) -> [Int] {
         let answered = pendingOperations.filter { other in
-            guard let written = operations[other].written, !state.applied.contains(other),
+            guard let writtenValue = operations[other].writtenValue, !state.applied.contains(other),
                 operations[other].isPossible(at: state.value)
             else { return false }
-            if other == index || helps(written, in: state) { return true }
-            return !isBlind(other) && !isBound(written, now)
+            if other == index || enablesOperation(writtenValue, in: state) { return true }
+            return !isUnobservableWrite(other) && !mustKeep(writtenValue, now)
         }
-        let kinds = [unanswered[nil], unanswered[state.value]].compactMap(\.self).joined()
+        let kinds = [unansweredWrites[nil], unansweredWrites[state.value]].compactMap(\.self)
+            .joined()
         return answered
             + kinds.compactMap { written, indices in
-                guard written != state.value, helps(written, in: state) else { return nil }
+                guard written != state.value, enablesOperation(written, in: state) else {
+                    return nil
+                }
                 return indices.first { !state.applied.contains($0) }
             }
     }
 
     /// Returns whether writing the given value would make a waiting operation possible.
-    private func helps(_ value: Int, in state: State) -> Bool {
-        unanswered[value] != nil
+    private func enablesOperation(_ value: Int, in state: State) -> Bool {
+        unansweredWrites[value] != nil
             || pendingOperations.contains { other in
                 !operations[other].isPossible(at: state.value)
                     && operations[other].isPossible(at: value) && !state.applied.contains(other)
@@ -192,40 +205,45 @@ struct LinearizationSearch {
     }
 
     /// Returns whether a write leaves no trace if another write directly follows it.
-    private func isBlind(_ index: Int) -> Bool {
-        !hasRefusals && operations[index].needed == nil && operations[index].written == Self.unseen
+    private func isUnobservableWrite(_ index: Int) -> Bool {
+        !hasConflicts && operations[index].requiredValue == nil
+            && operations[index].writtenValue == Self.unobservedValue
     }
 
     /// Returns the state after the write at `index` has taken effect.
     ///
     /// If that write requires no particular value, all pending unobservable writes are placed just
     /// before it, where they are overwritten at once.
-    private func after(_ index: Int, in state: State) -> State {
+    private func applyingWrite(_ index: Int, to state: State) -> State {
         var state = state
-        if operations[index].needed == nil {
+        if operations[index].requiredValue == nil {
             for other in pendingOperations
-            where other != index && isBlind(other) && !state.applied.contains(other) {
+            where other != index && isUnobservableWrite(other) && !state.applied.contains(other) {
                 state.apply(other, writing: nil)
             }
         }
-        state.apply(index, writing: operations[index].written)
+        state.apply(index, writing: operations[index].writtenValue)
         return state
     }
 
     /// Stops tracking the writes that never get a response and have already taken effect in every
     /// possible state.
-    private mutating func forgetWhatIsCertain() {
+    private mutating func discardSettledWrites() {
         guard let first = states.first else { return }
         let certain = first.applied.filter { index in
             !operations[index].hasResponse && states.allSatisfy { $0.applied.contains(index) }
         }
         guard !certain.isEmpty else { return }
         for index in certain {
-            let needed = operations[index].needed
-            let written = operations[index].written ?? 0
-            unanswered[needed]?[written]?.removeAll { $0 == index }
-            if unanswered[needed]?[written]?.isEmpty == true { unanswered[needed]?[written] = nil }
-            if unanswered[needed]?.isEmpty == true { unanswered[needed] = nil }
+            let requiredValue = operations[index].requiredValue
+            let writtenValue = operations[index].writtenValue ?? 0
+            unansweredWrites[requiredValue]?[writtenValue]?.removeAll { $0 == index }
+            if unansweredWrites[requiredValue]?[writtenValue]?.isEmpty == true {
+                unansweredWrites[requiredValue]?[writtenValue] = nil
+            }
+            if unansweredWrites[requiredValue]?.isEmpty == true {
+                unansweredWrites[requiredValue] = nil
+            }
         }
         states = Set(
             states.map {
@@ -235,7 +253,7 @@ struct LinearizationSearch {
 
     /// Assigns a number to each value that a response depends on, either directly or through a
     /// chain of conditional writes that got no response.
-    private static func numbers(in observed: [KeyOperation]) -> [String?: Int] {
+    private static func numberObservedValues(in observed: [KeyOperation]) -> [String?: Int] {
         var numbers: [String?: Int] = [:]
         var open: [String?] = []
         func add(_ condition: KeyOperation.Condition) {
@@ -263,11 +281,13 @@ extension LinearizationSearch.Operation {
         hasResponse = operation.end != nil
         switch operation.condition {
         case .anything: break
-        case .value(let value): needed = numbers[value] ?? LinearizationSearch.unseen
-        case .anythingBut(let value): refused = numbers[value] ?? LinearizationSearch.unseen
+        case .value(let value):
+            requiredValue = numbers[value] ?? LinearizationSearch.unobservedValue
+        case .anythingBut(let value):
+            excludedValue = numbers[value] ?? LinearizationSearch.unobservedValue
         }
         if case .value(let value) = operation.effect {
-            written = numbers[value] ?? LinearizationSearch.unseen
+            writtenValue = numbers[value] ?? LinearizationSearch.unobservedValue
         }
     }
 }

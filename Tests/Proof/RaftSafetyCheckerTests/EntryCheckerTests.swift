@@ -85,7 +85,7 @@ struct EntryCheckerTests {
     @Test("no two peers commit different entries at one index (State Machine Safety, Figure 3)")
     func committedTwice() {
         var checker = checker(entries(1, 2), committed: 2)
-        #expect(checker.committed == entries(1, 2))
+        #expect(checker.committedEntries == entries(1, 2))
         let other = node(entries(1, 3), committed: 2)
         #expect(
             checker.checkApplied(entries(1, 3), by: 1, other)
@@ -120,17 +120,19 @@ struct EntryCheckerTests {
     @Test("a leader of a later term has all that was committed (Leader Completeness, Figure 3)")
     func leaderCompleteness() {
         let checker = checker(entries(1, 2), committed: 2, term: 4)
-        #expect(checker.missing(in: node(entries(1, 2), term: 5)) == [])
-        #expect(checker.missing(in: node(entries(1), term: 4)) == [], "of the same term")
+        #expect(checker.checkLeaderCompleteness(of: node(entries(1, 2), term: 5)) == [])
+        #expect(
+            checker.checkLeaderCompleteness(of: node(entries(1), term: 4)) == [], "of the same term"
+        )
         let second = "entry 2 of term 2, which was committed in term 4"
         let suffix = "(leader completeness, Figure 3)"
         #expect(
-            checker.missing(in: node(entries(1), term: 5))
+            checker.checkLeaderCompleteness(of: node(entries(1), term: 5))
                 == ["it leads term 5 without \(second) \(suffix)"])
         let first = "entry 1 of term 1, which was committed in term 4"
         let forked = [entries(2)[0], entries(1, 2)[1]]
         #expect(
-            checker.missing(in: node(forked, term: 6))
+            checker.checkLeaderCompleteness(of: node(forked, term: 6))
                 == ["it leads term 6 without \(first) \(suffix)"])
     }
 
@@ -141,7 +143,7 @@ struct EntryCheckerTests {
         let state = leader.durable
         let broken = "it assumes that entry 2 is on peer 1's disk, but it is not"
         func check(_ log: [LogEntry], _ state: DurableState) -> [String] {
-            checker.check(LogIndex(2), of: NodeID(1), by: leader, state, Log(log))
+            checker.checkMatchIndex(LogIndex(2), of: NodeID(1), by: leader, state, Log(log))
         }
         #expect(check(entries(9, 9), state) == [])
         #expect(check(entries(9), state) == [broken], "it is shorter")

@@ -108,7 +108,7 @@ struct SwarmTests {
         var run = Operator(settings)
         run.cluster.run(for: .seconds(20))
         #expect(run.cluster.violations == [])
-        #expect(run.cluster.checker.clusters[0].entries.committed.count > 700)
+        #expect(run.cluster.checker.clusters[0].entries.committedEntries.count > 700)
     }
 
     @Test(

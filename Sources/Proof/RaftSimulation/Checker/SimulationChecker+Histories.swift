@@ -157,7 +157,7 @@ extension SimulationChecker {
         let own = clusterIndex(of: index)
         var violations = clusters[own].elections.recordLeader(
             NodeID(at: index), in: node.durable.term)
-        violations += clusters[own].entries.missing(in: node)
+        violations += clusters[own].entries.checkLeaderCompleteness(of: node)
         if clusters[own].beginning == nil {
             violations += begin(own, under: node)
             if clusters[own].parent == nil,
@@ -189,7 +189,7 @@ extension SimulationChecker {
         }
         if clusters[own].isLossless, !isAlreadyContinued {
             clusters[own].service = clusters[parent].service
-            return clusters[parent].entries.missing(in: leader)
+            return clusters[parent].entries.checkLeaderCompleteness(of: leader)
         }
         clusters[own].service = own
         if !isAlreadyContinued { commands.inheritToken(of: clusters[parent].service, in: own) }

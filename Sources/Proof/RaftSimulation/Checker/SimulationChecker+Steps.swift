@@ -118,7 +118,7 @@ extension SimulationChecker {
         }
         for (other, match) in zip(node.others, node.matchIndices) where match > .zero {
             guard let follower = followerIndex(of: other, for: index, node, peers) else { continue }
-            violations += clusters[own].entries.check(
+            violations += clusters[own].entries.checkMatchIndex(
                 match, of: other, by: node, peers[follower].disk.state, peers[follower].disk.log)
         }
         return violations + checkLease(of: index, peers, at: now)

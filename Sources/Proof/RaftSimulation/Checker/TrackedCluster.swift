@@ -58,7 +58,7 @@ struct TrackedCluster: Sendable {
     init(service: Int, parent: Int? = nil) {
         self.service = service
         self.parent = parent
-        entries = EntryChecker(isContinuation: parent != nil)
+        entries = EntryChecker(isRecoveredCluster: parent != nil)
     }
 }
 

@@ -72,7 +72,7 @@ package struct Simulation: Hashable, Sendable {
         cluster.statistics[.runs] = 1
         cluster.statistics[.simulatedMilliseconds] = Int(cluster.now.microseconds / 1_000)
         for tracked in cluster.checker.clusters {
-            cluster.statistics[.committed] += tracked.entries.committed.count
+            cluster.statistics[.committed] += tracked.entries.committedEntries.count
             cluster.statistics[.applied] += tracked.clients.appliedCommands
         }
         return cluster
