@@ -142,7 +142,7 @@ private final class DiskJobRunner: @unchecked Sendable {
     private var reportedWriteError: StorageError?
     /// The shortage of disk space that was last reported to the server, or `nil` if there was
     /// enough space.
-    private var reportedSpace: DiskRoom?
+    private var reportedSpace: LowDiskSpace?
 
     /// How long the disk may be idle before it gets a test write, since only a write reveals that a
     /// disk hangs.
@@ -215,8 +215,8 @@ private final class DiskJobRunner: @unchecked Sendable {
                     ?? .writable)
         }
         guard measuringSpace || storage.isFull else { return events }
-        let currentSpace = storage.room.map { DiskRoom(free: $0.free, log: $0.log) }
-        if currentSpace != reportedSpace { events.append(.room(currentSpace)) }
+        let currentSpace = storage.room.map { LowDiskSpace(free: $0.free, log: $0.log) }
+        if currentSpace != reportedSpace { events.append(.lowSpace(currentSpace)) }
         reportedSpace = currentSpace
         return events
     }

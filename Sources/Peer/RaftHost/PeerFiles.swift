@@ -73,10 +73,10 @@ package struct PeerFiles: ~Copyable {
     /// Returns what the server logs when it starts: the bound addresses, any repairs of the data
     /// directory, and warnings.
     package func startupReport(for binding: borrowing BoundSockets, warnings: [String] = [])
-        -> Startup
+        -> StartupInfo
     {
         let displayAddresses = ListenAddresses(binding.sockets.addresses).displayAddresses
-        return Startup(
+        return StartupInfo(
             at: displayAddresses[0], and: Array(displayAddresses.dropFirst()),
             repairs: storage.repairs.map { "\($0)" },
             warnings: warnings + binding.problems)

@@ -151,7 +151,7 @@ package struct PeerIO: ~Copyable {
         if let file = fileWithoutCurrentAddress { updateRedirect(for: file) }
         didRebindFail = false
         pendingLogLines.append(successLine)
-        return .socketsReach(newAddresses.family)
+        return .socketFamilyChanged(newAddresses.family)
     }
 
     /// Removes and returns the log lines that the I/O layer has produced since the last call.
@@ -196,7 +196,7 @@ package struct PeerIO: ~Copyable {
         inputs += actions.lookups.compactMap { lookups.start($0, at: actions.names[$0] ?? "") }
         do throws(SystemError) {
             if let record = actions.record {
-                try disk.save(record: record, settingLogAside: actions.setsLogAside)
+                try disk.save(record: record, settingLogAside: actions.backsUpLog)
             }
         } catch {
             inputs.append(.recordSaved(failure: "\(error)"))
@@ -214,7 +214,9 @@ package struct PeerIO: ~Copyable {
     /// Logs a failure to save what this peer remembers about the other peers, unless the previous
     /// attempt also failed.
     private mutating func logMemorySaveFailure(_ failure: SystemError?) {
-        if let failure, !didMemorySaveFail { pendingLogLines.append(.memoryUnsaved("\(failure)")) }
+        if let failure, !didMemorySaveFail {
+            pendingLogLines.append(.clusterMemorySaveFailed("\(failure)"))
+        }
         didMemorySaveFail = failure != nil
     }
 }

@@ -59,7 +59,7 @@ struct PeerThread: Host, ~Copyable {
         var generator = SystemGenerator()
         settings.timing.leaseNotice = Timing.stopTime(
             at: settings.timing.electionTimeout.lowerBound)
-        settings.givesTokens = true
+        settings.usesFencingTokens = true
         var loop = EventLoop(
             EmbeddedServer(
                 RaftServer(
@@ -111,10 +111,10 @@ struct PeerThread: Host, ~Copyable {
         var inputs = peerIO.collectBackgroundResults().map(HostedServer.input)
         if now >= nextActivitySampleTime {
             nextActivitySampleTime = now + .milliseconds(50)
-            inputs.append(.sampled(stateMachineThread.activity))
+            inputs.append(.stateMachineSampled(stateMachineThread.activity))
         }
         guard peerIO.isReady(mailbox.descriptor) else { return inputs }
-        pendingCalls.isShuttingDown = server.peer.hasLeft
+        pendingCalls.isShuttingDown = server.peer.isReadyToExit
         for var request in mailbox.drainRequests() {
             if case .reload(let files) = request { request = .reload(applyReload(files)) }
             inputs += pendingCalls.handle(request)
@@ -155,7 +155,7 @@ struct PeerThread: Host, ~Copyable {
                 term: node.durable.term, leader: node.leader, isLeader: node.isLeader,
                 isCaughtUp: server.peer.hasCaughtUp, isRemoved: server.peer.node.isRemoved,
                 isSnapshotTooLarge: server.peer.isSnapshotTooLarge))
-        pendingCalls.isShuttingDown = server.peer.hasLeft
+        pendingCalls.isShuttingDown = server.peer.isReadyToExit
         return results + pendingCalls.dispatch(actions)
     }
 

@@ -67,12 +67,12 @@ struct PendingCalls {
             return [.read(ticket: lastTicket)]
         case .lead(let call):
             leadCalls.append(call)
-            return leadCalls.count == 1 ? [.workWaits] : []
+            return leadCalls.count == 1 ? [.workWaiting] : []
         case .release(let call):
             let wasFirst = leadCalls.first === call
             leadCalls.removeAll { $0 === call }
             guard wasFirst else { return [] }
-            return leadCalls.isEmpty ? [.workEnded] : [.workEnded, .workWaits]
+            return leadCalls.isEmpty ? [.workEnded] : [.workEnded, .workWaiting]
         case .reload(let files): return files.inputs.map(Input.peer)
         case .input(let input): return [input]
         case .fail(let error):
@@ -144,7 +144,7 @@ struct PendingCalls {
             proposedBytes += bytes
             inputs.append(.command(command, ticket: lastTicket))
         }
-        backlog.releaseRemoved()
+        backlog.releaseRemovedElements()
         return inputs
     }
 

@@ -127,14 +127,14 @@ final class StateMachineThread: Sendable {
             if let snapshot = initialSnapshot.take() {
                 restore(snapshot, from: "in the data directory")
             }
-            activity.call += 1
+            activity.callNumber += 1
             let (reader, job, isReleased) = state.withLock { state in
                 if state.jobs.isEmpty { excessReadTime = .zero }
                 let mayRead = !state.localReaders.isEmpty && excessReadTime < .milliseconds(10)
                 let reader = mayRead ? state.localReaders.popFirst() : nil
                 let job = reader == nil ? state.jobs.popFirst() : nil
-                state.localReaders.releaseRemoved()
-                state.jobs.releaseRemoved()
+                state.localReaders.releaseRemovedElements()
+                state.jobs.releaseRemovedElements()
                 let isIdle = reader == nil && job == nil
                 state.activity = isIdle ? nil : activity
                 return (reader, job, state.isReleased)
@@ -171,7 +171,7 @@ final class StateMachineThread: Sendable {
                 post(.input(.peer(.event(.snapshotTaken(snapshot)))))
             case .server(.report(let progress), _):
                 activity.lastApplied = progress.position.index
-                post(.input(.reached(progress)))
+                post(.input(.stateMachineReached(progress)))
             case .read(let reader): reader(.success(stateMachine))
             case .call(let body): body()
             }

@@ -50,8 +50,8 @@ struct Lab: ~Copyable {
         settings.datagramBytes = options.datagramBytes
         // The test program decides when to take a snapshot and how much to propose, so turn off the
         // server's own limits.
-        settings.leastLogBytes = .max
-        settings.waitingBytes = .max
+        settings.snapshotThresholdBytes = .max
+        settings.maximumPendingBytes = .max
         let peer = RaftServer(
             settings, restoring: storage.state, log: storage.log, snapshot: storage.snapshot,
             stateMachine: Service(), at: .now, using: &generator)
@@ -73,7 +73,7 @@ struct Lab: ~Copyable {
         var buffer: [UInt8] = []
         if let snapshot = storage.snapshot { reportInstalled(snapshot) }
         guard let ownIndex = peers.firstIndex(of: server.settings.id) else { return }
-        try deliver(.started(Startup(at: Self.endpoint(at: ownIndex))))
+        try deliver(.started(StartupInfo(at: Self.endpoint(at: ownIndex))))
         while true {
             let states = try Poll.wait(
                 for: [input.rawValue], until: loop.deadline)
@@ -104,7 +104,7 @@ struct Lab: ~Copyable {
             guard let senderIndex = peers.firstIndex(of: NodeID(id)) else {
                 throw UnreadableLine(description: "peer \(id) is none of --peers")
             }
-            try deliver(.datagram(ArrivedDatagram(datagram, from: Self.endpoint(at: senderIndex))))
+            try deliver(.datagram(IncomingDatagram(datagram, from: Self.endpoint(at: senderIndex))))
         case .propose(let command): try propose(command)
         case .state:
             write("state") {

@@ -13,7 +13,7 @@ struct AddressTests {
     }
 
     private func start(_ rig: inout Rig) {
-        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
     }
 
     @Test("a name is looked up at startup, and a literal address never is")
@@ -48,7 +48,7 @@ struct AddressTests {
         let earlier = ClusterFile.Peer(
             id: NodeID(2), address: "router:7002", endpoint: Rig.endpoint(9))
         var peers = PeerDirectory([earlier], family: .ipv4, at: .zero)
-        peers.hear(NodeID(2), with: disk, from: Rig.endpoint(9), isMember: true, at: .zero)
+        peers.recordContact(NodeID(2), with: disk, from: Rig.endpoint(9), isMember: true, at: .zero)
         peers.update(listed: [Rig.peer(1)], Rig.settings().record, without: NodeID(1), at: .zero)
         #expect(peers.address(of: NodeID(2)) == address)
     }
@@ -123,20 +123,20 @@ struct AddressTests {
     @Test("a replaced machine that runs on does not put off the look-up of its name")
     func replacedMachine() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
-        _ = peers.resolve(NodeID(2), to: [Rig.endpoint(2)], at: .zero)
-        let due = peers.deadline(isLed: true)
+        _ = peers.storeLookupResult(NodeID(2), endpoints: [Rig.endpoint(2)], at: .zero)
+        let due = peers.deadline(hasLeader: true)
         let later = Instant.zero + .seconds(60)
-        peers.hear(NodeID(2), with: 999, from: Rig.endpoint(2), isMember: false, at: later)
-        #expect(peers.deadline(isLed: true) == due)
-        peers.hear(NodeID(2), with: 2, from: Rig.endpoint(2), isMember: true, at: later)
-        #expect(peers.deadline(isLed: true) ?? .zero > later)
+        peers.recordContact(NodeID(2), with: 999, from: Rig.endpoint(2), isMember: false, at: later)
+        #expect(peers.deadline(hasLeader: true) == due)
+        peers.recordContact(NodeID(2), with: 2, from: Rig.endpoint(2), isMember: true, at: later)
+        #expect(peers.deadline(hasLeader: true) ?? .zero > later)
     }
 
     @Test("a late answer about a name does not replace the address that the file has since got")
     func lateAnswer() {
         var peers = PeerDirectory([Self.named], family: .ipv4, at: .zero)
         peers.update(listed: [Rig.peer(2)], nil, without: NodeID(1), at: .zero)
-        _ = peers.resolve(NodeID(2), to: [Rig.endpoint(9)], at: .zero)
+        _ = peers.storeLookupResult(NodeID(2), endpoints: [Rig.endpoint(9)], at: .zero)
         #expect(peers.endpoint(of: NodeID(2), at: .zero) == Rig.endpoint(2))
     }
 

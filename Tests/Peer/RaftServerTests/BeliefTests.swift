@@ -55,11 +55,11 @@ struct BeliefTests {
     @Test("truncated datagrams, invalid JSON and unsolicited replies are counted by reason")
     func nonsense() {
         var rig = Rig()
-        rig.take(.datagram(ArrivedDatagram([123], from: Rig.endpoint(2), isTruncated: true)))
-        rig.take(.datagram(ArrivedDatagram([1, 2, 3], from: Rig.client)))
+        rig.take(.datagram(IncomingDatagram([123], from: Rig.endpoint(2), isTruncated: true)))
+        rig.take(.datagram(IncomingDatagram([1, 2, 3], from: Rig.client)))
         let state = rig.server.state(at: rig.now)
         let answer = (try? Rig.codec.encode(.reply(.state(state), from: NodeID(2), sequence: 1)))
-        rig.take(.datagram(ArrivedDatagram(answer ?? [], from: Rig.endpoint(2))))
+        rig.take(.datagram(IncomingDatagram(answer ?? [], from: Rig.endpoint(2))))
         #expect(rig.dropped(.tooLong) == "1")
         #expect(rig.dropped(.notJSON) == "1")
         #expect(rig.dropped(.unasked) == "1")
@@ -94,7 +94,7 @@ struct BeliefTests {
         var rig = Rig()
         for port in UInt16(1)...5 {
             rig.take(
-                .datagram(ArrivedDatagram([0], from: SocketAddress(Rig.client.host, port: port))))
+                .datagram(IncomingDatagram([0], from: SocketAddress(Rig.client.host, port: port))))
         }
         rig.hear(.probe(Probe(term: Term(9))), from: 3, at: Rig.endpoint(2))
         rig.pass(.seconds(59))
@@ -114,7 +114,7 @@ struct BeliefTests {
     func steadySummary() {
         var rig = Rig()
         for _ in 1...9 {
-            rig.take(.datagram(ArrivedDatagram([0], from: Rig.client)))
+            rig.take(.datagram(IncomingDatagram([0], from: Rig.client)))
             rig.pass(.seconds(20))
         }
         let line = "refused 3 datagrams within a minute: 3 from 127.0.0.1 (not_json)"
@@ -125,7 +125,7 @@ struct BeliefTests {
     func boundedSummary() {
         var rig = Rig()
         for host in UInt32(1)...20 {
-            rig.take(.datagram(ArrivedDatagram([0], from: SocketAddress(.ipv4(host), port: 1))))
+            rig.take(.datagram(IncomingDatagram([0], from: SocketAddress(.ipv4(host), port: 1))))
         }
         rig.pass(.seconds(60))
         let line = rig.messages(of: "datagramsRefused").first ?? ""

@@ -68,7 +68,7 @@ struct ClientKeyTests {
             var keyed = KeyedRig()
             if !isDrained {
                 keyed.rig = Rig(KeyedRig.drainedSettings)
-                keyed.rig.take(.started(Startup(at: Rig.endpoint(1))))
+                keyed.rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
             }
             var client = keyed.client()
             let unsigned = KeyedRig.query(query)

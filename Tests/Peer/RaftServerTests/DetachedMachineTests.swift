@@ -15,9 +15,11 @@ struct DetachedMachineTests {
         Log(DetachedRig.entries(1...count, term: 4, bytes: (1 << 16) - 24))
     }
 
-    private func settings(alone: Bool = false, leastLogBytes: Int = .max) -> ServerSettings {
+    private func settings(alone: Bool = false, leastLogBytes snapshotThresholdBytes: Int = .max)
+        -> ServerSettings
+    {
         var settings = DetachedRig.settings(peers: alone ? 1 : 3)
-        settings.leastLogBytes = leastLogBytes
+        settings.snapshotThresholdBytes = snapshotThresholdBytes
         return settings
     }
 
@@ -31,7 +33,7 @@ struct DetachedMachineTests {
             var schedule = SnapshotSchedule()
             var cursor = ApplyCursor(after: position(1))
             cursor.bytes = logMebibytes << 20 + excess
-            return schedule.begins(&cursor, after: last, leastBytes: 1 << 20, at: .zero)
+            return schedule.beginIfDue(&cursor, after: last, leastBytes: 1 << 20, at: .zero)
         }
         #expect(begins == [false, true])
     }
@@ -93,13 +95,13 @@ struct DetachedMachineTests {
         #expect(!peer.answers.contains { $0.outcome == .readable })
         peer.work { if case .apply(let command, _) = $0 { command[0] == 1 } else { false } }
         #expect(peer.answers.filter { $0.outcome == .readable }.count == 1)
-        #expect(peer.server.peer.replica?.isCurrent == false)
+        #expect(peer.server.peer.applyState?.isCurrent == false)
     }
 
     @Test("the work starts only when the commands of earlier terms are applied")
     func work() {
         var peer = leader(settings(alone: true), log: Log(DetachedRig.entries(1...3, term: 4)))
-        peer.take(.workWaits)
+        peer.take(.workWaiting)
         peer.work { [$0].commands == [3] }
         peer.run(for: .seconds(1))
         #expect(peer.orders == [])
@@ -192,9 +194,9 @@ struct DetachedMachineTests {
             peer.now = peer.now + .milliseconds(500)
             peer.follow(DetachedRig.entries(committed...committed, term: 5), commit: committed)
             var activity = StateMachineActivity()
-            activity.call = Int(applied)
+            activity.callNumber = Int(applied)
             activity.lastApplied = LogIndex(applied)
-            peer.take(.sampled(activity))
+            peer.take(.stateMachineSampled(activity))
             return peer.node.fitness.readiness == .warming ? committed : nil
         }
         #expect(warming == [7, 8])
@@ -209,7 +211,7 @@ struct DetachedMachineTests {
         settings.record = .init(clusterID: 8, version: .init(Term(4), 1), members: [member])
         settings.record?.phase = .recovering
         var peer = leader(settings, log: largeLog(6))
-        peer.take(.workWaits, .command([1], ticket: 1))
+        peer.take(.workWaiting, .command([1], ticket: 1))
         peer.work { [$0].snapshots != [] }
         peer.run(for: .seconds(1))
         #expect(peer.node.isLeader)

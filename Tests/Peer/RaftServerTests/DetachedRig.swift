@@ -17,7 +17,7 @@ struct DetachedRig {
 
     /// Everything since the start.
     private(set) var answers: [ClientResponse] = []
-    private(set) var orders: [LeaseOrder] = []
+    private(set) var orders: [LeaderWorkOrder] = []
 
     /// The messages that the other peers have not seen yet.
     private var sent: [Envelope] = []
@@ -62,7 +62,7 @@ struct DetachedRig {
             done.append(queue.removeFirst())
             switch job {
             case .apply, .restore: break
-            case .report(let progress): take(.reached(progress))
+            case .report(let progress): take(.stateMachineReached(progress))
             case .takeSnapshot(let last):
                 take(.peer(.event(.snapshotTaken(Snapshot(last: last, data: [7])))))
             }
@@ -116,12 +116,13 @@ struct DetachedRig {
     }
 
     private mutating func hear(_ message: Message, from peer: NodeID, sequence: UInt64) {
-        var introduction = server.peer.introduction
-        introduction.membershipHeader?.disk = Rig.disk(peer.number)
+        var advertisedConfiguration = server.peer.advertisedConfiguration
+        advertisedConfiguration.membershipHeader?.disk = Rig.disk(peer.number)
         let datagram = Datagram.peer(
-            from: peer, to: NodeID(1), sequence: sequence, message, configuration: introduction)
+            from: peer, to: NodeID(1), sequence: sequence, message,
+            configuration: advertisedConfiguration)
         let bytes = (try? Rig.codec.encode(datagram, maximumBytes: .max)) ?? []
-        take(.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(peer.number)))))
+        take(.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(peer.number)))))
     }
 }
 

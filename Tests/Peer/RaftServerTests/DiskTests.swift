@@ -34,7 +34,7 @@ struct SnapshotScheduleTests {
         }
         #expect(rig.jobs == [])
         #expect(rig.server.node.commitIndex == rig.server.node.log.last.index)
-        rig.take(.disk(.room(DiskRoom(free: free, log: 41_000))))
+        rig.take(.disk(.lowSpace(LowDiskSpace(free: free, log: 41_000))))
         for job in rig.jobs { rig.take(job) }
         rig.leadOn(for: .seconds(3))
         #expect(rig.jobs.count <= 1, "nothing has changed since the trial")
@@ -53,7 +53,7 @@ struct SnapshotScheduleTests {
     func betweenLargeValues() {
         // No datagram holds these entries, and only a fixed peer takes a message without one.
         var settings = Rig.settings().fixed
-        settings.leastLogBytes = 0
+        settings.snapshotThresholdBytes = 0
         var rig = Rig(settings, machine: Shelf())
         let large = [UInt8](repeating: 7, count: Applier.longestCommand - 1)
         let commands: [[UInt8]] = [[1] + large, [0, 8], [1, 9]]

@@ -14,7 +14,7 @@ struct EarlierPromiseTests {
         var settings = settings
         settings.promiseDuration = milliseconds.map { .milliseconds($0) }
         var rig = Rig(settings, restoring: state)
-        rig.take([.peer(.started(Startup(at: Rig.endpoint(1)))), .peer(.tick)])
+        rig.take([.peer(.started(StartupInfo(at: Rig.endpoint(1)))), .peer(.tick)])
         return rig
     }
 

@@ -64,7 +64,7 @@ private struct FuzzedServer {
     {
         tape.append((source, bytes))
         if tape.count > 64 { tape.removeFirst() }
-        return hand(.datagram(ArrivedDatagram(bytes, from: source)))
+        return hand(.datagram(IncomingDatagram(bytes, from: source)))
     }
 
     /// Sends a heartbeat from the leader and delivers all resulting datagrams.
@@ -111,7 +111,7 @@ private struct FuzzedServer {
                 .randomElement(using: &generator)
             let sent = hand(
                 .datagram(
-                    ArrivedDatagram(
+                    IncomingDatagram(
                         Array(heard.bytes.prefix(1_200)), from: source ?? heard.source)))
             received += heard.bytes.count
             answered += sent.reduce(0) { $0 + $1.bytes.count }

@@ -153,7 +153,7 @@ struct GroupCommitTests {
                 from: NodeID(2), to: NodeID(1), sequence: 7, .requestVote(request),
                 configuration: rig.introduction(of: 2)))
         let output = rig.server.handle(
-            [.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(2))))],
+            [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(2))))],
             at: rig.now + .seconds(1),
             using: &rig.generator)
         let replies = [output.requests, output.actions.datagrams].map { datagrams in

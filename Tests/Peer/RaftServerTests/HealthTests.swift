@@ -72,7 +72,7 @@ struct HealthTests {
         ]
         for (settings, reason, remedy) in all {
             var rig = Rig(settings)
-            rig.take(.started(Startup(at: Rig.endpoint(1))))
+            rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
             rig.run(for: .milliseconds(10_900))
             #expect(
                 rig.messages(of: "leaderless") == [
@@ -112,21 +112,21 @@ struct HealthTests {
             ])
         var restarted = Rig(
             restoring: DurableState(term: .last, vote: nil, votingRights: .unlimited))
-        restarted.take(.started(Startup(at: Rig.endpoint(1))))
+        restarted.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(restarted.messages(of: "termsUsedUp").count == 1)
     }
 
     @Test("at startup, a peer logs its address, its saved state and any repairs")
     func start() {
         var rig = Rig()
-        rig.take(.started(Startup(at: Rig.endpoint(1), repairs: ["made a new data directory"])))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1), repairs: ["made a new data directory"])))
         #expect(
             rig.log.map(\.message) == [
                 "made a new data directory",
                 "listens at 10.0.0.1:7001, one of 3 peers of cluster demo; saved state is at term 4",
             ])
         var empty = Rig(restoring: .empty)
-        empty.take(.started(Startup(at: Rig.endpoint(1))))
+        empty.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(empty.log[0].message.hasSuffix("; data directory is empty"))
     }
 
@@ -135,7 +135,7 @@ struct HealthTests {
         var settings = Rig.settings()
         settings.version = "1.2.3"
         var rig = Rig(settings)
-        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(rig.log[0].message.hasSuffix("; saved state is at term 4; version 1.2.3"))
         #expect(rig.log[0].fields.contains(.text("version", "1.2.3")))
         #expect(rig.server.state(at: rig.now).version == "1.2.3")
@@ -144,7 +144,7 @@ struct HealthTests {
     @Test("an even number of peers causes a warning at startup", arguments: 1...5)
     func evenNumber(_ count: UInt64) {
         var rig = Rig(Rig.settings(peers: (1...count).map(Rig.peer)))
-        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
         let words =
             "\(count) peers survive the loss of no more peers than \(count - 1) would; use an odd "
             + "number"

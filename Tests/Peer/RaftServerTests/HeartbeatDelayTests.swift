@@ -11,7 +11,7 @@ struct HeartbeatDelayTests {
     ///
     /// Returns the log messages by heartbeat number.
     private func messages(
-        _ delay: inout HeartbeatDelay, heartbeats: Int, lateBy duration: Int64,
+        _ delay: inout HeartbeatDelayMonitor, heartbeats: Int, lateBy duration: Int64,
         from start: Int64 = 0
     ) -> [Int: String] {
         var messages: [Int: String] = [:]
@@ -25,7 +25,7 @@ struct HeartbeatDelayTests {
 
     @Test("a total heartbeat delay of one second is logged with advice, once a minute")
     func logged() {
-        var delay = HeartbeatDelay()
+        var delay = HeartbeatDelayMonitor()
         let first = messages(&delay, heartbeats: 590, lateBy: 50)
         #expect(first.keys.sorted() == [19])
         #expect(
@@ -37,7 +37,7 @@ struct HeartbeatDelayTests {
 
     @Test("small or occasional delays are not logged")
     func harmless() {
-        var delay = HeartbeatDelay()
+        var delay = HeartbeatDelayMonitor()
         #expect(messages(&delay, heartbeats: 1_000, lateBy: 9) == [:])
         #expect(delay.total == .zero)
         for second in 0..<100 {

@@ -180,7 +180,7 @@ struct KeyTests {
             (.accepted, ["listening", "keysRead", "unsignedAccepted"]),
         ] {
             var keyed = KeyedRig(policy, ring: .test(1, 2))
-            keyed.rig.take(.started(Startup(at: Rig.endpoint(1))))
+            keyed.rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
             #expect(keyed.rig.log.map(\.event) == events)
             let names = [1, 2].map { KeyRing.test($0).signingKey.id }
             #expect(

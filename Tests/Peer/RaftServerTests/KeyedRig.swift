@@ -44,7 +44,7 @@ struct KeyedRig {
     }
 
     mutating func deliver(_ bytes: [UInt8], from id: UInt64, at source: SocketAddress? = nil) {
-        rig.take(.datagram(ArrivedDatagram(bytes, from: source ?? Rig.endpoint(id))))
+        rig.take(.datagram(IncomingDatagram(bytes, from: source ?? Rig.endpoint(id))))
     }
 
     /// Delivers a message and relays all resulting datagrams between the two peers.
@@ -87,7 +87,7 @@ struct KeyedRig {
         _ bytes: [UInt8],
         from client: SocketAddress = SocketAddress(.ipv4(0x0A00_0063), port: 4_000)
     ) -> [[UInt8]] {
-        rig.take(.datagram(ArrivedDatagram(bytes, from: client)))
+        rig.take(.datagram(IncomingDatagram(bytes, from: client)))
         return rig.actions.datagrams.filter { $0.destination == client }.map(\.bytes)
     }
 

@@ -34,7 +34,7 @@ struct LargeValueTests {
             from: NodeID(2), to: NodeID(1), sequence: 7, message,
             configuration: Rig.settings().introduction(of: 2))
         let bytes = try Rig.codec.encode(datagram)
-        return .peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(source))))
+        return .peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(source))))
     }
 
     private func snapshot(_ data: [UInt8], after index: UInt64) -> Message {

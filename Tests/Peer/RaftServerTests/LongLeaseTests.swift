@@ -20,11 +20,11 @@ struct LongLeaseTests {
 
     @Test("work in the peer's own process has a sixth of the timeout to return")
     mutating func notice() {
-        var work = LeaderWork()
+        var work = LeaderWorkController()
         var step = ServerStep(at: rig.now, seed: 1)
-        work.wait()
+        work.markWaiting()
         #expect(
-            work.follow(rig.server.node, isWanted: true, mayStart: true, &step)
+            work.update(rig.server.node, isWanted: true, mayStart: true, &step)
                 == .start(Term(5), cancelAt: rig.now + .milliseconds(2_470)))
     }
 }

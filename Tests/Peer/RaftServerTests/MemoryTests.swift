@@ -23,7 +23,7 @@ struct MemoryTests {
     @Test("a peer whose membership changed by more than one id logs that and may not vote")
     func oldFile() {
         var old = rig(knowing: [1, 2, 3, 4, 5])
-        old.take(.started(Startup(at: Rig.endpoint(1))))
+        old.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(old.state()?.mayVote == false)
         #expect(old.state()?.awaitedPeers == [NodeID(2), NodeID(3)])
         #expect(old.messages(of: "otherMembers").first?.contains("1, 2, 3, 4, 5") == true)
@@ -31,7 +31,7 @@ struct MemoryTests {
         #expect(old.state()?.mayVote == true)
         for known: [UInt64] in [[], [1, 2, 3], [1, 2, 3, 4], [1, 2]] {
             var one = rig(knowing: known)
-            one.take(.started(Startup(at: Rig.endpoint(1))))
+            one.take(.started(StartupInfo(at: Rig.endpoint(1))))
             #expect(one.state()?.mayVote == true)
             #expect(one.messages(of: "otherMembers").isEmpty)
         }
@@ -152,7 +152,7 @@ struct MemoryTests {
     @Test("even with probing off, a peer asks at startup what the others remember")
     func withoutProbing() {
         var rig = Rig(Rig.settings(timing: Timing(isProbing: false)))
-        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(rig.sent.map(\.to) == [2, 3])
         #expect(rig.sent.allSatisfy { $0.message == .probe(Probe(term: Term(4))) })
     }

@@ -62,7 +62,7 @@ struct OperatingTests {
             var settings = Rig.settings()
             settings.isDrained = isDrained
             var rig = Rig(settings)
-            rig.take(.started(Startup(at: Rig.endpoint(1))))
+            rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
             #expect(rig.messages(of: "drained").count == (isDrained ? 1 : 0))
             var isStanding = false
             rig.run(for: .seconds(5)) { rig in

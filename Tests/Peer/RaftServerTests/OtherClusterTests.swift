@@ -50,7 +50,7 @@ struct OtherClusterTests {
         rig.hear(KeyedRig.heartbeat(from: 2), from: 2, at: Rig.client, cluster: "Demo")
         rig.hear(KeyedRig.heartbeat(from: 2), from: 2, to: 3)
         for text in [#"{"v":1,"cluster":"Demo"#, #"{"v":1,"cluster":"""#, #"{"v":1,"cluster":"#] {
-            rig.take(.datagram(ArrivedDatagram(Array(text.utf8), from: Rig.endpoint(2))))
+            rig.take(.datagram(IncomingDatagram(Array(text.utf8), from: Rig.endpoint(2))))
         }
         #expect(rig.messages(of: "otherCluster") == [])
     }

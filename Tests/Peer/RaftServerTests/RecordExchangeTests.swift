@@ -22,7 +22,7 @@ struct RecordExchangeTests {
             let piece = Piece(of: record.bytes, at: offset, in: MembershipRecord.pieceBytes)
             let bytes = try Rig.codec.encode(
                 .record(piece, from: NodeID(2), to: NodeID(1), configuration: file))
-            rig.take(.datagram(ArrivedDatagram(bytes, from: source)))
+            rig.take(.datagram(IncomingDatagram(bytes, from: source)))
         }
         return rig
     }

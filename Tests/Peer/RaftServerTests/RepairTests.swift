@@ -31,7 +31,7 @@ struct RepairTests {
         settings.memory = ClusterMemory(
             members: members.map(NodeID.init), lastReplies: [.init(NodeID(2), in: Term(4))])
         var rig = Rig(settings, restoring: state)
-        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
         return rig
     }
 
@@ -182,7 +182,7 @@ struct RepairTests {
         #expect(!rig.server.node.isLeader)
         #expect(replyToDamagedPeer(&rig)?.ledTerm == Term(5))
         var settings = Rig.settings()
-        settings.memory = rig.server.peer.memory.memory
+        settings.memory = rig.server.peer.memoryKeeper.memory
         var restarted = Rig(settings, restoring: rig.server.node.durable)
         #expect(replyToDamagedPeer(&restarted).map(\.ledTerm) == .some(nil))
         rig.take(.disk(.unwritable("gone", isReadOnly: false)))

@@ -38,7 +38,7 @@ extension EmbeddedServer {
 
     func state(at now: Instant) -> StateReport { peer.state(at: now) }
 
-    func prometheus(at now: Instant) -> PrometheusText { peer.prometheus(at: now) }
+    func prometheus(at now: Instant) -> PrometheusText { peer.prometheusMetrics(at: now) }
 }
 
 /// Any state machine of a test; a snapshot can restore only a tape.

@@ -138,7 +138,7 @@ struct Rig {
             from: NodeID(from), to: NodeID(to), sequence: sequence, message,
             configuration: configuration.map { introduction(of: from, with: $0) })
         let bytes = (try? DatagramCodec(cluster: cluster).encode(datagram)) ?? []
-        return take(.datagram(ArrivedDatagram(bytes, from: source ?? Self.endpoint(from))))
+        return take(.datagram(IncomingDatagram(bytes, from: source ?? Self.endpoint(from))))
     }
 
     @discardableResult
@@ -160,7 +160,7 @@ struct Rig {
     ) -> Reply? {
         var query = (try? Self.codec.encode(.query(query, sequence: 9))) ?? []
         if let bytes { query = Array(query.prefix(bytes)) }
-        take(.datagram(ArrivedDatagram(query, from: client, at: family)))
+        take(.datagram(IncomingDatagram(query, from: client, at: family)))
         for datagram in actions.datagrams where datagram.destination == client {
             if case .reply(let answer, NodeID(1), 9)? = try? Self.codec.decode(datagram.bytes) {
                 return answer
@@ -271,7 +271,7 @@ extension Rig {
 }
 
 // Short names for the actions of the peer.
-extension HeldActions {
+extension DeferrableActions {
     var datagrams: [OutgoingDatagram] {
         get { peer.datagrams }
         set { peer.datagrams = newValue }

@@ -23,13 +23,13 @@ struct SessionNameTests {
         let bytes = keyed.signed(KeyedRig.heartbeat(from: 2), from: 2)
         let input: ServerInput =
             isReload
-            ? .keysRead(.test(2)) : .datagram(ArrivedDatagram(bytes, from: Rig.endpoint(2)))
+            ? .keysRead(.test(2)) : .datagram(IncomingDatagram(bytes, from: Rig.endpoint(2)))
         let results = [UInt64(100), 200, 100].map { rest in
             var server = keyed.rig.server
             var generator = Counter(rest: rest)
             _ = server.handle([.peer(input)], at: keyed.rig.now, using: &generator)
             #expect(generator.count > 1, "the shell's generator has advanced")
-            return server.peer.trust.authenticator
+            return server.peer.authentication.authenticator
         }
         #expect(results[0] != results[1])
         #expect(results[0] == results[2])

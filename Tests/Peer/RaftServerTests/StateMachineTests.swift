@@ -22,9 +22,11 @@ private struct Diary: StateMachine {
 @Suite("Clients change and read the state machine of the leader")
 struct StateMachineTests {
     /// A leader with a lease, restored from `log`.
-    private func leader(_ log: Log = Log(), leastLogBytes: Int = 1 << 20) -> Rig {
+    private func leader(_ log: Log = Log(), leastLogBytes snapshotThresholdBytes: Int = 1 << 20)
+        -> Rig
+    {
         var settings = Rig.settings()
-        settings.leastLogBytes = leastLogBytes
+        settings.snapshotThresholdBytes = snapshotThresholdBytes
         var rig = Rig(settings, log: log, machine: Diary())
         rig.lead()
         return rig
@@ -142,7 +144,7 @@ struct StateMachineTests {
             .responses
         #expect(responses == [ClientResponse(ticket: 65, outcome: .busy)])
         #expect(leader.take(.command([1], ticket: 66)).responses.map(\.outcome) == [.busy])
-        for _ in 0..<1_000 where leader.server.peer.requests.bytes == 1 << 23 {
+        for _ in 0..<1_000 where leader.server.peer.pendingRequests.bytes == 1 << 23 {
             leader.leadOn(for: .milliseconds(100))
         }
         #expect(leader.take(.command([1], ticket: 67)).responses == [])

@@ -9,11 +9,11 @@ import Testing
     func failuresAreForgottenIfAnotherPeerHandsOverWithoutFailing(hasOtherFailed: Bool) {
         var rig = Rig()
         rig.isWillingToLead = false
-        rig.take([.workExpected, .workWaits])
+        rig.take([.workExpected, .workWaiting])
         rig.lead()
         for _ in 1...2 {
             rig.leadOn(for: .seconds(1))
-            rig.take([.workFinished(error: "broken"), .workEnded, .workWaits])
+            rig.take([.workFinished(error: "broken"), .workEnded, .workWaiting])
         }
         if hasOtherFailed { rig.fitness[2] = Fitness(failure: .init(.run, in: Term(6))) }
         rig.heartbeat(from: 2, term: 6)

@@ -184,7 +184,7 @@ final class Stage {
 
     func deliver(_ bytes: [UInt8], from host: Int, to machine: Host) {
         let source = SimulatedAddresses.endpoint(UInt32(host))
-        cluster.handle(.datagram(ArrivedDatagram(bytes, from: source)), at: machine.index)
+        cluster.handle(.datagram(IncomingDatagram(bytes, from: source)), at: machine.index)
     }
 
     private func keepProposing() {

@@ -21,7 +21,7 @@ struct AdversaryTests {
             let bytes = Wire.bytes(of: envelope, from: NodeID(at: sender))
             return Flight(
                 sender: sender, receiver: receiver,
-                input: .datagram(ArrivedDatagram(bytes, from: addresses[sender])),
+                input: .datagram(IncomingDatagram(bytes, from: addresses[sender])),
                 envelope: envelope)
         }
     }

@@ -173,7 +173,7 @@ struct BeliefCheckerTests {
     ) -> Flight {
         Flight(
             sender: sender, receiver: 0,
-            input: .datagram(ArrivedDatagram([], from: SimulatedAddresses.local)),
+            input: .datagram(IncomingDatagram([], from: SimulatedAddresses.local)),
             envelope: Envelope(to: NodeID(1), sequence: 7, message: message), serial: serial,
             senderIncarnation: senderIncarnation, receiverIncarnation: incarnation)
     }

@@ -148,8 +148,8 @@ struct HealthCheckerTests {
 
 @Suite("The simulator's checks of the leader-change hook")
 struct HookCheckerTests {
-    private func notice(_ term: UInt64) -> ChangeNotice {
-        ChangeNotice(term: Term(term), leader: nil, address: nil, reason: "lostQuorum")
+    private func notice(_ term: UInt64) -> LeaderChangeEvent {
+        LeaderChangeEvent(term: Term(term), leader: nil, address: nil, reason: "lostQuorum")
     }
 
     /// Records a step with an optional leader change in `term` and an optional hook run for `told`.

@@ -116,7 +116,7 @@ extension EventLoopTests {
                     { script in
                         let question = try? Fixture.codec.encode(.query(.drain, sequence: 1))
                         let client = SocketAddress(.ipv4(0x7F00_0001), port: 9)
-                        script.inbox = [.datagram(ArrivedDatagram(question ?? [], from: client))]
+                        script.inbox = [.datagram(IncomingDatagram(question ?? [], from: client))]
                     }
                 ])
             #expect(diary.contains("answers") == !isDiskFull)

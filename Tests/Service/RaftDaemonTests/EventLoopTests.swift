@@ -20,7 +20,7 @@ struct EventLoopTests {
         var loop = EventLoop(Fixture.server(at: script.now))
         var machine = ScriptedMachine(script: script)
         var generator = SplitMix64(seed: 3)
-        loop.add(.started(Startup(at: Fixture.endpoint(1))))
+        loop.add(.started(StartupInfo(at: Fixture.endpoint(1))))
         do {
             let status = try machine.run(&loop, using: &generator)
             script.diary.append("exits with \(status)")
@@ -120,7 +120,7 @@ struct EventLoopTests {
                 for page in UInt64(0)..<30 {
                     let query = try? Fixture.codec.encode(
                         .query(.metrics(after: page * 5), sequence: page))
-                    script.inbox.append(.datagram(ArrivedDatagram(query ?? [], from: client)))
+                    script.inbox.append(.datagram(IncomingDatagram(query ?? [], from: client)))
                 }
             },
             { script in

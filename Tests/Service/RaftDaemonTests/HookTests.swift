@@ -9,7 +9,7 @@ import Testing
 
 @Suite("The hook for changes of leader")
 struct HookTests {
-    private let notice = ChangeNotice(
+    private let notice = LeaderChangeEvent(
         term: Term(7), leader: NodeID(2), address: "10.0.0.2:7001", reason: "elected")
 
     @Test("it finds the change in its environment")

@@ -140,7 +140,8 @@ struct LocalMachineTests {
             var actions = ServiceActions()
             let source = try #require(Applier(Store()))
             actions.peer.snapshotJobs = [.take(source)]
-            let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
+            let notice = LeaderChangeEvent(
+                term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice)]
             #expect(machine.perform(actions) == [])
             let snapshot = ServiceInput.peer(.event(.snapshotTaken(source.snapshot())))
@@ -190,7 +191,8 @@ struct LocalMachineTests {
             var machine = try Self.machine(
                 in: directory, guardedBy: "exec sleep 1000", onChange: "sleep 1000")
             var actions = ServiceActions()
-            let notice = ChangeNotice(term: Term(7), leader: nil, address: nil, reason: "silent")
+            let notice = LeaderChangeEvent(
+                term: Term(7), leader: nil, address: nil, reason: "silent")
             actions.hook = [.run(notice), .kill]
             #expect(machine.perform(actions) == [])
             _ = try Self.wait(for: .hookEnded, on: &machine)

@@ -134,7 +134,7 @@ enum Fixture {
         let bytes = try? codec.encode(
             .peer(from: NodeID(id), to: NodeID(1), sequence: sequence, message, configuration: file)
         )
-        return .datagram(ArrivedDatagram(bytes ?? [], from: endpoint(id)))
+        return .datagram(IncomingDatagram(bytes ?? [], from: endpoint(id)))
     }
 
     static let heartbeat = datagram(

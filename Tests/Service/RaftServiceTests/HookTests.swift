@@ -14,7 +14,7 @@ struct HookTests {
         rig.heartbeat(from: 2)
         #expect(
             rig.notices == [
-                ChangeNotice(
+                LeaderChangeEvent(
                     term: Term(5), leader: NodeID(2), address: "10.0.0.2:7001", reason: "timeout")
             ])
         let variables = rig.notices[0].variables.map { "\($0.name)=\($0.value)" }

@@ -70,7 +70,7 @@ import Testing
         _ = rig.steer()
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
         rig.leadOn(for: .seconds(15))
-        #expect(rig.server.peer.work == .running)
+        #expect(rig.server.peer.workState == .running)
         #expect(rig.server.commandUntil > rig.now)
         #expect(rig.steer(.pause(true))?.reason == "it is stopping or handing over")
     }

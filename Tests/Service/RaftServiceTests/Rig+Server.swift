@@ -19,7 +19,7 @@ extension Rig {
         var orders: [GuardOrder] = []
 
         /// The runs of the hook.
-        var notices: [ChangeNotice] = []
+        var notices: [LeaderChangeEvent] = []
 
         /// Notes the actions of a turn, and returns the results of its jobs.
         mutating func note(_ actions: ServiceActions) -> [ServiceInput] {
@@ -38,7 +38,7 @@ extension Rig {
     var metrics: PrometheusText { server.prometheus(at: now) }
     var wills: [LastWill] { work.wills }
     var orders: [GuardOrder] { work.orders }
-    var notices: [ChangeNotice] { work.notices }
+    var notices: [LeaderChangeEvent] { work.notices }
 
     init(
         _ settings: ServerSettings = settings(), command: CommandSettings? = nil,

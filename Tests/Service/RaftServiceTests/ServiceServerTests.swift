@@ -11,7 +11,7 @@ struct ServiceServerTests {
     @Test("the service manager is notified of the start, and of the leader")
     func status() {
         var rig = Rig()
-        rig.take(.started(Startup(at: Rig.endpoint(1))))
+        rig.take(.started(StartupInfo(at: Rig.endpoint(1))))
         #expect(rig.actions.notifications == [.ready, .status("no leader is known yet")])
         rig.heartbeat(from: 2)
         #expect(rig.actions.notifications == [.status("follows peer 2 in term 5")])

@@ -278,9 +278,9 @@ struct ShutdownTests {
         rig.heartbeat(from: 2)
         var expected = rig.server
         rig.take(.configurationRead(change))
-        expected.peer.reloads = rig.server.peer.reloads
+        expected.peer.reloadState = rig.server.peer.reloadState
         #expect(rig.server == expected)
-        #expect(expected.peer.reloads.restartKeys == change.restartKeys)
+        #expect(expected.peer.reloadState.restartKeys == change.restartKeys)
         #expect(rig.actions.peer.logLevel == change.logLevel)
         #expect(rig.log.last?.level == level)
         #expect(rig.log.last?.message == words)
@@ -292,7 +292,7 @@ struct ShutdownTests {
         rig.heartbeat(from: 2)
         var expected = rig.server
         rig.take(.configurationRefused("cluster.json: no such file"))
-        expected.peer.reloads = rig.server.peer.reloads
+        expected.peer.reloadState = rig.server.peer.reloadState
         #expect(rig.server == expected)
         #expect(rig.actions.peer.logLevel == nil)
         #expect(
@@ -310,7 +310,7 @@ struct ShutdownTests {
                 from: NodeID(3), to: NodeID(1), sequence: 1, .requestVote(vote),
                 configuration: rig.introduction(of: 3)))
         let output = rig.server.handle(
-            [.peer(.datagram(ArrivedDatagram(bytes, from: Rig.endpoint(3))))], at: rig.now,
+            [.peer(.datagram(IncomingDatagram(bytes, from: Rig.endpoint(3))))], at: rig.now,
             using: &rig.generator)
         var commit = GroupCommit<ServiceActions>()
         #expect(!output.actions.datagrams.isEmpty)

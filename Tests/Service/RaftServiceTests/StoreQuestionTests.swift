@@ -170,7 +170,7 @@ struct StoreQuestionTests {
         #expect(kinds.isSuperset(of: ["answer", "incomplete", "pending", "unknownQuestion"]))
         leader.leadOn(for: StoreDatagramHandler.retention)
         #expect(leader.server.storeHandler.datagramHandler.deadline == nil)
-        #expect(leader.server.peer.requests.bytes == 0)
+        #expect(leader.server.peer.pendingRequests.bytes == 0)
         guard case .response? = ask(.position, &leader, 1 << 40) else {
             return #expect(Bool(false), "the leader answers")
         }
@@ -188,7 +188,7 @@ struct StoreQuestionTests {
         }
         #expect(ask(question, &leader, at: 0) == nil)
         // The rig answers only the last datagrams, so the leader has to repeat the others.
-        for _ in 0..<100 where leader.server.peer.requests.bytes > 0 {
+        for _ in 0..<100 where leader.server.peer.pendingRequests.bytes > 0 {
             leader.leadOn(for: .milliseconds(100))
         }
         guard case .response(let first)? = ask(.value(Self.key, unless: nil), &leader, 2) else {

@@ -26,7 +26,7 @@ import Testing
                 else { continue }
                 let reply = Datagram.reply(.state(report), from: NodeID(2), sequence: sequence)
                 let bytes = (try? Rig.codec.encode(reply)) ?? []
-                rig.take(.datagram(ArrivedDatagram(bytes, from: datagram.destination)))
+                rig.take(.datagram(IncomingDatagram(bytes, from: datagram.destination)))
             }
             guard rig.actions.exitStatus == nil else { break }
             rig.now = rig.now + .milliseconds(250)

@@ -14,7 +14,7 @@ extension UDPSocket {
 
     borrowing func serverInput(for datagram: RaftPOSIX.Datagram) -> ServerInput {
         .datagram(
-            ArrivedDatagram(
+            IncomingDatagram(
                 datagram.bytes, from: datagram.source, at: localAddress.family,
                 isTruncated: datagram.isTruncated))
     }

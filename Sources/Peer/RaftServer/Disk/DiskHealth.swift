@@ -8,7 +8,7 @@ package enum DiskEvent: Hashable, Sendable {
     /// The disk is running low on space.
     ///
     /// `nil` means that it has enough space again.
-    case room(DiskRoom?)
+    case lowSpace(LowDiskSpace?)
 
     /// Nothing can be saved, for the given reason.
     ///
@@ -35,7 +35,7 @@ struct DiskHealth: Hashable, Sendable {
     /// When the current write began.
     ///
     /// The value is `nil` if no write is in progress.
-    var writingSince: Instant?
+    var writeStartTime: Instant?
 
     /// Whether the disk has no space left for the Raft log.
     private(set) var isFull = false
@@ -53,7 +53,7 @@ struct DiskHealth: Hashable, Sendable {
     /// Until when the peer reports that it had to rewrite lost data files.
     ///
     /// The value is `nil` if there is no such report.
-    private var rewrittenUntil: Instant?
+    private var rewriteReportEnd: Instant?
 
     /// How long rewritten files are reported as a fault.
     ///
@@ -62,7 +62,7 @@ struct DiskHealth: Hashable, Sendable {
 
     var isWritable: Bool { writeFault == nil }
 
-    var fault: DiskFault? { writeFault ?? rewrittenUntil.map { _ in .rewritten } }
+    var fault: DiskFault? { writeFault ?? rewriteReportEnd.map { _ in .rewritten } }
 
     /// Records that the disk is full for the given reason, or that it has space again if `reason`
     /// is `nil`.
@@ -77,7 +77,7 @@ struct DiskHealth: Hashable, Sendable {
 
     mutating func handle(_ event: DiskEvent, at now: Instant) -> LogLine? {
         switch event {
-        case .room: return nil
+        case .lowSpace: return nil
         case .inspection(let isLate):
             isInspectionLate = isLate
             return advance(to: now)
@@ -87,10 +87,10 @@ struct DiskHealth: Hashable, Sendable {
             isHung = false
             return writeFault == old ? nil : .diskUnwritable(reason)
         case .writable:
-            writingSince = writingSince.map { _ in now }
+            writeStartTime = writeStartTime.map { _ in now }
             return writeFault.take().map { _ in .diskWritable }
         case .rewritten(let files):
-            rewrittenUntil = now + Self.rewriteReportDuration
+            rewriteReportEnd = now + Self.rewriteReportDuration
             return .filesRewritten(files)
         }
     }
@@ -98,8 +98,8 @@ struct DiskHealth: Hashable, Sendable {
     /// Updates the state that depends only on time: whether the disk is hung, and whether rewritten
     /// files are still reported.
     mutating func advance(to now: Instant) -> LogLine? {
-        if let end = rewrittenUntil, now >= end { rewrittenUntil = nil }
-        let writeDuration = now - (writingSince ?? now)
+        if let end = rewriteReportEnd, now >= end { rewriteReportEnd = nil }
+        let writeDuration = now - (writeStartTime ?? now)
         let isLate = isInspectionLate || writeDuration >= Timing.longestTimeout
         guard isWritable, isHung != isLate else { return nil }
         isHung.toggle()
@@ -108,22 +108,22 @@ struct DiskHealth: Hashable, Sendable {
 }
 
 extension RaftServer {
-    var diskFault: DiskFault? { repair == nil ? disk.fault : .damaged }
+    var diskFault: DiskFault? { repair == nil ? diskHealth.fault : .damaged }
 
     mutating func handleDiskEvent(_ event: DiskEvent, _ turn: inout ServerStep) {
-        if case .room(let room) = event { snapshots.room = room }
-        turn.log(disk.handle(event, at: turn.now))
-        reportStorage(&turn)
+        if case .lowSpace(let lowSpace) = event { snapshotSchedule.lowSpace = lowSpace }
+        turn.log(diskHealth.handle(event, at: turn.now))
+        updateStorageState(&turn)
     }
 
     /// Tells the Raft node whether its storage is writable, unwritable or damaged.
     ///
     /// The node needs to know this to save what its membership record requires.
-    mutating func reportStorage(_ turn: inout ServerStep) {
+    mutating func updateStorageState(_ turn: inout ServerStep) {
         if repair != nil {
-            step(.storage(.damaged), &turn)
+            stepNode(.storage(.damaged), &turn)
         } else {
-            step(.storage(disk.isWritable ? .writable : .unwritable), &turn)
+            stepNode(.storage(diskHealth.isWritable ? .writable : .unwritable), &turn)
         }
     }
 }

@@ -5,7 +5,7 @@ internal import Raft
 extension RaftServer {
     /// The peers whose replies this peer needs before it may vote.
     var awaitedPeers: [NodeID] {
-        if let repair { return repair.waitReasons(for: node, memory.memory).keys.sorted() }
+        if let repair { return repair.waitReasons(for: node, memoryKeeper.memory).keys.sorted() }
         guard !node.isMember, node.record?[node.id]?.isVoting == true else {
             return node.awaitedPeers
         }
@@ -15,11 +15,11 @@ extension RaftServer {
     /// Replaces a damaged log as soon as the replies of the other peers show that this is safe.
     mutating func advanceRepair(_ turn: inout ServerStep) {
         guard let repair,
-            let (change, newest) = node.replaceDamagedLog(after: repair, memory.memory)
+            let (change, newest) = node.replaceDamagedLog(after: repair, memoryKeeper.memory)
         else { return }
         self.repair = nil
         turn.save(change)
-        reportStorage(&turn)
+        updateStorageState(&turn)
         turn.log(.logReplaced(newest))
     }
 
@@ -27,9 +27,8 @@ extension RaftServer {
     /// log is still waiting for.
     mutating func queryPeerLogs(_ turn: inout ServerStep) {
         for query in repair?.beginRound(of: node, at: turn.now) ?? [] { send(query, &turn) }
-        guard let waits = repair?.waitReasonsToReport(of: node, memory.memory, at: turn.now) else {
-            return
-        }
-        turn.log(.repairWaits(waits, isRecorded: node.hasRecord))
+        guard let waits = repair?.waitReasonsToReport(of: node, memoryKeeper.memory, at: turn.now)
+        else { return }
+        turn.log(.logRepairWaiting(waits, hasRecord: node.hasRecord))
     }
 }

@@ -3,7 +3,7 @@ internal import RaftWire
 
 /// The space on a disk that is nearly full.
 @usableFromInline
-package struct DiskRoom: Hashable, Sendable {
+package struct LowDiskSpace: Hashable, Sendable {
     /// The free space, in bytes.
     package let free: Int
 
@@ -28,14 +28,14 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// The space on the disk while it is nearly full.
     ///
     /// The value is `nil` if the disk has plenty of space.
-    var room: DiskRoom?
+    var lowSpace: LowDiskSpace?
 
     /// The size in bytes of the last snapshot if it was too large to send to other peers, and
     /// otherwise 0.
-    var oversize = 0
+    var oversizedSnapshotBytes = 0
 
     /// Whether the state machine could not restore its own last snapshot.
-    var isRefused = false
+    var isLastSnapshotUnrestorable = false
 
     /// The last entry of the trial snapshot that is being taken.
     ///
@@ -43,14 +43,14 @@ struct SnapshotSchedule: Hashable, Sendable {
     private var trial: LogPosition?
 
     /// The most recent trial snapshot, if it was discarded.
-    private var dropped: Dropped?
+    private var discardedTrial: DiscardedTrial?
 
-    private struct Dropped: Hashable {
+    private struct DiscardedTrial: Hashable {
         let size: Int
 
         /// How many bytes of entries had been applied since the last saved snapshot when the trial
         /// was discarded.
-        let applied: Int
+        let appliedBytes: Int
 
         let nextTrial: Instant
     }
@@ -61,7 +61,7 @@ struct SnapshotSchedule: Hashable, Sendable {
 
     /// The log size in bytes above which the memory that the log uses matters more than the cost of
     /// taking a snapshot.
-    private static let longLog = 48 << 20
+    private static let longLogBytes = 48 << 20
 
     /// The delay after a trial snapshot that did not fit on the disk.
     ///
@@ -71,14 +71,14 @@ struct SnapshotSchedule: Hashable, Sendable {
     /// Returns whether to take a snapshot now, and if so records that the snapshot has begun.
     ///
     /// `waiting` is the size in bytes of the committed entries that have not been applied yet.
-    mutating func begins(
+    mutating func beginIfDue(
         _ cursor: inout ApplyCursor, after last: Snapshot?, leastBytes: Int, waiting: Int = 0,
         at now: Instant
     ) -> Bool {
-        let lastSize = max(last?.data.count ?? 0, oversize)
+        let lastSize = max(last?.data.count ?? 0, oversizedSnapshotBytes)
         // With this interval, snapshots normally write only a fraction of what the log has written
         // anyway, and never more than that.
-        let interval = max(leastBytes, lastSize, min(4 * lastSize, Self.longLog))
+        let interval = max(leastBytes, lastSize, min(4 * lastSize, Self.longLogBytes))
         // Prefer not to take a snapshot in the middle of a command that has several entries. If the
         // snapshot filled the disk, the rest of the command would be held up.
         let commandAllowance = cursor.isBetweenCommands ? 0 : Applier.longestCommand
@@ -88,13 +88,13 @@ struct SnapshotSchedule: Hashable, Sendable {
             restartInterval(&cursor)
             return true
         }
-        let nextTrial = dropped?.nextTrial ?? now
-        guard let space = room, trial == nil, now >= nextTrial else { return false }
+        let nextTrial = discardedTrial?.nextTrial ?? now
+        guard let space = lowSpace, trial == nil, now >= nextTrial else { return false }
         // Each new byte uses up space, and may also make the snapshot larger. Starting a trial when
         // a third of the spare space is used leaves at least another third for the changes that
         // arrive during the trial.
-        let growth = cursor.bytes - (dropped?.applied ?? 0)
-        let spareBytes = space.free - (dropped?.size ?? lastSize)
+        let growth = cursor.bytes - (discardedTrial?.appliedBytes ?? 0)
+        let spareBytes = space.free - (discardedTrial?.size ?? lastSize)
         guard growth > 0, 2 * growth >= spareBytes else {
             return false
         }
@@ -106,17 +106,17 @@ struct SnapshotSchedule: Hashable, Sendable {
     ///
     /// A regular snapshot is always saved. A trial is saved only if the new log file, which also
     /// holds the entries after the snapshot, fits on the disk and is smaller than the current file.
-    mutating func keeps(
+    mutating func decideWhetherToSave(
         _ snapshot: Snapshot, of cursor: inout ApplyCursor, before log: Log, at now: Instant
     ) -> Bool {
         guard trial == snapshot.last else { return true }
         trial = nil
-        guard let space = room else { return false }
+        guard let space = lowSpace else { return false }
         let tail = log.suffix(after: snapshot.last.index)
         let needed = tail.reduce(snapshot.data.count + Self.margin) { $0 + $1.command.count + 12 }
         guard needed <= space.free, needed < space.log else {
-            dropped = Dropped(
-                size: snapshot.data.count, applied: cursor.bytes,
+            discardedTrial = DiscardedTrial(
+                size: snapshot.data.count, appliedBytes: cursor.bytes,
                 nextTrial: needed <= space.free ? now : now + Self.trialBackoff)
             return false
         }
@@ -125,25 +125,26 @@ struct SnapshotSchedule: Hashable, Sendable {
     }
 
     /// Forgets the last trial snapshot, because a snapshot from the leader has replaced the log.
-    mutating func forgetDiscardedTrial() { dropped = nil }
+    mutating func forgetDiscardedTrial() { discardedTrial = nil }
 
     private mutating func restartInterval(_ cursor: inout ApplyCursor) {
         cursor.bytes = 0
-        dropped = nil
+        discardedTrial = nil
     }
 }
 
 extension RaftServer {
     /// Starts taking a snapshot of the state machine if the log is long or the disk is nearly full.
-    mutating func planSnapshot(_ turn: inout ServerStep) {
-        guard snapshots.room != nil || turn.appliedBytes > 0, replica?.mayTakeSnapshot == true,
-            var cursor = replica?.cursor,
-            snapshots.begins(
-                &cursor, after: node.snapshot, leastBytes: settings.leastLogBytes,
-                waiting: replica?.queue?.waitingBytes ?? 0, at: turn.now)
+    mutating func startSnapshotIfDue(_ turn: inout ServerStep) {
+        guard snapshotSchedule.lowSpace != nil || turn.appliedBytes > 0,
+            applyState?.mayTakeSnapshot == true,
+            var cursor = applyState?.cursor,
+            snapshotSchedule.beginIfDue(
+                &cursor, after: node.snapshot, leastBytes: settings.snapshotThresholdBytes,
+                waiting: applyState?.queue?.waitingBytes ?? 0, at: turn.now)
         else { return }
-        replica?.cursor = cursor
-        if let job = replica?.queue?.beginSnapshot(after: cursor.snapshotEnd) {
+        applyState?.cursor = cursor
+        if let job = applyState?.queue?.beginSnapshot(after: cursor.snapshotEnd) {
             return turn.stateMachineJobs.append(job)
         }
         turn.output.actions.snapshotJobs.append(.take(Applier(stateMachines[0], at: cursor)))
@@ -153,21 +154,23 @@ extension RaftServer {
     ///
     /// The log is kept if the snapshot was a trial that failed, or if another peer could never use
     /// it: because it is too large to send, or because the state machine cannot restore it
-    /// (`isRefused`).
+    /// (`isLastSnapshotUnrestorable`).
     mutating func handleTakenSnapshot(
-        _ snapshot: Snapshot, isRefused: Bool = false, _ turn: inout ServerStep
+        _ snapshot: Snapshot, isRefused isLastSnapshotUnrestorable: Bool = false,
+        _ turn: inout ServerStep
     ) {
-        snapshots.isRefused = isRefused
-        if isRefused { turn.log(.snapshotEmpty) }
-        if replica?.queue?.endSnapshot(with: snapshot.data) == .wholeState { return }
-        if var cursor = replica?.cursor {
-            let isKept = snapshots.keeps(snapshot, of: &cursor, before: node.log, at: turn.now)
-            replica?.cursor = cursor
+        snapshotSchedule.isLastSnapshotUnrestorable = isLastSnapshotUnrestorable
+        if isLastSnapshotUnrestorable { turn.log(.snapshotEmpty) }
+        if applyState?.queue?.endSnapshot(with: snapshot.data) == .fullSnapshot { return }
+        if var cursor = applyState?.cursor {
+            let isKept = snapshotSchedule.decideWhetherToSave(
+                snapshot, of: &cursor, before: node.log, at: turn.now)
+            applyState?.cursor = cursor
             guard isKept else { return }
         }
         let bytes = snapshot.data.count
-        snapshots.oversize = bytes > Limits.snapshotBytes ? bytes : 0
+        snapshotSchedule.oversizedSnapshotBytes = bytes > Limits.snapshotBytes ? bytes : 0
         guard !isSnapshotTooLarge else { return turn.log(.snapshotTooLarge(bytes)) }
-        if !isRefused { step(.snapshotTaken(snapshot), &turn) }
+        if !isLastSnapshotUnrestorable { stepNode(.snapshotTaken(snapshot), &turn) }
     }
 }

@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftWire
 
 /// The progress of saving the membership record, which is stored in a file of its own.
-struct RecordSaving: Hashable, Sendable {
+struct RecordSaveState: Hashable, Sendable {
     /// The membership record that is being written.
     ///
     /// The value is `nil` if no save is in progress.
@@ -12,9 +12,9 @@ struct RecordSaving: Hashable, Sendable {
     /// When to try again after a failed save.
     ///
     /// The value is `nil` unless the last save failed.
-    var retry: Instant?
+    var retryTime: Instant?
 
-    var deadline: Instant? { current == nil ? retry : nil }
+    var deadline: Instant? { current == nil ? retryTime : nil }
 }
 
 // Connects `MembersPolicy`, which decides on membership changes, to the Raft node, the peer
@@ -26,7 +26,7 @@ extension RaftServer {
 
     /// The digest of this peer's cluster file together with its membership header, as sent in its
     /// datagrams.
-    var introduction: ConfigurationDigest {
+    var advertisedConfiguration: ConfigurationDigest {
         var advertised = digest
         advertised.membershipHeader = node.membershipHeader
         return advertised
@@ -35,46 +35,47 @@ extension RaftServer {
     /// Collects the server state that the membership policy needs for a decision.
     func policyContext(at now: Instant) -> PolicyContext {
         var context = PolicyContext(settings.file, digest, at: now)
-        context.reloadRefusal = reloads.refusal
-        context.peersAtOldAddress = peers.misplaced
+        context.reloadRefusal = reloadState.refusal
+        context.peersAtOldAddress = peers.peersAtOldAddress
         context.peersWithOtherTiming = mismatches.configurations
         context.isStateTooLarge = isSnapshotTooLarge
         context.secondsSince2026 =
-            wallClock.seconds + UInt64((now - wallClock.read).milliseconds / 1_000)
+            wallClock.seconds + UInt64((now - wallClock.readTime).milliseconds / 1_000)
         return context
     }
 
     /// Runs the membership policy, carries out its decisions, and saves the membership record if it
     /// has changed.
-    mutating func advanceMembers(_ turn: inout ServerStep) {
+    mutating func runMembershipPolicy(_ turn: inout ServerStep) {
         guard node.disk != nil else { return }
-        members.updateLeaderSearch(node, at: turn.now)
-        followOrders(&turn)
+        membersPolicy.updateLeaderSearch(node, at: turn.now)
+        syncNodeWithPolicy(&turn)
         let decisions =
-            members.hasNothingToDecide(node, settings.file, digest)
-            ? [] : members.decide(node, policyContext(at: turn.now), using: &turn.generator)
-        for decision in decisions { carryOut(decision, &turn) }
-        if members.isChanging(node) { followOrders(&turn) }
-        saveRecord(&turn)
+            membersPolicy.hasNothingToDecide(node, settings.file, digest)
+            ? [] : membersPolicy.decide(node, policyContext(at: turn.now), using: &turn.generator)
+        for decision in decisions { applyPolicyDecision(decision, &turn) }
+        if membersPolicy.isChanging(node) { syncNodeWithPolicy(&turn) }
+        saveRecordIfNeeded(&turn)
     }
 
     /// Passes the Raft node the reconfigurations that bring it in line with the membership policy.
-    mutating func followOrders(_ turn: inout ServerStep) {
-        for order in members.reconfigurations(for: node, settings.file, at: turn.now) {
-            step(order, &turn)
+    mutating func syncNodeWithPolicy(_ turn: inout ServerStep) {
+        for order in membersPolicy.reconfigurations(for: node, settings.file, at: turn.now) {
+            stepNode(order, &turn)
         }
     }
 
-    mutating func carryOut(_ decision: PolicyDecision, _ turn: inout ServerStep) {
+    mutating func applyPolicyDecision(_ decision: PolicyDecision, _ turn: inout ServerStep) {
         switch decision {
         case .write(let record):
-            use(.write(record), &turn)
-            for peer in peers.ids where members.contacts[peer]?.membershipHeader != nil {
+            reconfigure(.write(record), &turn)
+            for peer in peers.ids where membersPolicy.contacts[peer]?.membershipHeader != nil {
                 sendRecord(to: peer, &turn)
             }
-        case .skipAhead(let record): if skipAhead(&turn) { carryOut(.write(record), &turn) }
+        case .skipAhead(let record):
+            if skipLogAhead(&turn) { applyPolicyDecision(.write(record), &turn) }
         case .recover(let record):
-            use(.adopt(record), &turn)
+            reconfigure(.adopt(record), &turn)
             for peer in node.others { sendRecord(to: peer, &turn) }
         case .report(let event): turn.log(LogLine(event))
         }
@@ -85,10 +86,10 @@ extension RaftServer {
     ///
     /// Returns the reason if the request is refused, and otherwise `nil`.
     mutating func recover(gone: [NodeID]?, request: UInt64, _ turn: inout ServerStep) -> String? {
-        switch members.recover(
+        switch membersPolicy.recover(
             gone: gone, request: request, node, policyContext(at: turn.now), using: &turn.generator)
         {
-        case .started(let record): carryOut(.recover(record), &turn)
+        case .started(let record): applyPolicyDecision(.recover(record), &turn)
         case .alreadyStarted: break
         case .refused(let reason): return reason
         }
@@ -100,13 +101,14 @@ extension RaftServer {
     /// That snapshot then supersedes whatever log a lost peer may still have.
     ///
     /// - Returns: `false` while the state machine is still taking the snapshot.
-    private mutating func skipAhead(_ turn: inout ServerStep) -> Bool {
-        step(.commitWholeLog, &turn)
-        guard let data = wholeState(&turn) else { return !isDetached }
-        guard data.count <= Limits.snapshotBytes, !snapshots.isRefused else { return true }
+    private mutating func skipLogAhead(_ turn: inout ServerStep) -> Bool {
+        stepNode(.commitWholeLog, &turn)
+        guard let data = fullSnapshot(&turn) else { return !isStateMachineDetached }
+        guard data.count <= Limits.snapshotBytes, !snapshotSchedule.isLastSnapshotUnrestorable
+        else { return true }
         let index = LogIndex(node.log.last.index.number + Self.indexJump)
         let last = LogPosition(term: node.durable.term, index: index)
-        step(.skipAhead(Snapshot(last: last, data: data)), &turn)
+        stepNode(.skipAhead(Snapshot(last: last, data: data)), &turn)
         return true
     }
 
@@ -114,20 +116,20 @@ extension RaftServer {
 
     /// Applies a reconfiguration to the Raft node, and updates the rest of the server if the
     /// membership record has changed as a result.
-    mutating func use(_ order: Reconfiguration, _ turn: inout ServerStep) {
+    mutating func reconfigure(_ order: Reconfiguration, _ turn: inout ServerStep) {
         let old = node.record
-        step(order, &turn)
+        stepNode(order, &turn)
         guard let record = node.record, record != old else { return }
-        members.handleRecordChange(of: node, after: old)
+        membersPolicy.handleRecordChange(of: node, after: old)
         if record.clusterID != old?.clusterID {
-            exchange.foreignPeers = ForeignPeerTable()
+            recordExchange.foreignPeers = ForeignPeerTable()
             clusterIDQueries = [:]
             if let old, !record.ancestors.isEmpty { turn.log(.recovered(record, after: old)) }
         }
         if record.members != old?.members {
-            turn.log(.members(record, after: old, at: node.id, disk: node.disk))
+            turn.log(.newMembershipRecord(record, after: old, at: node.id, disk: node.disk))
         }
-        useNextFile(&turn)
+        applyPostponedFile(&turn)
         if record.members != old?.members { updateDirectory(&turn) }
         // A member with a new disk may be on a new machine, so look its name up again. Otherwise
         // the replaced machine, still running at the old address, would itself look like a new
@@ -136,16 +138,16 @@ extension RaftServer {
             guard let disk = old?[member.id]?.disk, disk != member.disk else { continue }
             peers.lookUpAgain(member.id, at: turn.now)
         }
-        followOrders(&turn)
+        syncNodeWithPolicy(&turn)
     }
 
-    private mutating func saveRecord(_ turn: inout ServerStep) {
-        let retryTime = saving.retry ?? turn.now
-        guard !node.isRecordSaved, saving.current == nil, repair == nil, turn.now >= retryTime
+    private mutating func saveRecordIfNeeded(_ turn: inout ServerStep) {
+        let retryTime = recordSave.retryTime ?? turn.now
+        guard !node.isRecordSaved, recordSave.current == nil, repair == nil, turn.now >= retryTime
         else { return }
-        saving.current = node.record
+        recordSave.current = node.record
         turn.output.actions.record = node.record?.bytes
-        turn.output.actions.setsLogAside = members.needsLogBackup(node)
+        turn.output.actions.backsUpLog = membersPolicy.needsLogBackup(node)
     }
 
     /// Handles the end of a save of the membership record.
@@ -153,14 +155,14 @@ extension RaftServer {
     /// After a success, a probe lets the leader know. After a failure, the save is retried in one
     /// second.
     mutating func finishRecordSave(failure: String?, _ turn: inout ServerStep) {
-        guard let record = saving.current.take() else { return }
+        guard let record = recordSave.current.take() else { return }
         if let failure {
-            if saving.retry == nil { turn.log(.membersUnsaved(failure)) }
-            return saving.retry = turn.now + .seconds(1)
+            if recordSave.retryTime == nil { turn.log(.membershipSaveFailed(failure)) }
+            return recordSave.retryTime = turn.now + .seconds(1)
         }
-        saving.retry = nil
-        step(.saved(record), &turn)
-        if let leader = node.leader, leader != node.id { probe(leader, &turn) }
+        recordSave.retryTime = nil
+        stepNode(.saved(record), &turn)
+        if let leader = node.leader, leader != node.id { sendProbe(to: leader, &turn) }
     }
 
     /// Rebuilds the peer directory from the cluster file and the membership record, and drops the
@@ -168,9 +170,9 @@ extension RaftServer {
     mutating func updateDirectory(_ turn: inout ServerStep) {
         peers.update(listed: settings.peers, node.record, without: node.id, at: turn.now)
         let ids = peers.ids
-        members.removeContacts(except: ids)
-        exchange.partners = exchange.partners.filter { ids.contains($0.key) }
-        trust.authenticator?.replacePeers(ids.map(\.number), using: &turn.secrets)
+        membersPolicy.removeContacts(except: ids)
+        recordExchange.transfers = recordExchange.transfers.filter { ids.contains($0.key) }
+        authentication.authenticator?.replacePeers(ids.map(\.number), using: &turn.secrets)
     }
 
     // MARK: For clients
@@ -181,8 +183,8 @@ extension RaftServer {
     /// The list lets a client that has the same cluster file find those members.
     func movedPeers(at now: Instant) -> [MovedPeer] {
         let moved = settings.peers.compactMap { peer -> MovedPeer? in
-            guard let contact = members.contacts[peer.id], contact.source != peer.endpoint,
-                members.wasHeardRecently(peer.id, by: node, at: now),
+            guard let contact = membersPolicy.contacts[peer.id], contact.source != peer.endpoint,
+                membersPolicy.wasHeardRecently(peer.id, by: node, at: now),
                 !peers.resolves(peer, to: contact.source),
                 node.record?.hasVoter(peer.id, disk: contact.membershipHeader?.disk) ?? true
             else { return nil }
@@ -198,10 +200,12 @@ extension RaftServer {
     /// record, or `nil` if no piece begins there.
     func membersPage(from offset: Int?, at now: Instant) -> MembersPage? {
         guard let offset else {
-            let refusal = reloads.refusal.map { "peer \(node.id) has refused its new file: \($0)" }
+            let refusal = reloadState.refusal.map {
+                "peer \(node.id) has refused its new file: \($0)"
+            }
             return .first(
-                introduction, waitingFor: refusal ?? members.waitingFor,
-                members.foreignPeers(node, at: now).first)
+                advertisedConfiguration, waitingFor: refusal ?? membersPolicy.waitingFor,
+                membersPolicy.foreignPeers(node, at: now).first)
         }
         let size = MembershipRecord.pieceBytes
         guard let bytes = node.record?.bytes, offset < bytes.count, offset.isMultiple(of: size)

@@ -14,26 +14,29 @@ extension RaftServer {
     ///
     /// A peer with an empty disk trusts any such datagram. A member that has keys requires a valid
     /// signature.
-    mutating func overhear(
-        _ datagram: ArrivedDatagram, _ reason: DropReason, _ turn: inout ServerStep
+    mutating func checkForForeignPeer(
+        _ datagram: IncomingDatagram, _ reason: DropReason, _ turn: inout ServerStep
     ) {
         let hasPassedSession = [.stranger, .otherConfiguration].contains(reason)
         let isWrongPeerOrKey = [.misaddressed, .unauthenticated].contains(reason)
         let isAcceptableReplay = node.isEmpty && [.challenged, .replayed].contains(reason)
         let mayRevealForeignPeer = hasPassedSession || isWrongPeerOrKey || isAcceptableReplay
         guard mayRevealForeignPeer, node.disk != nil, node.isEmpty || node.hasRecord,
-            exchange.budget.spend(at: turn.now),
-            let (from, to, header) = (try? codec.decode(datagram.bytes))?.origin
+            recordExchange.rateLimiter.spend(at: turn.now),
+            let (from, to, header) = (try? codec.decode(datagram.bytes))?.memberOrigin
         else { return }
-        guard !node.isEmpty else { return sight(from, at: datagram.source, header, &turn) }
+        guard !node.isEmpty else {
+            return observeForeignPeer(from, at: datagram.source, header, &turn)
+        }
         guard to == node.id else { return }
-        var link = exchange.foreignPeers.value(for: from, at: datagram.source, turn.now) ?? .init()
+        var link =
+            recordExchange.foreignPeers.value(for: from, at: datagram.source, turn.now) ?? .init()
         let isAtOwnAddress = peers.peer(at: datagram.source) == from
         var isFresh = true
         if isAtOwnAddress {
-            guard hasPassedSession || !trust.hasKeys else { return }
-        } else if let authenticator = trust.authenticator,
-            !trust.acceptsUnsigned || ClaimedSignature(endOf: datagram.bytes) != nil
+            guard hasPassedSession || !authentication.hasKeys else { return }
+        } else if let authenticator = authentication.authenticator,
+            !authentication.acceptsUnsigned || ClaimedSignature(endOf: datagram.bytes) != nil
         {
             let session =
                 link.session
@@ -44,12 +47,12 @@ extension RaftServer {
         }
         if MembersPolicy.isLeftBehind(from, header, by: node) {
             link.credit = min(link.credit + datagram.bytes.count, 1 << 20)
-            if isFresh || confirm(datagram, over: &link, &turn) {
+            if isFresh || verifyFreshness(datagram, over: &link, &turn) {
                 offerRecord(to: from, at: datagram.source, over: &link, &turn)
             }
         }
-        exchange.foreignPeers.store(link, for: from, at: datagram.source, turn.now)
-        sight(from, at: datagram.source, header, &turn)
+        recordExchange.foreignPeers.store(link, for: from, at: datagram.source, turn.now)
+        observeForeignPeer(from, at: datagram.source, header, &turn)
     }
 
     /// Reports to the membership policy that a foreign peer was just heard, and logs any resulting
@@ -57,11 +60,11 @@ extension RaftServer {
     ///
     /// `isAnswer` is true if the peer replied to a query that was sent to an address in the cluster
     /// file.
-    mutating func sight(
+    mutating func observeForeignPeer(
         _ id: NodeID, at source: SocketAddress, _ header: MembershipHeader?, isAnswer: Bool = false,
         _ turn: inout ServerStep
     ) {
-        let event = members.observeForeignPeer(
+        let event = membersPolicy.observeForeignPeer(
             id, at: source, header, isAnswer: isAnswer, node, turn.now)
         turn.log(event.map(LogLine.init))
     }
@@ -69,14 +72,15 @@ extension RaftServer {
     /// Returns whether a signed datagram from a foreign peer is fresh.
     ///
     /// If the datagram could be a replay, its sender is sent a challenge.
-    private mutating func confirm(
-        _ datagram: ArrivedDatagram, over link: inout RecordExchange.Link, _ turn: inout ServerStep
+    private mutating func verifyFreshness(
+        _ datagram: IncomingDatagram, over link: inout MembershipRecordExchange.ForeignPeerLink,
+        _ turn: inout ServerStep
     ) -> Bool {
         let reception = link.session?.receive(
             datagram.bytes, at: turn.now - .zero, using: &turn.secrets)
         if reception?.result == .challenged, let challenge = reception?.replies.first {
             link.credit -= challenge.count
-            postAtOnce(challenge, to: datagram.source, &turn)
+            enqueueImmediate(challenge, to: datagram.source, &turn)
         }
         return reception?.result == .accepted
     }
@@ -86,12 +90,13 @@ extension RaftServer {
     /// The source address may be forged, so this peer never sends more bytes to it than it has
     /// received from it.
     private mutating func offerRecord(
-        to id: NodeID, at source: SocketAddress, over link: inout RecordExchange.Link,
+        to id: NodeID, at source: SocketAddress,
+        over link: inout MembershipRecordExchange.ForeignPeerLink,
         _ turn: inout ServerStep
     ) {
         guard turn.now >= link.nextOffer else { return }
         let pieces = recordDatagrams(to: id)
-        let signatures = trust.hasKeys ? pieces.count * Authenticator.signatureBytes : 0
+        let signatures = authentication.hasKeys ? pieces.count * Authenticator.signatureBytes : 0
         let cost = pieces.reduce(signatures) { $0 + $1.count }
         guard cost <= link.credit else { return }
         link.credit = link.credit - cost
@@ -100,9 +105,9 @@ extension RaftServer {
         for piece in pieces {
             let signed =
                 isAtOwnAddress
-                ? trust.sign(piece, to: id, at: turn.now)
+                ? authentication.sign(piece, to: id, at: turn.now)
                 : link.session?.sign(piece, at: turn.now - .zero) ?? piece
-            postAtOnce(signed, to: source, &turn)
+            enqueueImmediate(signed, to: source, &turn)
         }
     }
 }
@@ -111,7 +116,7 @@ extension Datagram {
     /// The sender, the receiver and the sender's membership header.
     ///
     /// The value is `nil` unless the datagram comes from a peer that has a cluster id.
-    fileprivate var origin: (from: NodeID, to: NodeID, standing: MembershipHeader)? {
+    fileprivate var memberOrigin: (from: NodeID, to: NodeID, standing: MembershipHeader)? {
         switch self {
         case .peer(let from, let to, _, _, let file?), .record(_, let from, let to, let file):
             file.membershipHeader.flatMap { $0.clusterID == nil ? nil : (from, to, $0) }

@@ -22,8 +22,10 @@ struct LookupSchedule: Hashable, Sendable {
     ///
     /// Without a leader the backoff is at most one second, because the missing peers are needed for
     /// an election.
-    func deadline(isLed: Bool) -> Instant? {
-        backoffStartTime.map { $0 + (isLed ? backoff : min(backoff, PeerDirectory.silenceTimeout)) }
+    func deadline(hasLeader: Bool) -> Instant? {
+        backoffStartTime.map {
+            $0 + (hasLeader ? backoff : min(backoff, PeerDirectory.silenceTimeout))
+        }
     }
 
     mutating func begin() { backoffStartTime = nil }

@@ -5,10 +5,11 @@ internal import Raft
 // If a lookup fails, the peer keeps its old addresses until they turn up for another peer.
 extension PeerDirectory {
     /// Returns when the next DNS lookup is due, or `nil` if none is scheduled.
-    func deadline(isLed: Bool) -> Instant? {
+    func deadline(hasLeader: Bool) -> Instant? {
         var deadline: Instant?
         for index in entries.indices {
-            deadline = entries[index].dueAt(isLed: isLed)?.orEarlier(deadline) ?? deadline
+            deadline =
+                entries[index].lookupDeadline(hasLeader: hasLeader)?.orEarlier(deadline) ?? deadline
         }
         return deadline
     }
@@ -20,12 +21,14 @@ extension PeerDirectory {
     }
 
     /// Asks the host process to start the DNS lookups that are due.
-    mutating func startLookups(isLed: Bool, _ turn: inout ServerStep) {
+    mutating func startLookups(hasLeader: Bool, _ turn: inout ServerStep) {
         let now = turn.now
-        let due = entries.filter { $0.dueAt(isLed: isLed).map { now >= $0 } ?? false }.map(\.id)
+        let due = entries.filter {
+            $0.lookupDeadline(hasLeader: hasLeader).map { now >= $0 } ?? false
+        }.map(\.id)
         for id in due {
             self[id]?.lookups.begin()
-            self[id]?.tryOtherName()
+            self[id]?.switchToAlternateName()
             turn.output.actions.lookups.append(id)
             turn.output.actions.names[id] = address(of: id)
         }
@@ -39,7 +42,9 @@ extension PeerDirectory {
     /// last, because the address of a host that is gone may be given to another host. However, a
     /// peer that was just heard keeps its addresses, because a name server may still return them
     /// for the host that is gone.
-    mutating func resolve(_ id: NodeID, to endpoints: [SocketAddress], at now: Instant) -> Bool {
+    mutating func storeLookupResult(_ id: NodeID, endpoints: [SocketAddress], at now: Instant)
+        -> Bool
+    {
         guard let index = endLookup(of: id, at: now) else { return false }
         let others = entries.indices.filter { $0 != index }
         let taken = others.filter { entries[$0].keepsAddresses(at: now) }
@@ -47,15 +52,15 @@ extension PeerDirectory {
         let own = endpoints.filter { !taken.contains($0) }
         guard !own.isEmpty else { return false }
         for other in others { entries[other].endpoints.removeAll(where: own.contains) }
-        if entries[index].outdated.map({ $0.endpoint == nil }) == true,
+        if entries[index].outdatedFileEntry.map({ $0.endpoint == nil }) == true,
             entries[index].endpoints != own
         {
-            entries[index].spare = entries[index].endpoints
+            entries[index].alternateEndpoints = entries[index].endpoints
         }
         if !entries[index].endpoints.isEmpty,
             !own.contains(where: entries[index].endpoints.contains)
         {
-            entries[index].isRenamed = true
+            entries[index].hasUnconfirmedAddress = true
         }
         defer { entries[index].endpoints = own }
         return entries[index].endpoints != own
@@ -65,15 +70,17 @@ extension PeerDirectory {
     /// address.
     ///
     /// The result is always `false` for a former member.
-    mutating func failLookup(of id: NodeID, at now: Instant) -> Bool {
-        endLookup(of: id, at: now).map { entries[$0].endpoints.isEmpty && !entries[$0].isFormer }
+    mutating func recordLookupFailure(of id: NodeID, at now: Instant) -> Bool {
+        endLookup(of: id, at: now).map {
+            entries[$0].endpoints.isEmpty && !entries[$0].isFormerMember
+        }
             ?? false
     }
 
     private mutating func endLookup(of id: NodeID, at now: Instant) -> Int? {
         // During the lookup, a reload or a new membership record may have replaced the host name
         // with an IP address. The result of the lookup must not overwrite that address.
-        guard let index = index(of: id), entries[index].isName else { return nil }
+        guard let index = index(of: id), entries[index].needsLookup else { return nil }
         entries[index].lookups.end(at: now)
         return index
     }
@@ -88,22 +95,24 @@ extension PeerDirectory.Entry {
     ///
     /// They are protected if they are configured as IP addresses, or if the peer was just heard.
     fileprivate func keepsAddresses(at now: Instant) -> Bool {
-        guard isName else { return true }
-        return heard.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
+        guard needsLookup else { return true }
+        return lastHeardTime.map { now < $0 + PeerDirectory.silenceTimeout } ?? false
     }
 
     /// Alternates between the address in the membership record and the host name in the cluster
     /// file, for a peer that has moved and does not answer.
-    fileprivate mutating func tryOtherName() {
-        guard let other = outdated, other.endpoint == nil, !lookups.isUrgent else { return }
-        outdated = ClusterFile.Peer(id: id, address: address, endpoint: nil)
+    fileprivate mutating func switchToAlternateName() {
+        guard let other = outdatedFileEntry, other.endpoint == nil, !lookups.isUrgent else {
+            return
+        }
+        outdatedFileEntry = ClusterFile.Peer(id: id, address: address, endpoint: nil)
         address = other.address
     }
 
-    fileprivate func dueAt(isLed: Bool) -> Instant? {
-        guard isName else { return nil }
+    fileprivate func lookupDeadline(hasLeader: Bool) -> Instant? {
+        guard needsLookup else { return nil }
         // The name of a former member is looked up once, and not retried.
-        guard !isFormer || lookups.isUrgent else { return nil }
-        return lookups.deadline(isLed: isLed)
+        guard !isFormerMember || lookups.isUrgent else { return nil }
+        return lookups.deadline(hasLeader: hasLeader)
     }
 }

@@ -22,43 +22,43 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// How long the directory remembers that a peer's host refused a datagram, or that a NAT router
     /// changed a peer's port.
-    static let memory = Duration.seconds(3)
+    static let observationLifetime = Duration.seconds(3)
 
     struct Entry: Hashable, Sendable {
         let id: NodeID
         var address: String
-        var isName: Bool
+        var needsLookup: Bool
         var endpoints: [SocketAddress]
         /// Other addresses where a peer that is moving may still be, or may be again.
         ///
         /// Datagrams from these addresses are also accepted.
-        var spare: [SocketAddress] = []
+        var alternateEndpoints: [SocketAddress] = []
         /// The peer's entry in the cluster file, if the membership record says that the peer has
         /// moved away from that address.
-        var outdated: ClusterFile.Peer?
+        var outdatedFileEntry: ClusterFile.Peer?
         /// The peer's address in the membership record.
         ///
         /// Behind a NAT router, it differs from the address in the cluster file.
-        var recorded: String?
+        var recordedAddress: String?
         /// Whether the peer is only a former member, in which case its host name is looked up just
         /// once.
-        var isFormer = false
+        var isFormerMember = false
         /// Whether the peer's host name now resolves to a new address, from which the peer has not
         /// been heard yet.
-        var isRenamed = false
-        var heard: Instant?
+        var hasUnconfirmedAddress = false
+        var lastHeardTime: Instant?
         /// The disk id that the peer advertised in its last datagram.
         var disk: UInt64?
         /// When the peer's host last refused a datagram because no process was listening on the
         /// port.
-        var refused: Instant?
+        var lastRefusalTime: Instant?
         /// The source address of the peer's last datagram, if it is not one of `endpoints`.
         ///
         /// This happens when a NAT router changes the port, or when the peer is still at its old
         /// address.
-        var detour: SocketAddress?
+        var observedSource: SocketAddress?
         /// When it was last logged that a NAT router has changed the peer's port.
-        var warned: Instant?
+        var lastPortWarningTime: Instant?
         var lookups: LookupSchedule
     }
 
@@ -69,7 +69,7 @@ struct PeerDirectory: Hashable, Sendable {
         self.family = family
         entries = peers.map { peer in
             Entry(
-                id: peer.id, address: peer.address, isName: peer.endpoint == nil,
+                id: peer.id, address: peer.address, needsLookup: peer.endpoint == nil,
                 endpoints: peer.endpoint.map { [$0] } ?? [], lookups: LookupSchedule(at: now))
         }
     }
@@ -85,14 +85,16 @@ struct PeerDirectory: Hashable, Sendable {
     }
 
     /// The peers that are moving, and so may be at either their old or their new address.
-    var moving: [NodeID] { ids { !$0.spare.isEmpty } }
+    var movingPeers: [NodeID] { ids { !$0.alternateEndpoints.isEmpty } }
 
     /// The peers whose host names now resolve to a new address, from which they have not been heard
     /// yet.
-    var renamed: [NodeID] { ids { $0.isRenamed } }
+    var peersWithUnconfirmedAddress: [NodeID] { ids { $0.hasUnconfirmedAddress } }
 
     /// The peers that were last heard at an address that they have moved away from.
-    var misplaced: [NodeID] { ids { $0.detour.map($0.spare.contains) ?? false } }
+    var peersAtOldAddress: [NodeID] {
+        ids { $0.observedSource.map($0.alternateEndpoints.contains) ?? false }
+    }
 
     /// Returns the ids of the entries that match a predicate.
     ///
@@ -107,11 +109,13 @@ struct PeerDirectory: Hashable, Sendable {
 
     /// Returns a peer's current address and its alternate address, leaving out any that the socket
     /// cannot reach.
-    func everyEndpoint(of id: NodeID) -> [SocketAddress] {
-        [self[id]?.endpoints, self[id]?.spare].compactMap { $0?.first(where: reaches) }
+    func reachableEndpoints(of id: NodeID) -> [SocketAddress] {
+        [self[id]?.endpoints, self[id]?.alternateEndpoints].compactMap {
+            $0?.first(where: canReach)
+        }
     }
 
-    private func reaches(_ endpoint: SocketAddress) -> Bool {
+    private func canReach(_ endpoint: SocketAddress) -> Bool {
         endpoint.family == family || family == .ipv6
     }
 
@@ -142,7 +146,7 @@ struct PeerDirectory: Hashable, Sendable {
             // record and follow the file.
             let member = record?[peer.id]
             let isTaken = listed.contains { $0.id != peer.id && $0.address == member?.address }
-            return entry(of: peer, isTaken ? nil : member, at: now)
+            return makeEntry(for: peer, isTaken ? nil : member, at: now)
         }
         for member in unlisted.sorted(by: { $0.isVoting && !$1.isVoting }) {
             // Behind a NAT router, the address from an earlier cluster file works better than the
@@ -150,47 +154,49 @@ struct PeerDirectory: Hashable, Sendable {
             let known = self[member.id].flatMap { old -> Entry? in
                 let hasMovedAway = old.address == member.formerAddress
                 let isOtherMachine = old.disk != member.disk && old.address != member.address
-                let lastRecordedAddress = old.recorded ?? member.address
+                let lastRecordedAddress = old.recordedAddress ?? member.address
                 let hasNewAddress = lastRecordedAddress != member.address
                 return hasMovedAway || isOtherMachine || hasNewAddress ? nil : old
             }
             let peer = ClusterFile.Peer(id: member.id, address: member.address, endpoint: nil)
-            var entry = known ?? entry(of: peer, nil, at: now)
-            entry.isFormer = !member.isVoting
-            entry.outdated = nil
-            if entry.isFormer { entry.spare = [] }
+            var entry = known ?? makeEntry(for: peer, nil, at: now)
+            entry.isFormerMember = !member.isVoting
+            entry.outdatedFileEntry = nil
+            if entry.isFormerMember { entry.alternateEndpoints = [] }
             next.append(entry)
         }
         let taken = next.flatMap(\.endpoints)
         for index in next.indices {
-            next[index].spare.removeAll(where: taken.contains)
-            next[index].recorded = record?[next[index].id]?.address
+            next[index].alternateEndpoints.removeAll(where: taken.contains)
+            next[index].recordedAddress = record?[next[index].id]?.address
         }
         entries = next.filter { $0.id != own }
     }
 
-    private func entry(
-        of peer: ClusterFile.Peer, _ member: MembershipRecord.Member?, at now: Instant
+    private func makeEntry(
+        for peer: ClusterFile.Peer, _ member: MembershipRecord.Member?, at now: Instant
     ) -> Entry {
         let moved = member?.formerAddress == peer.address && member?.isVoting == true ? member : nil
         let address = moved?.address ?? peer.address
         let endpoint = moved == nil ? peer.endpoint : nil
         let old = self[peer.id]
         var entry = Entry(
-            id: peer.id, address: address, isName: endpoint == nil,
+            id: peer.id, address: address, needsLookup: endpoint == nil,
             endpoints: endpoint.map { [$0] } ?? [], lookups: LookupSchedule(at: now))
         if let old, old.address == address {
             entry = old
         } else if let old {
-            entry.spare = old.endpoints.filter { $0 != endpoint }
-            entry.heard = old.heard
+            entry.alternateEndpoints = old.endpoints.filter { $0 != endpoint }
+            entry.lastHeardTime = old.lastHeardTime
             entry.disk = old.disk
-            let last = old.detour ?? old.endpoints.first(where: reaches)
-            entry.detour = last == endpoint ? nil : last
+            let last = old.observedSource ?? old.endpoints.first(where: canReach)
+            entry.observedSource = last == endpoint ? nil : last
         }
-        entry.outdated = moved.map { _ in peer }
-        entry.isFormer = false
-        if let spare = entry.outdated?.endpoint { entry.spare = [spare] }
+        entry.outdatedFileEntry = moved.map { _ in peer }
+        entry.isFormerMember = false
+        if let alternateEndpoints = entry.outdatedFileEntry?.endpoint {
+            entry.alternateEndpoints = [alternateEndpoints]
+        }
         return entry
     }
 
@@ -207,12 +213,13 @@ struct PeerDirectory: Hashable, Sendable {
     /// An IPv6 socket reaches both IPv4 and IPv6 addresses.
     func endpoint(of id: NodeID, at now: Instant) -> SocketAddress? {
         guard let index = index(of: id) else { return nil }
-        if let detour = entries[index].detour, let heard = entries[index].heard,
-            now - heard < Self.memory
+        if let observedSource = entries[index].observedSource,
+            let lastHeardTime = entries[index].lastHeardTime,
+            now - lastHeardTime < Self.observationLifetime
         {
-            return detour
+            return observedSource
         }
-        return entries[index].endpoints.first(where: reaches)
+        return entries[index].endpoints.first(where: canReach)
     }
 
     /// Returns where to reply to a datagram whose sender has not been authenticated yet.
@@ -230,20 +237,23 @@ struct PeerDirectory: Hashable, Sendable {
     /// Returns the peer that has exactly this address and port, or `nil` if there is none.
     func peer(at address: SocketAddress) -> NodeID? {
         let index = entries.indices.first {
-            entries[$0].endpoints.contains(address) || entries[$0].detour == address
+            entries[$0].endpoints.contains(address) || entries[$0].observedSource == address
         }
-        return index.map { entries[$0].id } ?? entries.first { $0.spare.contains(address) }?.id
+        return index.map { entries[$0].id }
+            ?? entries.first { $0.alternateEndpoints.contains(address) }?.id
     }
 
     /// Returns whether an address is the configured address of a peer, as opposed to a port that a
     /// NAT router has assigned.
     func isConfigured(_ address: SocketAddress) -> Bool {
-        entries.contains { $0.endpoints.contains(address) || $0.spare.contains(address) }
+        entries.contains {
+            $0.endpoints.contains(address) || $0.alternateEndpoints.contains(address)
+        }
     }
 
     /// Returns whether any peer other than a former member has this IP address.
     func hasHost(_ host: SocketAddress.Host) -> Bool {
-        entries.contains { !$0.isFormer && $0.endpoints.contains { $0.host == host } }
+        entries.contains { !$0.isFormerMember && $0.endpoints.contains { $0.host == host } }
     }
 
     /// Returns the peers that have the same IP address as `endpoint`, on any port, and that have
@@ -252,39 +262,46 @@ struct PeerDirectory: Hashable, Sendable {
         let host = endpoint.host
         return entries.filter { entry in
             entry.endpoints.contains { $0.host == host }
-                && entry.heard.map { now - $0 >= Self.silenceTimeout } ?? true
+                && entry.lastHeardTime.map { now - $0 >= Self.silenceTimeout } ?? true
         }.map(\.id)
     }
 
     /// Returns whether to log that a NAT router has changed a peer's port, which is logged at most
     /// once a minute.
-    mutating func isWarningDue(of id: NodeID, at now: Instant) -> Bool {
-        if let warned = self[id]?.warned, now - warned < .seconds(60) { return false }
-        self[id]?.warned = now
+    mutating func shouldWarnAboutPort(of id: NodeID, at now: Instant) -> Bool {
+        if let lastPortWarningTime = self[id]?.lastPortWarningTime,
+            now - lastPortWarningTime < .seconds(60)
+        {
+            return false
+        }
+        self[id]?.lastPortWarningTime = now
         return true
     }
 
     /// Records that a peer's host refused a datagram because no process is listening on the port.
     mutating func recordRefusal(by id: NodeID, at now: Instant) {
-        self[id]?.refused = now
-        self[id]?.detour = nil
+        self[id]?.lastRefusalTime = now
+        self[id]?.observedSource = nil
     }
 
     /// Returns the peers whose hosts have refused a datagram within the last three seconds.
-    func refusing(at now: Instant) -> [NodeID] {
-        entries.filter { $0.refused.map { now - $0 < Self.memory } ?? false }.map(\.id)
+    func refusingPeers(at now: Instant) -> [NodeID] {
+        entries.filter { $0.lastRefusalTime.map { now - $0 < Self.observationLifetime } ?? false }
+            .map(\.id)
     }
 
     /// Returns when a peer was last heard, or `nil` if it has never been heard.
-    func lastContact(of id: NodeID) -> Instant? { index(of: id).flatMap { entries[$0].heard } }
+    func lastContact(of id: NodeID) -> Instant? {
+        index(of: id).flatMap { entries[$0].lastHeardTime }
+    }
 
     func isSilent(_ id: NodeID, for duration: Duration, at now: Instant) -> Bool {
         lastContact(of: id).map { now >= $0 + duration } ?? true
     }
 
     /// Returns the peers that have been heard since the given time.
-    func heard(since instant: Instant) -> [NodeID] {
-        entries.filter { $0.heard.map { $0 >= instant } ?? false }.map(\.id)
+    func peersHeard(since instant: Instant) -> [NodeID] {
+        entries.filter { $0.lastHeardTime.map { $0 >= instant } ?? false }.map(\.id)
     }
 
     /// Records that a datagram has arrived from a peer, either from its own address or from another
@@ -293,23 +310,23 @@ struct PeerDirectory: Hashable, Sendable {
     /// The next DNS lookup is postponed only if the sender has the disk id that the membership
     /// record lists for it (`isMember`). A machine that was replaced may keep running, and must not
     /// prevent its replacement from being found.
-    mutating func hear(
+    mutating func recordContact(
         _ id: NodeID, with disk: UInt64?, from source: SocketAddress, isMember: Bool,
         at now: Instant
     ) {
         guard let index = index(of: id) else { return }
         entries[index].disk = disk
-        entries[index].hear(from: source, at: now)
+        entries[index].recordContact(from: source, at: now)
         if isMember { entries[index].postponeLookup(at: now) }
     }
 }
 
 extension PeerDirectory.Entry {
-    fileprivate mutating func hear(from source: SocketAddress, at now: Instant) {
-        heard = now
-        refused = nil
-        isRenamed = false
-        detour = endpoints.contains(source) ? nil : source
-        if detour == nil, outdated == nil { spare = [] }
+    fileprivate mutating func recordContact(from source: SocketAddress, at now: Instant) {
+        lastHeardTime = now
+        lastRefusalTime = nil
+        hasUnconfirmedAddress = false
+        observedSource = endpoints.contains(source) ? nil : source
+        if observedSource == nil, outdatedFileEntry == nil { alternateEndpoints = [] }
     }
 }

@@ -7,9 +7,9 @@ extension RaftServer {
     /// peer.
     ///
     /// Nothing is sent if the Raft node is going to probe them anyway.
-    mutating func requestMemory(_ turn: inout ServerStep) {
+    mutating func probeForRememberedTerms(_ turn: inout ServerStep) {
         guard !node.timing.isProbing, node.mayVote else { return }
-        for peer in node.others { probe(peer, &turn) }
+        for peer in node.others { sendProbe(to: peer, &turn) }
     }
 
     /// Makes the Raft node continue as if its disk were empty, if another peer has shown that the
@@ -18,18 +18,18 @@ extension RaftServer {
     /// A leader hands over first, so that the next fencing token is a new one.
     ///
     /// - Returns: Whether this call has made the node start over.
-    mutating func forgetPromises(_ turn: inout ServerStep) -> Bool {
-        guard memory.isRollbackPending else { return false }
+    mutating func handleDiskRollback(_ turn: inout ServerStep) -> Bool {
+        guard memoryKeeper.isRollbackPending else { return false }
         guard !node.isLeader else {
             guard lifecycle == .running, canHandOver(at: turn.now) else { return false }
             lifecycle = .transferring(to: nil)
             return false
         }
-        memory.markRollbackHandled()
-        step(.promisesForgotten, &turn)
+        memoryKeeper.markRollbackHandled()
+        stepNode(.promisesForgotten, &turn)
         return true
     }
 
     /// Whether this peer has learned that its disk was restored from an old copy.
-    package var isRolledBack: Bool { memory.isRolledBack }
+    package var isRolledBack: Bool { memoryKeeper.isRolledBack }
 }

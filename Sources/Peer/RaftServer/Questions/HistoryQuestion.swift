@@ -12,7 +12,7 @@ extension RaftServer {
     ///
     /// A peer with an empty disk does not sign the query, because the other cluster may have
     /// different keys.
-    mutating func queryClusterIDs(at targets: [Place], _ turn: inout ServerStep) {
+    mutating func queryClusterIDs(at targets: [PeerEndpoint], _ turn: inout ServerStep) {
         let interval = node.isEmpty || !node.isMember ? Duration.zero : .seconds(1)
         let now = turn.now
         clusterIDQueries = clusterIDQueries.filter {
@@ -27,7 +27,7 @@ extension RaftServer {
 
     /// Handles a datagram if it is the reply to a query for a machine's cluster id, and returns
     /// whether it was.
-    mutating func receiveClusterIDReply(_ datagram: ArrivedDatagram, _ turn: inout ServerStep)
+    mutating func receiveClusterIDReply(_ datagram: IncomingDatagram, _ turn: inout ServerStep)
         -> Bool
     {
         guard !clusterIDQueries.isEmpty, let query = clusterIDQueries[datagram.source],
@@ -40,9 +40,9 @@ extension RaftServer {
         // it exists.
         let isClusterWithoutID = node.isEmpty && hasOtherFile && report.term > .zero
         guard header?.clusterID != nil || isClusterWithoutID else { return true }
-        let isTrusted = !trust.hasKeys || query.isSigned
+        let isTrusted = !authentication.hasKeys || query.isSigned
         if isTrusted || node.isEmpty {
-            sight(peer, at: datagram.source, header, isAnswer: isTrusted, &turn)
+            observeForeignPeer(peer, at: datagram.source, header, isAnswer: isTrusted, &turn)
         }
         return true
     }

@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftWire
 
 /// The state of the leader's service, as far as a follower needs to know it before shutting down.
-package enum LeaderService: Hashable, Sendable {
+package enum LeaderServiceState: Hashable, Sendable {
     /// The leader has no service.
     case absent
     /// The service is stopping, and will be killed if the leader loses its lease before the service
@@ -28,7 +28,7 @@ package enum LeaderService: Hashable, Sendable {
 struct LeaderServiceQuery: Hashable, Sendable {
     let leader: NodeID
     let query: StateQuery
-    var reply: LeaderService?
+    var reply: LeaderServiceState?
 }
 
 extension RaftServer {
@@ -49,18 +49,18 @@ extension RaftServer {
     /// Removes and returns the reply to ``queryLeaderService(_:)``.
     ///
     /// Returns `nil` if no new reply has arrived.
-    package mutating func takeLeaderService() -> LeaderService? {
+    package mutating func takeLeaderServiceReply() -> LeaderServiceState? {
         defer { leaderServiceQuery?.reply = nil }
         return leaderServiceQuery?.reply
     }
 
     /// Stores a datagram if it is the leader's reply to ``queryLeaderService(_:)``, and returns
     /// whether it was.
-    mutating func receiveLeaderService(_ datagram: ArrivedDatagram) -> Bool {
+    mutating func receiveLeaderServiceReply(_ datagram: IncomingDatagram) -> Bool {
         guard let open = leaderServiceQuery, peers.peer(at: datagram.source) == open.leader,
             let (_, report) = open.query.decodeReply(in: datagram, codec)
         else { return false }
-        leaderServiceQuery?.reply = LeaderService(report)
+        leaderServiceQuery?.reply = LeaderServiceState(report)
         return true
     }
 }

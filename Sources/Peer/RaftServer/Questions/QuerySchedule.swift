@@ -18,7 +18,7 @@ struct QuerySchedule: Hashable, Sendable {
         /// Whether new machines are about to bootstrap a second cluster.
         case newMachines
         /// The latest term in which another peer remembers hearing from this peer.
-        case memory(NodeID)
+        case rememberedTerm(NodeID)
     }
 
     /// A query that still needs an answer, and the interval at which it is repeated.
@@ -59,10 +59,10 @@ struct QuerySchedule: Hashable, Sendable {
 
 extension RaftServer {
     mutating func sendDueQueries(_ turn: inout ServerStep) {
-        for topic in schedule.takeDue(of: openQueries(at: turn.now), at: turn.now) {
+        for topic in querySchedule.takeDue(of: openQueries(at: turn.now), at: turn.now) {
             switch topic {
             case .logs: queryPeerLogs(&turn)
-            case .path(let peer), .memory(let peer): probe(peer, &turn)
+            case .path(let peer), .rememberedTerm(let peer): sendProbe(to: peer, &turn)
             case .records: queryRecords(&turn)
             case .newMachines: announceClusterToNewMachines(&turn)
             }
@@ -72,8 +72,8 @@ extension RaftServer {
     private func openQueries(at now: Instant) -> [QuerySchedule.OpenQuery] {
         guard repair == nil else { return [.init(topic: .logs, interval: LogRepair.probeInterval)] }
         var open: [QuerySchedule.OpenQuery] = []
-        for peer in paths.tried(at: now) {
-            open.append(.init(topic: .path(peer), interval: PathTrials.probeInterval))
+        for peer in connectivityChecks.peersToProbe(at: now) {
+            open.append(.init(topic: .path(peer), interval: ConnectivityChecks.probeInterval))
         }
         if !knowsEveryMachine {
             // Delay the first round, so that an ordinary failover is over before any query is sent.
@@ -84,14 +84,16 @@ extension RaftServer {
                 open.append(.init(topic: .newMachines, interval: interval))
             }
         }
-        for peer in memory.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {
-            open.append(.init(topic: .memory(peer), interval: ClusterMemoryTracker.saveDelay))
+        for peer in memoryKeeper.peersToProbe(at: now) where !node.awaitsProbeReply(from: peer) {
+            open.append(
+                .init(topic: .rememberedTerm(peer), interval: ClusterMemoryTracker.saveDelay))
         }
         return open
     }
 
-    mutating func probe(_ peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep)
-    {
+    mutating func sendProbe(
+        to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
+    ) {
         let probe = Message.probe(Probe(term: node.durable.term))
         let envelope = Envelope(to: peer, sequence: node.sequence(at: turn.now), message: probe)
         send(envelope, to: endpoint, &turn)

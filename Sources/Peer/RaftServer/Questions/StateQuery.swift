@@ -18,8 +18,9 @@ struct StateQuery: Hashable, Sendable {
 
     /// Returns the sender and the state report in a datagram, or `nil` if the datagram is not the
     /// reply to this query.
-    func decodeReply(in datagram: ArrivedDatagram, _ codec: DatagramCodec) -> (NodeID, StateReport)?
-    {
+    func decodeReply(in datagram: IncomingDatagram, _ codec: DatagramCodec) -> (
+        NodeID, StateReport
+    )? {
         var session = session
         guard DatagramCodec.isForClient(datagram.bytes) else { return nil }
         // The reply to an unsigned query needs no signature.
@@ -37,14 +38,14 @@ extension RaftServer {
     /// If `last` is an earlier query to the same machine, its session and sequence number are
     /// reused.
     mutating func sendStateQuery(
-        at target: Place, after last: StateQuery?, _ turn: inout ServerStep
+        at target: PeerEndpoint, after last: StateQuery?, _ turn: inout ServerStep
     )
         -> StateQuery?
     {
         let sequence = last?.sequence ?? node.sequence(at: turn.now)
         guard var bytes = try? codec.encode(.query(.state, sequence: sequence)) else { return last }
         var query = StateQuery(sequence: sequence, sendTime: turn.now)
-        if let ring = trust.authenticator?.ring, !node.isEmpty {
+        if let ring = authentication.authenticator?.ring, !node.isEmpty {
             var session =
                 last?.session
                 ?? ClientSession(
@@ -54,7 +55,7 @@ extension RaftServer {
             bytes = session.sign(bytes)
             query.session = session
         }
-        postAtOnce(bytes, to: target.endpoint, &turn)
+        enqueueImmediate(bytes, to: target.endpoint, &turn)
         return query
     }
 }

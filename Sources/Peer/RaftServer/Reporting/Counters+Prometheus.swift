@@ -3,85 +3,86 @@ internal import RaftWire
 
 extension RaftServer {
     /// Returns all of the server's counters and gauges in the Prometheus text format.
-    package func prometheus(at now: Instant) -> PrometheusText {
+    package func prometheusMetrics(at now: Instant) -> PrometheusText {
         var text = PrometheusText(labels: "cluster=\"\(settings.cluster)\",peer=\"\(node.id)\"")
-        addState(to: &text, at: now)
-        addTraffic(to: &text)
-        addLog(to: &text)
+        addStateMetrics(to: &text, at: now)
+        addTrafficMetrics(to: &text)
+        addLogMetrics(to: &text)
         return text
     }
 
-    private func addState(to text: inout PrometheusText, at now: Instant) {
-        text.gauge("raft_term", "Current term.", "\(node.durable.term)")
-        text.states(
+    private func addStateMetrics(to text: inout PrometheusText, at now: Instant) {
+        text.addGauge("raft_term", "Current term.", "\(node.durable.term)")
+        text.addStateGauge(
             "raft_role", "Which role the peer has.", "role", StateReport.Role.allCases,
             StateReport.Role(node.role))
-        text.gauge(
+        text.addGauge(
             "raft_lease_seconds", "What is left of the lease; 0 without one.",
             (node.lease(at: now) ?? .zero).inSeconds)
-        text.gauge("raft_may_vote", "Whether the peer may vote.", node.hasFullVote ? "1" : "0")
-        text.gauge(
+        text.addGauge("raft_may_vote", "Whether the peer may vote.", node.hasFullVote ? "1" : "0")
+        text.addGauge(
             "raft_drained", "Whether the peer is drained, and does not lead.",
             node.isDrained ? "1" : "0")
-        text.gauge(
-            "raft_disk_full", "Whether the disk has no room for the log.", disk.isFull ? "1" : "0")
-        text.gauge(
-            "raft_disk_hung", "Whether a write to the disk hangs.", disk.isHung ? "1" : "0")
-        text.gauge(
+        text.addGauge(
+            "raft_disk_full", "Whether the disk has no room for the log.",
+            diskHealth.isFull ? "1" : "0")
+        text.addGauge(
+            "raft_disk_hung", "Whether a write to the disk hangs.", diskHealth.isHung ? "1" : "0")
+        text.addGauge(
             "raft_disk_fault",
             "Whether the files are damaged or unwritable, or were lost within ten minutes.",
             diskFault == nil ? "0" : "1")
-        text.gauge(
+        text.addGauge(
             "raft_other_configurations", "Peers that have another cluster.json.",
             "\(mismatches.configurations.count)")
-        text.gauge(
+        text.addGauge(
             "raft_other_histories", "Peers that have another history.",
-            "\(members.peersOfOtherClusters(node, at: now).count)")
-        text.gauge(
+            "\(membersPolicy.peersOfOtherClusters(node, at: now).count)")
+        text.addGauge(
             "raft_members_waiting", "Whether this leader's change of the members waits.",
-            members.waitingFor == nil ? "0" : "1")
+            membersPolicy.waitingFor == nil ? "0" : "1")
     }
 
-    private func addTraffic(to text: inout PrometheusText) {
-        text.counters(
+    private func addTrafficMetrics(to text: inout PrometheusText) {
+        text.addLabeledCounter(
             "raft_elections_total", "Elections by outcome.", "outcome", counters.elections)
-        text.counters(
+        text.addLabeledCounter(
             "raft_leader_changes_total", "Changes of leader by cause.", "cause",
             counters.leaderChanges)
-        text.counter(
+        text.addCounter(
             "raft_heartbeats_sent_total", "Heartbeats sent, not counting requests with entries.",
             counters.heartbeatsSent)
-        text.counter(
+        text.addCounter(
             "raft_heartbeats_late_total", "Heartbeats that arrived late or not at all.",
             counters.heartbeatsLate)
-        text.counter("raft_probes_sent_total", "Probes sent.", counters.probesSent)
-        text.counter(
+        text.addCounter("raft_probes_sent_total", "Probes sent.", counters.probesSent)
+        text.addCounter(
             "raft_datagrams_sent_total", "Datagrams sent, to peers and clients.",
             counters.datagramsSent)
-        text.counter(
+        text.addCounter(
             "raft_datagrams_received_total", "Datagrams received.", counters.datagramsReceived)
-        text.counters(
+        text.addLabeledCounter(
             "raft_datagrams_dropped_total", "Received and dropped, by reason.", "reason",
             counters.dropped)
-        text.counters(
+        text.addLabeledCounter(
             "raft_datagrams_unsent_total", "Could not be sent, by reason.", "reason",
             counters.unsent)
-        text.counter("raft_flushes_total", "Flushes of the disk.", counters.flushes)
-        text.counter("raft_flush_seconds_total", "Time spent flushing.", counters.flushTime)
-        text.counter(
+        text.addCounter("raft_flushes_total", "Flushes of the disk.", counters.flushes)
+        text.addCounter("raft_flush_seconds_total", "Time spent flushing.", counters.flushTime)
+        text.addCounter(
             "raft_heartbeat_delay_seconds_total",
             "How long heartbeats have waited for a processor.", heartbeatDelay.total)
     }
 
-    private func addLog(to text: inout PrometheusText) {
-        text.counter("raft_commits_total", "Changes that were applied.", requests.commits)
-        text.counter(
+    private func addLogMetrics(to text: inout PrometheusText) {
+        text.addCounter("raft_commits_total", "Changes that were applied.", pendingRequests.commits)
+        text.addCounter(
             "raft_commit_seconds_total",
             "Time from the request of each applied change to its answer.",
-            requests.commitTime)
-        text.gauge("raft_commit_index", "Last committed entry.", "\(node.commitIndex)")
-        text.gauge("raft_log_bytes", "Size of the entries in the log.", "\(node.log.bytes)")
-        text.gauge(
+            pendingRequests.commitTime)
+        text.addGauge("raft_commit_index", "Last committed entry.", "\(node.commitIndex)")
+        text.addGauge("raft_log_bytes", "Size of the entries in the log.", "\(node.log.bytes)")
+        text.addGauge(
             "raft_snapshot_bytes", "Size of the snapshot before the log.",
             "\(node.snapshot?.data.count ?? 0)")
     }
@@ -97,31 +98,33 @@ package struct PrometheusText {
 
     init(labels: String) { self.labels = labels }
 
-    package mutating func gauge(_ name: String, _ help: String, _ value: String) {
+    package mutating func addGauge(_ name: String, _ help: String, _ value: String) {
         add(name, "gauge", help, [("", value)])
     }
 
     /// Adds a gauge with one sample for each state, which is 1 for the current state and 0 for the
     /// others.
-    package mutating func states<State: Equatable & RawRepresentable<String>>(
+    package mutating func addStateGauge<State: Equatable & RawRepresentable<String>>(
         _ name: String, _ help: String, _ label: String, _ all: [State], _ current: State
     ) {
         let samples = all.map { (",\(label)=\"\($0.rawValue)\"", $0 == current ? "1" : "0") }
         add(name, "gauge", help, samples)
     }
 
-    package mutating func counter(_ name: String, _ help: String, _ value: UInt64) {
+    package mutating func addCounter(_ name: String, _ help: String, _ value: UInt64) {
         add(name, "counter", help, [("", "\(value)")])
     }
 
-    package mutating func counter(_ name: String, _ help: String, _ duration: Duration) {
+    package mutating func addCounter(_ name: String, _ help: String, _ duration: Duration) {
         add(name, "counter", help, [("", duration.inSeconds)])
     }
 
     /// Adds a counter with one sample for each value of a label.
     ///
     /// Values that have not been counted yet get a sample of 0.
-    package mutating func counters<Label: Hashable & CaseIterable & RawRepresentable<String>>(
+    package mutating func addLabeledCounter<
+        Label: Hashable & CaseIterable & RawRepresentable<String>
+    >(
         _ name: String, _ help: String, _ label: String, _ counts: [Label: UInt64]
     ) {
         let samples = Label.allCases.map {

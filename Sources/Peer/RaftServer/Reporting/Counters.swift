@@ -49,16 +49,16 @@ struct Counters: Hashable, Sendable {
 ///
 /// Only the leader can tell. Its followers just see late heartbeats, which look like a network
 /// problem.
-struct HeartbeatDelay: Hashable, Sendable {
+struct HeartbeatDelayMonitor: Hashable, Sendable {
     /// The sum of all heartbeat delays since the server started.
     private(set) var total = Duration.zero
 
-    private var recent = Duration.zero
-    private var recentSince = Instant.zero
-    private var silentUntil = Instant.zero
+    private var delayInWindow = Duration.zero
+    private var windowStartTime = Instant.zero
+    private var nextWarningTime = Instant.zero
 
     /// Delays shorter than this are normal on a busy machine, and are not counted.
-    private static let harmless = Duration.milliseconds(10)
+    private static let harmlessDelay = Duration.milliseconds(10)
 
     /// A warning is logged if the delays within one `window` add up to this much.
     private static let limit = Duration.seconds(1)
@@ -72,15 +72,15 @@ struct HeartbeatDelay: Hashable, Sendable {
     /// Returns a warning if the recent delays add up to too much.
     mutating func recordHeartbeat(due: Instant, at now: Instant) -> LogLine? {
         let delay = now - due
-        guard delay >= Self.harmless else { return nil }
+        guard delay >= Self.harmlessDelay else { return nil }
         total += delay
-        if now >= recentSince + Self.window {
-            recentSince = now
-            recent = .zero
+        if now >= windowStartTime + Self.window {
+            windowStartTime = now
+            delayInWindow = .zero
         }
-        recent += delay
-        guard recent >= Self.limit, now >= silentUntil else { return nil }
-        silentUntil = now + Self.warningInterval
-        return .heartbeatsDelayed(by: recent)
+        delayInWindow += delay
+        guard delayInWindow >= Self.limit, now >= nextWarningTime else { return nil }
+        nextWarningTime = now + Self.warningInterval
+        return .heartbeatsDelayed(by: delayInWindow)
     }
 }

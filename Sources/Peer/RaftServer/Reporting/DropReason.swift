@@ -88,7 +88,7 @@ package enum SendFailure: String, Hashable, Sendable, CaseIterable {
 /// minute.
 struct DropSummary: Hashable, Sendable {
     private var groups: [Group] = []
-    private var others: UInt64 = 0
+    private var ungroupedCount: UInt64 = 0
 
     /// When the next summary is due.
     ///
@@ -116,14 +116,14 @@ struct DropSummary: Hashable, Sendable {
         } else if groups.count < Self.capacity {
             groups.append(Group(source: host, reason: reason, count: 1))
         } else {
-            others += 1
+            ungroupedCount += 1
         }
     }
 
     /// Returns the summary and starts counting from zero, or returns `nil` if no summary is due.
-    mutating func take(at now: Instant) -> LogLine? {
+    mutating func takeSummaryIfDue(at now: Instant) -> LogLine? {
         guard let deadline, now >= deadline else { return nil }
         defer { self = DropSummary() }
-        return .datagramsRefused(groups, others: others)
+        return .datagramsRefused(groups, others: ungroupedCount)
     }
 }

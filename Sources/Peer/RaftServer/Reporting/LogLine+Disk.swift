@@ -58,7 +58,9 @@ extension LogLine {
                 + "others can replace the log: \(reason)")
     }
 
-    static func repairWaits(_ waits: [NodeID: LogRepair.WaitReason], isRecorded: Bool) -> LogLine {
+    static func logRepairWaiting(_ waits: [NodeID: LogRepair.WaitReason], hasRecord: Bool)
+        -> LogLine
+    {
         let peers = waits.keys.sorted()
         let reasons = LogRepair.WaitReason.allCases.compactMap { wait -> String? in
             let group = peers.filter { waits[$0] == wait }
@@ -69,7 +71,7 @@ extension LogLine {
             + "there is no leader then, run raftctl recover; the last changes may be lost"
         return LogLine(
             .warning, "repairWaits", [.text("others", peers.commaSeparated)],
-            "cannot replace its damaged log yet: waits for \(reasons)\(isRecorded ? advice : "")")
+            "cannot replace its damaged log yet: waits for \(reasons)\(hasRecord ? advice : "")")
     }
 
     /// Reports that a recovery is replacing this peer's log, and that a copy was kept at `path`.

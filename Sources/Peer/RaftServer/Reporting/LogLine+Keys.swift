@@ -2,7 +2,7 @@ internal import RaftAuthentication
 internal import Raft
 
 extension LogLine {
-    init(_ problem: PeerTrust.Problem) {
+    init(_ problem: PeerAuthentication.Problem) {
         switch problem {
         case .unsigned(let peer):
             self.init(
@@ -47,7 +47,7 @@ extension LogLine {
                 + "once all peers sign")
     }
 
-    static func unsignedBelieved(_ count: UInt64) -> LogLine {
+    static func unsignedDatagramsReminder(_ count: UInt64) -> LogLine {
         LogLine(
             .warning, "unsignedBelieved", [.number("count", count)],
             "accepted \(count) unsigned datagrams within a minute, because \"unsigned\" is "

@@ -2,7 +2,7 @@ internal import Raft
 
 // Log lines about the leader's work and the state machine of a `RaftPeer`.
 extension LogLine {
-    static var workLingers: LogLine {
+    static var workIgnoresCancellation: LogLine {
         LogLine(
             .error, "workLingers", [],
             "the work of RaftPeer's lead has ignored its cancellation for 10 s; hands over as "

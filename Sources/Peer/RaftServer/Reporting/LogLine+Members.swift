@@ -6,23 +6,23 @@ extension LogLine {
     init(_ event: MembershipEvent) {
         self =
             switch event {
-            case .changeBlocked(let reason): .membersWait(reason)
-            case .awaitsCluster: .awaitsCluster
-            case .awaitsManualRecovery: .awaitsRecover
-            case .foreignPeerHeard(let stranger): .heard(stranger)
+            case .changeBlocked(let reason): .membershipChangeWaiting(reason)
+            case .awaitsCluster: .waitingToJoinCluster
+            case .awaitsManualRecovery: .waitingForManualRecovery
+            case .foreignPeerHeard(let stranger): .foreignPeerDetected(stranger)
             case .otherCluster(let peer, let yields): .clusterIDMismatch(peer, yields: yields)
             }
     }
 
     /// Returns the log line about a new membership record, from the point of view of the peer with
     /// the given id and disk.
-    static func members(
+    static func newMembershipRecord(
         _ record: MembershipRecord, after old: MembershipRecord?, at id: NodeID, disk: UInt64?
     ) -> LogLine {
         if old?.hasVoter(id, disk: disk) == true, !record.hasVoter(id, disk: disk) {
             return .removed(from: record)
         }
-        return record.phase == .joint ? .membersChange(record) : .members(record)
+        return record.phase == .joint ? .membersChanging(record) : .currentMembers(record)
     }
 
     /// Returns the log line saying that this peer was removed from the cluster, or `nil` if it was
@@ -31,12 +31,12 @@ extension LogLine {
         node.isRemoved ? node.record.map(removed(from:)) : nil
     }
 
-    private static func members(_ record: MembershipRecord) -> LogLine {
+    private static func currentMembers(_ record: MembershipRecord) -> LogLine {
         let ids = record.ids.commaSeparated
         return LogLine(.info, "members", [.text("members", ids)], "the members are \(ids)")
     }
 
-    private static func membersChange(_ record: MembershipRecord) -> LogLine {
+    private static func membersChanging(_ record: MembershipRecord) -> LogLine {
         let old = record.ids.commaSeparated
         let new = record.nextIDs.commaSeparated
         let replaced = record.members.filter { $0.status == .replacing }.map(\.id)
@@ -54,12 +54,12 @@ extension LogLine {
                 + "data, and neither votes nor leads; you can stop it")
     }
 
-    static func membersWait(_ reason: String) -> LogLine {
+    static func membershipChangeWaiting(_ reason: String) -> LogLine {
         LogLine(
             .warning, "membersWait", [.detail(reason)], "a change of the members waits: \(reason)")
     }
 
-    static func membersUnsaved(_ reason: String) -> LogLine {
+    static func membershipSaveFailed(_ reason: String) -> LogLine {
         LogLine(
             .warning, "membersUnsaved", [.detail(reason)],
             "cannot save the members, so a change of them may have to wait; retrying: \(reason)")
@@ -90,10 +90,10 @@ extension LogLine {
                 + "; raftctl state says how to keep either")
     }
 
-    static func heard(_ peer: ForeignPeer) -> LogLine {
+    static func foreignPeerDetected(_ peer: ForeignPeer) -> LogLine {
         switch peer.kind {
         case .elder: .bootstrapBlocked(by: peer)
-        case .member: .recoveryHeld(by: peer)
+        case .member: .recoveryBlocked(by: peer)
         case .foreign: .secondCluster(peer)
         }
     }
@@ -105,7 +105,7 @@ extension LogLine {
                 + "\(peer.kind.remedy)")
     }
 
-    private static func recoveryHeld(by member: ForeignPeer) -> LogLine {
+    private static func recoveryBlocked(by member: ForeignPeer) -> LogLine {
         LogLine(
             .warning, "recoveryHeld", [.otherPeer(member.id), .text("address", member.address)],
             "begins no recovery, because member \(member.id) runs at \(member.address); "
@@ -119,21 +119,21 @@ extension LogLine {
                 + "\(other.kind.remedy)")
     }
 
-    static var awaitsCluster: LogLine {
+    static var waitingToJoinCluster: LogLine {
         LogLine(
             .warning, "clusterAwaited", [],
             "waits to join a cluster, and founds none, because bootstrap is false; "
                 + "start a member, or if no peer has data, set it to true for one start")
     }
 
-    static var awaitsRecover: LogLine {
+    static var waitingForManualRecovery: LogLine {
         LogLine(
             .error, "recoverAwaited", [],
             "the majority is lost, and bootstrap is false in cluster.json; bring the lost disks "
                 + "back, or type raftctl recover")
     }
 
-    static func earlierVersion(_ peer: NodeID) -> LogLine {
+    static func peerNeedsUpgrade(_ peer: NodeID) -> LogLine {
         LogLine(
             .error, "earlierVersion", [.otherPeer(peer)],
             "peer \(peer) runs an earlier version, which cannot join a cluster that has recorded its "

@@ -4,7 +4,7 @@ internal import Raft
 extension LogLine {
     /// Reports that the peer may not vote yet, because its `cluster.json` lists different members
     /// than it last knew and may be outdated.
-    static func otherMembers(
+    static func clusterFileMayBeOutdated(
         _ known: [NodeID], _ node: RaftNode, _ uncertainty: MembershipMismatch
     ) -> LogLine {
         let configured = node.membership.members.commaSeparated
@@ -48,7 +48,7 @@ extension LogLine {
     ///
     /// `saved` is the election timeout under which it made them. If `saved` is `nil`, the peer
     /// assumes the longest possible timeout.
-    static func earlierPromise(_ saved: Duration?) -> LogLine {
+    static func waitingForEarlierPromise(_ saved: Duration?) -> LogLine {
         let milliseconds = (saved ?? Timing.longestMinimumTimeout).milliseconds
         let reason =
             saved == nil
@@ -72,7 +72,7 @@ extension LogLine {
 
     /// Warns that terms, and therefore fencing tokens, start at 1 because no peer remembers an
     /// earlier term.
-    static var tokenBegins: LogLine {
+    static var fencingTokenStartsAtOne: LogLine {
         LogLine(
             .warning, "tokenBegins", [],
             "RAFT_TERM begins at 1, because no peer remembers an earlier term. If this cluster has run "
@@ -82,7 +82,7 @@ extension LogLine {
 
     /// Reports that the peer cannot save what it remembers about the other peers (its
     /// `ClusterMemory`).
-    package static func memoryUnsaved(_ reason: String) -> LogLine {
+    package static func clusterMemorySaveFailed(_ reason: String) -> LogLine {
         LogLine(
             .warning, "memoryUnsaved", [.detail(reason)],
             "cannot save what this peer remembers of the others, which would show an old cluster.json "

@@ -4,7 +4,7 @@ extension RaftNode {
     /// Why this peer does not start elections, and what the operator can do about it.
     ///
     /// The value is `nil` if the peer does start elections.
-    fileprivate var unwillingness: (reason: String, remedy: String)? {
+    fileprivate var electionBlocker: (reason: String, remedy: String)? {
         if !membership.contains(id) { return ("is no member", "see raftctl members") }
         if membership.priority(of: id) == 0 { return ("has priority 0", "start the others") }
         return isDrained ? ("is drained", "start the others, or use raftctl undrain") : nil
@@ -12,7 +12,7 @@ extension RaftNode {
 }
 
 extension LogLine {
-    static func nameUnknown(_ peer: NodeID, _ address: String, _ reason: String) -> LogLine {
+    static func nameLookupFailed(_ peer: NodeID, _ address: String, _ reason: String) -> LogLine {
         LogLine(
             .warning, "nameUnknown",
             [.otherPeer(peer), .text("address", address), .detail(reason)],
@@ -46,14 +46,14 @@ extension LogLine {
                 + "container port) has changed it; \(remedy)")
     }
 
-    static func otherConfiguration(_ peer: NodeID, _ difference: String) -> LogLine {
+    static func configurationMismatch(_ peer: NodeID, _ difference: String) -> LogLine {
         LogLine(
             .error, "otherConfiguration", [.otherPeer(peer), .detail(difference)],
             "peer \(peer) has another cluster.json: \(difference); neither believes the other "
                 + "until both have the same")
     }
 
-    static func sameConfiguration(_ peer: NodeID) -> LogLine {
+    static func configurationMatchesAgain(_ peer: NodeID) -> LogLine {
         LogLine(
             .info, "sameConfiguration", [.otherPeer(peer)],
             "peer \(peer) has the same cluster.json again")
@@ -63,7 +63,7 @@ extension LogLine {
     ///
     /// The caller passes `name` only if it differs from this cluster's name just in letter case,
     /// because anybody can forge it.
-    static func otherCluster(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
+    static func clusterNameMismatch(_ peer: NodeID, _ name: String?, than own: String) -> LogLine {
         let consequence = "neither accepts the other until both have the same name in cluster.json"
         return LogLine(
             .warning, "otherCluster", [.otherPeer(peer)],
@@ -72,7 +72,7 @@ extension LogLine {
             } ?? "peer \(peer) is in another cluster than \"\(own)\": \(consequence)")
     }
 
-    static func otherLayout(_ peer: NodeID) -> LogLine {
+    static func minorConfigurationMismatch(_ peer: NodeID) -> LogLine {
         LogLine(
             .warning, "otherLayout", [.otherPeer(peer)],
             "peer \(peer) has another cluster.json: peers, addresses, priorities, probing or preempt "
@@ -91,7 +91,7 @@ extension LogLine {
         )
     }
 
-    static func peerBack(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
+    static func peerAnswersAgain(_ peer: NodeID, left: Int, of cluster: Membership) -> LogLine {
         let peers = cluster.members.count
         return LogLine(
             .info, "peerBack",
@@ -120,7 +120,7 @@ extension LogLine {
     static func leaderless(_ node: RaftNode, for duration: Duration, answering: Int) -> LogLine {
         let peers = node.membership.members.count
         let outcome: String
-        if let (reason, remedy) = node.unwillingness {
+        if let (reason, remedy) = node.electionBlocker {
             outcome =
                 "this peer \(reason) and asks nobody; it recently heard \(answering - 1) of "
                 + "\(peers - 1) others; \(remedy)"
@@ -139,7 +139,7 @@ extension LogLine {
             "there has been no leader for \(duration.milliseconds / 1_000) s: \(outcome)")
     }
 
-    static var termsUsedUp: LogLine {
+    static var termsExhausted: LogLine {
         LogLine(
             .error, "termsUsedUp", [.term(.last)],
             "term \(Term.last) is the highest possible one, so it was forged: no leader can be "
@@ -157,20 +157,20 @@ extension LogLine {
             "refused \(count) datagrams within a minute: \(parts.joined(separator: ", "))")
     }
 
-    static func commandLacking(to successor: NodeID) -> LogLine {
+    static func handOverToPeerWithService(to successor: NodeID) -> LogLine {
         LogLine(
             .warning, "commandLacking", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer has a command, and this one has none; give "
                 + "it the same command, or priority 0")
     }
 
-    static func failingHandOver(to successor: NodeID, because reason: String) -> LogLine {
+    static func handOverAfterFailure(to successor: NodeID, because reason: String) -> LogLine {
         LogLine(
             .warning, "failingHandOver", [.otherPeer(successor), .detail(reason)],
             "hands over to peer \(successor): \(reason) on this machine")
     }
 
-    static func warmingHandOver(to successor: NodeID, of part: String) -> LogLine {
+    static func handOverWhileWarming(to successor: NodeID, of part: String) -> LogLine {
         LogLine(
             .info, "warmingHandOver", [.otherPeer(successor)],
             "hands over to peer \(successor): that peer's \(part) is ready, and this one's is not")

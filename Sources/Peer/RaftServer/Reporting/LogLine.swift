@@ -18,7 +18,7 @@ package struct LogLine: Hashable, Sendable {
     /// one and most log levels discard it.
     private enum Content: Hashable {
         case observed(Observation)
-        case words(event: String, fields: [LogField], message: String)
+        case formatted(event: String, fields: [LogField], message: String)
     }
 
     init(_ observation: Observation) {
@@ -31,10 +31,10 @@ package struct LogLine: Hashable, Sendable {
     ///
     /// `isReconfiguration` is true if the observation was caused by a change of the membership
     /// instead of an `Event`.
-    init(_ observation: Observation, of node: borrowing RaftNode, isOrdered: Bool) {
+    init(_ observation: Observation, of node: borrowing RaftNode, isReconfiguration: Bool) {
         let message: String? =
             switch observation {
-            case .leadershipLost(let term, .lostQuorum) where isOrdered:
+            case .leadershipLost(let term, .lostQuorum) where isReconfiguration:
                 "no longer leads term \(term): "
                     + (node.abstention?.description ?? "the members have changed")
             case .voteRefused, .preVoteRefused:
@@ -48,21 +48,21 @@ package struct LogLine: Hashable, Sendable {
 
     package init(_ level: LogLevel, _ event: String, _ fields: [LogField], _ message: String) {
         self.level = level
-        content = .words(event: event, fields: fields, message: message)
+        content = .formatted(event: event, fields: fields, message: message)
     }
 
     /// The name of the event, such as `diskFull`, for programs that read the log.
     package var event: String {
         switch content {
         case .observed(let observation): observation.name
-        case .words(let event, _, _): event
+        case .formatted(let event, _, _): event
         }
     }
 
     package var fields: [LogField] {
         switch content {
         case .observed(let observation): observation.fields
-        case .words(_, let fields, _): fields
+        case .formatted(_, let fields, _): fields
         }
     }
 
@@ -70,14 +70,14 @@ package struct LogLine: Hashable, Sendable {
     package var message: String {
         switch content {
         case .observed(let observation): observation.description
-        case .words(_, _, let message): message
+        case .formatted(_, _, let message): message
         }
     }
 }
 
 extension LogLine {
     static func listening(
-        _ startup: Startup, _ settings: ServerSettings, saved: DurableState
+        _ startup: StartupInfo, _ settings: ServerSettings, saved: DurableState
     ) -> LogLine {
         let savedState =
             saved.isEmpty ? "data directory is empty" : "saved state is at term \(saved.term)"
@@ -130,7 +130,9 @@ extension LogLine {
                 + "cluster.json on all machines")
     }
 
-    static func evenNumber(_ advice: String) -> Self { Self(.warning, "evenNumber", [], advice) }
+    static func evenMemberCount(_ advice: String) -> Self {
+        Self(.warning, "evenNumber", [], advice)
+    }
 
     package static func misconfigured(_ text: String) -> Self {
         Self(.warning, "misconfigured", [], text)
@@ -198,7 +200,7 @@ extension LogLine {
 
     static var resumed: LogLine { LogLine(.info, "resumed", [], "is no longer paused") }
 
-    static func givesWay(_ succession: Succession, at node: RaftNode) -> LogLine {
+    static func handOverToPreferredPeer(_ succession: Succession, at node: RaftNode) -> LogLine {
         let reason =
             switch succession.reason {
             case .drained: "this peer is drained"

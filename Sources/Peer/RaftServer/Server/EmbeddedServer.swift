@@ -21,11 +21,11 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case read(ticket: UInt64)
         /// The thread of a ``DetachedStateMachine`` has reached this ``StateMachineJob/report(_:)``
         /// in its queue.
-        case reached(StateMachineProgress)
+        case stateMachineReached(StateMachineProgress)
         /// What the state machine's thread is doing, sampled several times a second.
         ///
         /// `nil` means that the thread is idle.
-        case sampled(StateMachineActivity?)
+        case stateMachineSampled(StateMachineActivity?)
         /// The state machine has taken this snapshot, but would not be able to restore it.
         case snapshotRefused(Snapshot)
         /// The application wants work to run whenever this peer leads, and will report the end of
@@ -36,7 +36,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         /// The application has work that is waiting for the lease.
         ///
         /// The work must not run before ``LeaderWorkOrder/start(_:cancelAt:)``.
-        case workWaits
+        case workWaiting
         /// The leader's work has returned, or is no longer waiting for the lease.
         case workEnded
         /// Asks the peer to hand over its leadership and then stop.
@@ -45,8 +45,8 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         case stop
     }
 
-    package struct Actions: HeldActions {
-        package internal(set) var orders: [LeaseOrder] = []
+    package struct Actions: DeferrableActions {
+        package internal(set) var orders: [LeaderWorkOrder] = []
         package var peer = ServerActions()
 
         /// The jobs for the thread of a ``DetachedStateMachine``.
@@ -73,7 +73,7 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     }
 
     package var peer: RaftServer<Machine>
-    private var work = LeaderWork()
+    private var work = LeaderWorkController()
     private var attempts: WorkAttempts?
     private var health = StateMachineHealth()
 
@@ -90,44 +90,48 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
         _ inputs: [Input], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerOutput<Actions> {
         var step = peer.beginStep(at: now, using: &generator)
-        let order = begin(with: inputs, &step)
-        peer.finish(&step, using: &generator)
-        return end(&step, with: order)
+        let order = handleInputs(inputs, &step)
+        peer.finishStep(&step, using: &generator)
+        return makeOutput(&step, with: order)
     }
 
     /// Handles the inputs of a step, and returns the order for the leader's work that follows from
     /// them, if any.
     @_specialize(where Machine == DetachedStateMachine)
-    private mutating func begin(with inputs: [Input], _ turn: inout ServerStep) -> LeaseOrder? {
+    private mutating func handleInputs(_ inputs: [Input], _ turn: inout ServerStep)
+        -> LeaderWorkOrder?
+    {
         let now = turn.now
         for input in inputs {
             handleInput(input, &turn)
-            peer.work = work.state
-            turn.input += 1
+            peer.workState = work.state
+            turn.inputIndex += 1
         }
-        reportWork(at: now)
-        peer.plan(&turn)
+        updateWorkStateAndFitness(at: now)
+        peer.planStep(&turn)
         let backoffEnd = attempts?.failures.backoffEnd ?? now
-        let mayStart = peer.hasAllConfirmed && now >= backoffEnd
-        let order = work.follow(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
+        let mayStart = peer.hasAppliedAllAcknowledged && now >= backoffEnd
+        let order = work.update(peer.node, isWanted: peer.wantsWork, mayStart: mayStart, &turn)
         if case .start(let term, _) = order { peer.recordWorkStarted(in: term, at: now) }
-        attempts?.follow(work, peer.node, at: now)
-        reportWork(at: now)
+        attempts?.update(work, peer.node, at: now)
+        updateWorkStateAndFitness(at: now)
         return order
     }
 
     @_specialize(where Machine == DetachedStateMachine)
-    private func end(_ turn: inout ServerStep, with order: LeaseOrder?) -> ServerOutput<Actions> {
+    private func makeOutput(_ turn: inout ServerStep, with order: LeaderWorkOrder?) -> ServerOutput<
+        Actions
+    > {
         var actions = Actions()
         if let order { actions.orders = [order] }
         actions.jobs = turn.stateMachineJobs
         actions.responses = turn.responses
-        actions.hasStopped = peer.hasLeft
+        actions.hasStopped = peer.isReadyToExit
         return turn.end(adding: actions)
     }
 
-    private mutating func reportWork(at now: Instant) {
-        peer.work = work.state
+    private mutating func updateWorkStateAndFitness(at now: Instant) {
+        peer.workState = work.state
         var fitness = Fitness(isWarming ? .warming : .cold, failure: attempts?.failures.last)
         let unpreferredUntil = attempts?.failures.unpreferredUntil ?? now
         fitness.hasFailedLately = now < unpreferredUntil
@@ -141,15 +145,18 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
     /// not cost it the leadership.
     private var isWarming: Bool {
         let isSlow = health.isLagging || health.isBlocked
-        guard !peer.node.isLeader else { return isSlow && !peer.hasAllConfirmed && !peer.isSealed }
-        let isCatchingUp = !peer.hasCaughtUp && peer.isDetached && peer.node.log.last != .zero
+        guard !peer.node.isLeader else {
+            return isSlow && !peer.hasAppliedAllAcknowledged && !peer.isLogSealed
+        }
+        let isCatchingUp =
+            !peer.hasCaughtUp && peer.isStateMachineDetached && peer.node.log.last != .zero
         return isSlow || isCatchingUp
     }
 
     private mutating func finishWork(error: String?, _ turn: inout ServerStep) {
         // Ignore an error from work that was about to be cancelled. A proposal can fail because the
         // leadership was lost, before the cancellation has reached the work.
-        let isWorkStillWanted = work.runs(at: turn.now) && peer.wantsWork
+        let isWorkStillWanted = work.isRunning(at: turn.now) && peer.wantsWork
         guard error == nil || isWorkStillWanted, peer.node.isLeader else { return }
         attempts?.finish(in: peer.node.durable.term, error: error, &turn)
         if error != nil { peer.resign() }
@@ -157,23 +164,24 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
 
     private mutating func handleInput(_ input: Input, _ turn: inout ServerStep) {
         switch input {
-        case .peer(let input): if let query = peer.handle(input, &turn) { answer(query, &turn) }
+        case .peer(let input):
+            if let query = peer.handle(input, &turn) { answerQuery(query, &turn) }
         case .command(let command, let ticket): peer.propose(command, ticket: ticket, &turn)
         case .read(let ticket): peer.read(ticket: ticket, &turn)
-        case .reached(let progress): peer.replica?.queue?.recordProgress(progress)
-        case .sampled(let activity):
+        case .stateMachineReached(let progress): peer.applyState?.queue?.recordProgress(progress)
+        case .stateMachineSampled(let activity):
             health.recordSample(activity, committed: peer.node.commitIndex, &turn)
         case .snapshotRefused(let snapshot):
             peer.handleTakenSnapshot(snapshot, isRefused: true, &turn)
         case .workExpected: attempts = WorkAttempts(at: turn.now)
         case .workFinished(let error): finishWork(error: error, &turn)
-        case .workWaits: work.wait()
-        case .workEnded: work.end()
-        case .stop: if !peer.isStopping { peer.leave(&turn) }
+        case .workWaiting: work.markWaiting()
+        case .workEnded: work.markEnded()
+        case .stop: if !peer.isStopping { peer.beginShutdown(&turn) }
         }
     }
 
-    private mutating func answer(_ query: ClientQuery, _ turn: inout ServerStep) {
+    private mutating func answerQuery(_ query: ClientQuery, _ turn: inout ServerStep) {
         switch query {
         case .state(let asksForLease, let client):
             var state = peer.state(at: turn.now)
@@ -183,12 +191,12 @@ package struct EmbeddedServer<Machine: StateMachine>: Server {
             } else {
                 state.stateMachineFault = isWarming ? .warming : nil
             }
-            if peer.snapshots.isRefused || peer.isSnapshotTooLarge {
+            if peer.snapshotSchedule.isLastSnapshotUnrestorable || peer.isSnapshotTooLarge {
                 state.stateMachineFault = state.stateMachineFault ?? .snapshotFails
             }
             peer.reply(state, withLease: asksForLease, to: client, &turn)
         case .metrics(let line, let client):
-            peer.reply(peer.prometheus(at: turn.now), afterLine: line, to: client, &turn)
+            peer.reply(peer.prometheusMetrics(at: turn.now), afterLine: line, to: client, &turn)
         case .store(_, let client): peer.reply(.noStore, to: client, &turn)
         }
     }

@@ -7,7 +7,7 @@ public import Raft
 package protocol Server: Sendable {
     associatedtype Machine: StateMachine
     associatedtype Input: Sendable
-    associatedtype Actions: HeldActions
+    associatedtype Actions: DeferrableActions
 
     var peer: RaftServer<Machine> { get set }
 
@@ -75,9 +75,9 @@ package struct EventLoop<Composition: Server>: Sendable {
     }
 
     @usableFromInline package internal(set) var server: Composition
-    @usableFromInline var commit = GroupCommit<Actions>()
+    @usableFromInline var groupCommit = GroupCommit<Actions>()
     @usableFromInline var inputs: [Input] = []
-    @usableFromInline var released: [Actions] = []
+    @usableFromInline var readyActions: [Actions] = []
     /// Whether the loop has already added a ``ServerInput/tick`` in this iteration.
     ///
     /// This keeps an iteration from ticking forever if the deadline stays in the past.
@@ -86,11 +86,11 @@ package struct EventLoop<Composition: Server>: Sendable {
     /// When to try again to save the log after the disk was full.
     ///
     /// The value is `nil` if no retry is scheduled.
-    @usableFromInline var nextAttempt: Instant?
+    @usableFromInline var saveRetryTime: Instant?
 
     package init(_ server: Composition) { self.server = server }
 
-    @inlinable package var deadline: Instant { server.deadline.orEarlier(nextAttempt) }
+    @inlinable package var deadline: Instant { server.deadline.orEarlier(saveRetryTime) }
 
     @inlinable
     package mutating func add(_ input: ServerInput) { inputs.append(Composition.input(input)) }
@@ -107,13 +107,13 @@ package struct EventLoop<Composition: Server>: Sendable {
         switch outcome {
         case .saved:
             if wasFull { add(.diskFull(nil)) }
-            end = commit.endWrite()
+            end = groupCommit.endWrite()
         case .full(let reason):
-            nextAttempt = now + .seconds(1)
+            saveRetryTime = now + .seconds(1)
             add(.diskFull(reason))
-            end = commit.endWriteWithoutLog()
+            end = groupCommit.endWriteWithoutLog()
         }
-        if !end.actions.isEmpty { released += end.actions }
+        if !end.actions.isEmpty { readyActions += end.actions }
         add(.event(.persisted(end.persisted)))
     }
 
@@ -125,11 +125,11 @@ package struct EventLoop<Composition: Server>: Sendable {
     package mutating func next(
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> Effect? {
-        if !released.isEmpty { return .perform(released.remove(at: 0)) }
+        if !readyActions.isEmpty { return .perform(readyActions.remove(at: 0)) }
         if inputs.isEmpty {
-            let retryTime = nextAttempt ?? now
-            if let change = commit.beginWrite(isRetrying: now >= retryTime) {
-                nextAttempt = nil
+            let retryTime = saveRetryTime ?? now
+            if let change = groupCommit.beginWrite(isRetrying: now >= retryTime) {
+                saveRetryTime = nil
                 server.peer.beginWrite(at: now)
                 return .save(change)
             }
@@ -139,28 +139,28 @@ package struct EventLoop<Composition: Server>: Sendable {
         }
         defer { inputs = [] }
         let output = server.handle(inputs, at: now, using: &generator)
-        if let actions = commit.submit(output) { released.append(actions) }
+        if let actions = groupCommit.submit(output) { readyActions.append(actions) }
         // If the disk is unwritable, the save may never finish, so the exit must not wait for it.
-        if let exit = output.actions.exit, !server.peer.isDiskWritable { released.append(exit) }
+        if let exit = output.actions.exit, !server.peer.isDiskWritable { readyActions.append(exit) }
         return .step(inputs, output)
     }
 }
 
 extension RaftServer {
-    @usableFromInline var isDiskWritable: Bool { disk.isWritable }
+    @usableFromInline var isDiskWritable: Bool { diskHealth.isWritable }
 
     @usableFromInline
-    mutating func beginWrite(at now: Instant) { disk.writingSince = now }
+    mutating func beginWrite(at now: Instant) { diskHealth.writeStartTime = now }
 
     /// Updates the metrics after a write has ended, and returns whether the disk was full before
     /// that write.
     @usableFromInline
     mutating func endWrite(_ outcome: WriteOutcome) -> Bool {
-        disk.writingSince = nil
+        diskHealth.writeStartTime = nil
         if case .saved(let time) = outcome {
             counters.flushes += 1
             counters.flushTime += time
         }
-        return disk.isFull
+        return diskHealth.isFull
     }
 }

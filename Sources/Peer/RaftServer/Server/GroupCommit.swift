@@ -20,39 +20,39 @@ public import Raft
 /// If the reply left any earlier, peer 2 could crash, restart without its vote, and vote for peer 3
 /// in term 5. Peers 1 and 3 would each have two of three votes, and both would lead term 5.
 @usableFromInline
-struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
+struct GroupCommit<Actions: DeferrableActions>: Hashable, Sendable {
     /// The changes that have accumulated for the next write, merged into one.
-    @usableFromInline var gathered: DurableChange?
+    @usableFromInline var pendingChange: DurableChange?
     /// The change that is being written.
     ///
     /// The value is `nil` if no write is in progress.
-    @usableFromInline var written: DurableChange?
+    @usableFromInline var changeInFlight: DurableChange?
 
     /// The changes to the log that could not be saved because the disk was full.
-    @usableFromInline var postponed: DurableChange?
+    @usableFromInline var postponedLogChange: DurableChange?
 
     /// The outputs of the steps whose actions are being held back, oldest first.
-    @usableFromInline var waiting: [ServerOutput<Actions>] = []
+    @usableFromInline var heldOutputs: [ServerOutput<Actions>] = []
 
     /// How many of the held outputs wait for the write in progress, as opposed to a later write.
-    @usableFromInline var covered = 0
+    @usableFromInline var coveredOutputCount = 0
 
     /// The maximum number of held outputs that keep their replies.
     ///
     /// Any further step drops its replies, as a network might. A disk can hang for days, and the
     /// replies would otherwise fill the memory.
-    private static var mostWaiting: Int { 1_024 }
+    private static var heldOutputLimit: Int { 1_024 }
 
     /// Adds the output of a step, and returns the actions that may be performed at once, if any.
     @inlinable
     mutating func submit(_ output: ServerOutput<Actions>) -> Actions? {
-        if let change = output.durableChange { gather(change) }
-        return waiting.isEmpty && !output.holdsActions ? output.actions : hold(output)
+        if let change = output.durableChange { addToPendingChange(change) }
+        return heldOutputs.isEmpty && !output.holdsActions ? output.actions : hold(output)
     }
 
     @usableFromInline
-    mutating func gather(_ change: DurableChange) {
-        gathered = gathered.take()?.followed(by: change) ?? change
+    mutating func addToPendingChange(_ change: DurableChange) {
+        pendingChange = pendingChange.take()?.followed(by: change) ?? change
     }
 
     /// Holds back the actions of a step, except for the urgent ones, which it returns.
@@ -60,8 +60,8 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     mutating func hold(_ output: ServerOutput<Actions>) -> Actions? {
         var output = output
         let urgent = output.actions.takeUrgent()
-        if waiting.count >= Self.mostWaiting { output.actions.peer.datagrams = [] }
-        if output.holdsActions || output.actions != Actions() { waiting.append(output) }
+        if heldOutputs.count >= Self.heldOutputLimit { output.actions.peer.datagrams = [] }
+        if output.holdsActions || output.actions != Actions() { heldOutputs.append(output) }
         return urgent
     }
 
@@ -74,20 +74,21 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     @inlinable
     mutating func beginWrite(isRetrying: Bool = true) -> DurableChange? {
         // Pattern matching avoids the copy of each change that a comparison with `nil` would make.
-        guard case .none = written else { return nil }
-        if case .none = gathered, case .none = postponed { return nil }
-        return takeChange(isRetrying)
+        guard case .none = changeInFlight else { return nil }
+        if case .none = pendingChange, case .none = postponedLogChange { return nil }
+        return takeNextChange(isRetrying)
     }
 
     @usableFromInline
-    mutating func takeChange(_ isRetrying: Bool) -> DurableChange? {
-        guard isRetrying || postponed == nil || gathered?.holdsActions == true,
-            let change = gathered.map({ postponed?.followed(by: $0) ?? $0 }) ?? postponed
+    mutating func takeNextChange(_ isRetrying: Bool) -> DurableChange? {
+        guard isRetrying || postponedLogChange == nil || pendingChange?.holdsActions == true,
+            let change = pendingChange.map({ postponedLogChange?.followed(by: $0) ?? $0 })
+                ?? postponedLogChange
         else { return nil }
-        written = change
-        gathered = nil
-        postponed = nil
-        covered = waiting.count
+        changeInFlight = change
+        pendingChange = nil
+        postponedLogChange = nil
+        coveredOutputCount = heldOutputs.count
         return change
     }
 
@@ -97,20 +98,20 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     /// The caller must perform the actions in order, before it delivers `Event.persisted(_:)`.
     @inlinable
     mutating func endWrite() -> (actions: [Actions], persisted: DurableChange) {
-        guard let change = written else { preconditionFailure("a write is under way") }
+        guard let change = changeInFlight else { preconditionFailure("a write is under way") }
         defer {
-            written = nil
-            covered = 0
+            changeInFlight = nil
+            coveredOutputCount = 0
         }
-        return (waiting.isEmpty ? [] : release(), change)
+        return (heldOutputs.isEmpty ? [] : releaseHeldActions(), change)
     }
 
     /// Removes and returns the held actions that do not depend on a later write.
     @usableFromInline
-    mutating func release() -> [Actions] {
-        let next = waiting.dropFirst(covered).firstIndex { $0.holdsActions }
-        let released = waiting[..<(next ?? waiting.endIndex)]
-        waiting.removeFirst(released.count)
+    mutating func releaseHeldActions() -> [Actions] {
+        let next = heldOutputs.dropFirst(coveredOutputCount).firstIndex { $0.holdsActions }
+        let released = heldOutputs[..<(next ?? heldOutputs.endIndex)]
+        heldOutputs.removeFirst(released.count)
         return released.map { $0.actions }
     }
 
@@ -121,7 +122,7 @@ struct GroupCommit<Actions: HeldActions>: Hashable, Sendable {
     @usableFromInline
     mutating func endWriteWithoutLog() -> (actions: [Actions], persisted: DurableChange) {
         let (actions, change) = endWrite()
-        postponed = change.logOnly
+        postponedLogChange = change.logOnly
         return (actions, change.withoutLog)
     }
 }

@@ -3,7 +3,7 @@ internal import RaftWire
 
 /// The state of the leader's work, which is whatever runs under the peer's lease, such as the
 /// user's service.
-package enum Work: Hashable, Sendable {
+package enum WorkState: Hashable, Sendable {
     /// No work is running.
     case ended
     /// The work is running or still stopping.
@@ -42,25 +42,25 @@ enum Lifecycle: Hashable, Sendable {
     /// The peer hands over to a preferred leader as soon as its work has ended.
     ///
     /// The successor is chosen again at that point, and may be a different peer or none.
-    case givingWay(to: NodeID)
+    case yielding(to: NodeID)
     /// The peer's work has failed.
     ///
     /// As soon as the work has ended, the peer hands over to a fitter peer, if there is one.
     case resigning
-    case stopping(Stage)
+    case stopping(ShutdownStage)
 
     /// What a peer that is shutting down is still waiting for.
-    enum Stage: Hashable {
+    enum ShutdownStage: Hashable {
         /// The peer waits for its work to end, and keeps leading in the meantime.
-        case work
-        case successor
-        case nothing
+        case waitingForWork
+        case waitingForSuccessor
+        case readyToExit
     }
 
     /// How long a peer that is shutting down refrains from starting elections.
     ///
     /// The value is far longer than any shutdown takes.
-    static let longestShutdown = Duration.seconds(86_400)
+    static let shutdownElectionCooldown = Duration.seconds(86_400)
 }
 
 extension RaftServer {
@@ -73,32 +73,32 @@ extension RaftServer {
 
     /// Whether a shutdown has gone far enough for the process to exit, because the peer does not
     /// lead or no other peer can take over.
-    package var hasLeft: Bool { lifecycle == .stopping(.nothing) }
+    package var isReadyToExit: Bool { lifecycle == .stopping(.readyToExit) }
 
-    mutating func start(_ startup: Startup, _ turn: inout ServerStep) {
+    mutating func handleStartup(_ startup: StartupInfo, _ turn: inout ServerStep) {
         turn.log(startup.repairs.map { .repaired($0) })
         turn.log(.listening(startup, settings, saved: node.durable))
         turn.log(settings.logDamage.map { .logDamaged($0) })
         turn.log(startup.warnings.map { .misconfigured($0) })
-        turn.log(node.membership.evenNumberAdvice.map { .evenNumber($0) })
-        turn.log(trust.announcement)
+        turn.log(node.membership.evenNumberAdvice.map { .evenMemberCount($0) })
+        turn.log(authentication.startupLogLines)
         turn.log(.removal(of: node))
         if node.abstains(because: .outdatedClusterFile),
             let uncertainty = settings.memory.mismatch(with: node.membership)
         {
-            turn.log(.otherMembers(settings.memory.members, node, uncertainty))
+            turn.log(.clusterFileMayBeOutdated(settings.memory.members, node, uncertainty))
         }
         if node.abstains(because: .earlierPromise) {
-            turn.log(.earlierPromise(settings.promiseDuration))
+            turn.log(.waitingForEarlierPromise(settings.promiseDuration))
         }
-        if node.hasRecord { reportStorage(&turn) }
-        requestMemory(&turn)
-        if members.soleMembershipMayBeOutdated(node, at: turn.now) {
-            for peer in node.learners { probe(peer, &turn) }
+        if node.hasRecord { updateStorageState(&turn) }
+        probeForRememberedTerms(&turn)
+        if membersPolicy.soleMembershipMayBeOutdated(node, at: turn.now) {
+            for peer in node.learners { sendProbe(to: peer, &turn) }
         }
         if isPaused { turn.log(.paused) }
         if settings.isDrained {
-            step(.willingness(false), &turn)
+            stepNode(.willingness(false), &turn)
             turn.log(.drained)
         }
     }
@@ -106,9 +106,9 @@ extension RaftServer {
     /// Begins a shutdown.
     ///
     /// A leader keeps leading until its work has ended, and then hands over.
-    package mutating func leave(_ turn: inout ServerStep) {
-        lifecycle = .stopping(.work)
-        step(.electionCooldown(for: Lifecycle.longestShutdown), &turn)
+    package mutating func beginShutdown(_ turn: inout ServerStep) {
+        lifecycle = .stopping(.waitingForWork)
+        stepNode(.electionCooldown(for: Lifecycle.shutdownElectionCooldown), &turn)
     }
 
     /// Plans a hand-over because the leader's work has failed.
@@ -122,16 +122,16 @@ extension RaftServer {
     mutating func planHandOver(_ turn: inout ServerStep) {
         guard lifecycle == .running else { return }
         guard let succession = preferredSuccession(at: turn.now) else {
-            return handOverToFitter(&turn)
+            return planHandOverToFitterPeer(&turn)
         }
-        turn.log(.givesWay(succession, at: node))
-        lifecycle = .givingWay(to: succession.successor)
+        turn.log(.handOverToPreferredPeer(succession, at: node))
+        lifecycle = .yielding(to: succession.successor)
     }
 
     private func preferredSuccession(at now: Instant) -> Succession? {
         // Compute this first. As an argument of the call below, it would copy the node in every
         // step.
-        let isPreempting = settings.isPreempting && !isPaused && !reloads.isServiceOutdated
+        let isPreempting = settings.isPreempting && !isPaused && !reloadState.isServiceOutdated
         return node.preferredSuccession(at: now, isPreempting: isPreempting)
     }
 
@@ -141,40 +141,42 @@ extension RaftServer {
 
     /// Carries a planned hand-over or shutdown forward, unless the leader's work is still running.
     mutating func advanceLifecycle(_ turn: inout ServerStep) {
-        guard work != .running else { return }
+        guard workState != .running else { return }
         switch lifecycle {
         case .running: break
         case .transferring(let target):
             lifecycle = .running
-            step(.transferRequested(to: target), &turn)
-        case .givingWay:
+            stepNode(.transferRequested(to: target), &turn)
+        case .yielding:
             lifecycle = .running
             // The last writes of the work may leave every follower lagging behind. If that
             // cancelled the hand-over, the work would restart, the followers would catch up, and
             // the work would be stopped again, over and over.
             let fallback = node.mustHandOver ? node.successors(at: turn.now).first : nil
             let successor = preferredSuccession(at: turn.now)?.successor ?? fallback
-            if let successor { step(.transferRequested(to: successor), &turn) }
-        case .resigning: resign(&turn)
-        case .stopping(.work):
-            lifecycle = .stopping(beginTransfer(&turn) ? .successor : .nothing)
+            if let successor { stepNode(.transferRequested(to: successor), &turn) }
+        case .resigning: completeResignation(&turn)
+        case .stopping(.waitingForWork):
+            lifecycle = .stopping(
+                beginTransferBeforeExit(&turn) ? .waitingForSuccessor : .readyToExit)
             advanceLifecycle(&turn)
-        case .stopping(.successor): if !node.isLeader { lifecycle = .stopping(.nothing) }
-        case .stopping(.nothing):
+        case .stopping(.waitingForSuccessor):
+            if !node.isLeader { lifecycle = .stopping(.readyToExit) }
+        case .stopping(.readyToExit):
             // While the caller finishes its own shutdown, a peer may appear that can take over.
-            if canHandOver(at: turn.now) { step(.transferRequested(to: nil), &turn) }
+            if canHandOver(at: turn.now) { stepNode(.transferRequested(to: nil), &turn) }
         }
     }
 
     /// Starts the hand-over that precedes an exit.
     ///
     /// Returns `false` if this peer does not lead, or if no other peer can take over.
-    private mutating func beginTransfer(_ turn: inout ServerStep) -> Bool {
+    private mutating func beginTransferBeforeExit(_ turn: inout ServerStep) -> Bool {
         guard node.isLeader else { return false }
         switch node.transferRefusal(to: nil, at: turn.now) {
         case .noLiveFollower, .unwilling: return false
         case nil, .notLeader, .underWay:
-            step(.transferRequested(to: nil), &turn)
+            stepNode(.transferRequested(to: nil), &turn)
             return true
         }
     }
@@ -183,13 +185,13 @@ extension RaftServer {
     ///
     /// This peer's failure is the most recent and so ranks last, which means that the peers take
     /// turns if the work fails everywhere.
-    private mutating func resign(_ turn: inout ServerStep) {
+    private mutating func completeResignation(_ turn: inout ServerStep) {
         let successor = node.fittestSuccessor(at: turn.now) { $1.rank < fitness.rank }
         guard successor != nil || !node.awaitsFirstReplies(at: turn.now) else { return }
         lifecycle = .running
         // If no follower could take over at all, request the transfer anyway, so that the node logs
         // why it is impossible.
         guard successor != nil || !canHandOver(at: turn.now) else { return }
-        step(.transferRequested(to: successor), &turn)
+        stepNode(.transferRequested(to: successor), &turn)
     }
 }

@@ -8,84 +8,84 @@ extension RaftServer {
     /// `peer` is the peer at the datagram's source address, or `nil` for a client. The result is
     /// `nil` if the datagram needs no further handling, because it was a challenge or an expected
     /// replay.
-    mutating func prove(
-        _ datagram: ArrivedDatagram, from peer: NodeID?, _ turn: inout ServerStep
-    ) throws(DropReason) -> Proof? {
+    mutating func authenticate(
+        _ datagram: IncomingDatagram, from peer: NodeID?, _ turn: inout ServerStep
+    ) throws(DropReason) -> SenderProof? {
         let claimed = ClaimedSignature(endOf: datagram.bytes)
-        guard trust.hasKeys else {
-            try proveNothing(claimed, from: peer, &turn)
+        guard authentication.hasKeys else {
+            try rejectIfSenderRequiresKeys(claimed, from: peer, &turn)
             return .notNeeded
         }
-        guard let peer else { return try proveClient(datagram, at: turn.now) }
+        guard let peer else { return try authenticateClient(datagram, at: turn.now) }
         guard let claimed else {
-            guard !trust.acceptsUnsigned else { return .unsignedAccepted }
+            guard !authentication.acceptsUnsigned else { return .unsignedAccepted }
             // The sender must be the peer itself, because a client on the same machine uses a
             // different port.
-            turn.log(trust.reportProblem(.unsigned(peer), at: turn.now))
+            turn.log(authentication.reportProblem(.unsigned(peer), at: turn.now))
             throw .unauthenticated
         }
-        return try provePeer(datagram, claimed, from: peer, &turn)
+        return try authenticatePeer(datagram, claimed, from: peer, &turn)
     }
 
     /// Drops the datagram of a peer that accepts only signed datagrams, when this peer has no keys.
     ///
     /// That way, both peers notice the mismatch.
-    private mutating func proveNothing(
+    private mutating func rejectIfSenderRequiresKeys(
         _ claimed: ClaimedSignature?, from peer: NodeID?, _ turn: inout ServerStep
     ) throws(DropReason) {
         guard let peer, claimed?.refusesUnsigned == true else { return }
-        turn.log(trust.reportProblem(.noKeysHere(peer), at: turn.now))
+        turn.log(authentication.reportProblem(.noKeysHere(peer), at: turn.now))
         throw .unauthenticated
     }
 
-    private mutating func provePeer(
-        _ datagram: ArrivedDatagram, _ claimed: ClaimedSignature, from peer: NodeID,
+    private mutating func authenticatePeer(
+        _ datagram: IncomingDatagram, _ claimed: ClaimedSignature, from peer: NodeID,
         _ turn: inout ServerStep
-    ) throws(DropReason) -> Proof? {
+    ) throws(DropReason) -> SenderProof? {
         guard
-            let reception = trust.authenticator?.receive(
+            let reception = authentication.authenticator?.receive(
                 datagram.bytes, from: peer.number, at: turn.now - .zero, using: &turn.secrets)
         else { return nil }
         for reply in reception.replies {
             let endpoint = peers.endpoint(of: peer, answering: datagram.source, at: turn.now)
-            post(reply, to: endpoint, &turn)
+            enqueue(reply, to: endpoint, &turn)
         }
         switch reception.result {
         case .accepted:
-            trust.repeats.reset(peer)
+            authentication.reusedCounters.reset(peer)
             return .signed
         case .acceptedUnsigned: return .unsignedAccepted
         case .answeredChallenge: return nil
         case .challenged: throw .challenged
         case .dropped where reception.isExpectedReplay:
-            overhear(datagram, .replayed, &turn)
+            checkForForeignPeer(datagram, .replayed, &turn)
             countExpectedReplay()
             return nil
         case .dropped(let reason):
-            if trust.authenticator?.hasKey(claimed.key) == false {
-                turn.log(trust.reportProblem(.otherKey(peer, claimed.key), at: turn.now))
+            if authentication.authenticator?.hasKey(claimed.key) == false {
+                turn.log(authentication.reportProblem(.otherKey(peer, claimed.key), at: turn.now))
             }
-            if reason == .replayed { checkForRevert(datagram, from: peer, &turn) }
+            if reason == .replayed { checkForRevertedPeer(datagram, from: peer, &turn) }
             throw DropReason(reason)
         }
     }
 
     /// Counts a replayed datagram that suggests that the sender's machine was reverted to a
     /// snapshot, and logs a warning after several of them.
-    private mutating func checkForRevert(
-        _ datagram: ArrivedDatagram, from peer: NodeID, _ turn: inout ServerStep
+    private mutating func checkForRevertedPeer(
+        _ datagram: IncomingDatagram, from peer: NodeID, _ turn: inout ServerStep
     ) {
-        guard peers.isSilent(peer, for: RepeatedCounters.silence, at: turn.now),
-            trust.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
-            trust.repeats.count(peer, at: turn.now)
+        guard peers.isSilent(peer, for: ReusedCounterDetector.minimumSilence, at: turn.now),
+            authentication.authenticator?.repeatsCounter(datagram.bytes, from: peer.number) == true,
+            authentication.reusedCounters.countReuse(peer, at: turn.now)
         else { return }
-        turn.log(trust.reportProblem(.reverted(peer), at: turn.now))
+        turn.log(authentication.reportProblem(.reverted(peer), at: turn.now))
     }
 
-    private mutating func proveClient(
-        _ datagram: ArrivedDatagram, at now: Instant
-    ) throws(DropReason) -> Proof {
-        switch trust.authenticator?.receive(query: datagram.bytes, at: now - .zero) {
+    private mutating func authenticateClient(
+        _ datagram: IncomingDatagram, at now: Instant
+    ) throws(DropReason) -> SenderProof {
+        switch authentication.authenticator?.receive(query: datagram.bytes, at: now - .zero) {
         case .unsigned, nil: return .missing
         case .signed(let asker): return .client(asker)
         case .fresh(let asker): return .freshClient(asker)
@@ -97,32 +97,35 @@ extension RaftServer {
     /// the reply.
     ///
     /// Returns `nil` if the client has to answer a challenge first.
-    mutating func admit(
-        _ query: Query, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
+    mutating func admitQuery(
+        _ query: Query, _ sequence: UInt64, in datagram: IncomingDatagram, _ proof: SenderProof,
         _ turn: inout ServerStep
-    ) throws(DropReason) -> Correspondent? {
+    ) throws(DropReason) -> ReplyRecipient? {
         let signer: QuerySender?
         switch proof {
-        case .missing where query.changesSomething && !trust.acceptsUnsigned: throw .unauthenticated
+        case .missing where query.changesSomething && !authentication.acceptsUnsigned:
+            throw .unauthenticated
         case .notNeeded, .signed, .unsignedAccepted, .missing: signer = nil
         case .client(let client) where query.changesSomething:
             guard
-                let challenge = trust.authenticator?.challenge(
+                let challenge = authentication.authenticator?.challenge(
                     client, at: turn.now - .zero, using: &turn.secrets)
             else {
-                guard trust.authenticator?.isInHandshake(client, at: turn.now - .zero) == true
+                guard
+                    authentication.authenticator?.isInHandshake(client, at: turn.now - .zero)
+                        == true
                 else { throw .replayed }
                 countExpectedReplay()
                 return nil
             }
-            post(challenge, to: datagram.source, &turn)
+            enqueue(challenge, to: datagram.source, &turn)
             return nil
         case .client(let client), .freshClient(let client): signer = client
         }
         // The reply may not be longer than the query, and its signature counts towards that limit.
         let room = datagram.bytes.count - (signer == nil ? 0 : Authenticator.signatureBytes)
-        return Correspondent(
-            endpoint: datagram.source, sequence: sequence, signer: signer, room: room)
+        return ReplyRecipient(
+            endpoint: datagram.source, sequence: sequence, signer: signer, maximumReplyBytes: room)
     }
 
     /// Admits a client's datagram for the key-value store, or replies that the client may not use
@@ -130,18 +133,20 @@ extension RaftServer {
     ///
     /// With keys, even a read needs a fresh signature. Otherwise an attacker could replay a
     /// recorded request and read the current data.
-    mutating func admit(
-        _ request: StoreDatagram, _ sequence: UInt64, in datagram: ArrivedDatagram, _ proof: Proof,
+    mutating func admitStoreRequest(
+        _ request: StoreDatagram, _ sequence: UInt64, in datagram: IncomingDatagram,
+        _ proof: SenderProof,
         _ turn: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
-        guard let client = try admit(.store(request), sequence, in: datagram, proof, &turn) else {
+        guard let client = try admitQuery(.store(request), sequence, in: datagram, proof, &turn)
+        else {
             return nil
         }
         guard client.signer != nil || isFromPeerMachine(datagram) else {
             reply(.forbidden, to: client, &turn)
             return nil
         }
-        unknownSenderLimiter.giveBack()
+        unknownSenderLimiter.refund()
         return .store(request, client)
     }
 
@@ -149,7 +154,7 @@ extension RaftServer {
     ///
     /// Such a sender is trusted without a signature, because a program on that machine could
     /// impersonate the peer anyway.
-    private func isFromPeerMachine(_ datagram: ArrivedDatagram) -> Bool {
+    private func isFromPeerMachine(_ datagram: IncomingDatagram) -> Bool {
         let host = datagram.source.host
         return datagram.isLocal || peers.hasHost(host)
             || settings.peers.contains { $0.endpoint?.host == host }

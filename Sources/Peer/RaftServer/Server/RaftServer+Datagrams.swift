@@ -8,13 +8,13 @@ extension RaftServer {
     /// A datagram that fails a check is dropped and counted.
     ///
     /// - Returns: The client's query, if the caller has to answer it.
-    mutating func receive(_ datagram: ArrivedDatagram, _ turn: inout ServerStep) -> ClientQuery? {
+    mutating func receive(_ datagram: IncomingDatagram, _ turn: inout ServerStep) -> ClientQuery? {
         counters.datagramsReceived += 1
         do throws(DropReason) {
             return try processDatagram(datagram, &turn)
         } catch {
-            suspectOtherCluster(datagram, &turn)
-            overhear(datagram, error, &turn)
+            checkForClusterNameMismatch(datagram, &turn)
+            checkForForeignPeer(datagram, error, &turn)
             countDrop(error, from: datagram.source, at: turn.now)
             return nil
         }
@@ -23,7 +23,7 @@ extension RaftServer {
     mutating func countDrop(_ reason: DropReason, from source: SocketAddress, at now: Instant) {
         counters.dropped[reason, default: 0] += 1
         // Challenges are normal after a peer has started, so they are not worth logging.
-        if reason != .challenged { drops.countDrop(reason, from: source, at: now) }
+        if reason != .challenged { dropSummary.countDrop(reason, from: source, at: now) }
     }
 
     /// Counts a replayed datagram in the metrics without logging it, for replays that also occur in
@@ -34,45 +34,48 @@ extension RaftServer {
     ///
     /// The cheap checks come first, and the signature is verified before the message is decoded.
     private mutating func processDatagram(
-        _ datagram: ArrivedDatagram, _ turn: inout ServerStep
+        _ datagram: IncomingDatagram, _ turn: inout ServerStep
     ) throws(DropReason) -> ClientQuery? {
         guard !datagram.isTruncated else { throw .tooLong }
         // A query counts as a client's even if it comes from a peer's address, because peers ask
         // for each other's cluster id as clients.
         var sender = codec.isQuery(datagram.bytes) ? nil : peers.peer(at: datagram.source)
         guard sender != nil || unknownSenderLimiter.spend(at: turn.now) else { throw .tooMany }
-        if receiveLeaderService(datagram) || receiveClusterIDReply(datagram, &turn) { return nil }
-        sender = sender ?? speakerBehindRouter(datagram, &turn)
-        guard let proof = try prove(datagram, from: sender, &turn) else { return nil }
-        let input = turn.input
+        if receiveLeaderServiceReply(datagram) || receiveClusterIDReply(datagram, &turn) {
+            return nil
+        }
+        sender = sender ?? identifyPeerBehindNAT(datagram, &turn)
+        guard let proof = try authenticate(datagram, from: sender, &turn) else { return nil }
+        let inputIndex = turn.inputIndex
         if let sender, datagram.bytes.count <= settings.datagramBytes,
-            turn.joined?.add(datagram, proof, input: input) == true
+            turn.appendEntriesBatch?.add(datagram, proof, input: inputIndex) == true
         {
-            trust.recordProof(proof, of: sender)
+            authentication.recordProof(proof, of: sender)
             return nil
         }
         switch try decode(datagram.bytes) {
         case .peer(let from, let to, let sequence, let message, let configuration):
-            try verify(from, to: to, in: datagram, of: sender, proof)
-            try compare(configuration, of: from, &turn)
-            try hear(from, with: configuration, at: datagram.source, &turn)
+            try verifySender(from, to: to, in: datagram, of: sender, proof)
+            try checkConfiguration(configuration, of: from, &turn)
+            try recordContact(from, with: configuration, at: datagram.source, &turn)
             recordServicePresence(of: from, in: message)
-            guard try admits(message, from: from, configuration?.membershipHeader, &turn) else {
+            guard try admitMessage(message, from: from, configuration?.membershipHeader, &turn)
+            else {
                 return nil
             }
             if case .probeReply(let reply) = message {
                 repair?.recordReply(reply, from: from, configuration?.membershipHeader, sequence)
             }
             guard node.storageAllowsHandling(message) else { return nil }
-            let rollback = memory.checkForRollback(
+            let rollback = memoryKeeper.checkForRollback(
                 message, from: from, disk: configuration?.membershipHeader?.disk, sequence,
                 to: node,
                 at: turn.now)
             turn.log(rollback.map(LogLine.init))
-            guard !forgetPromises(&turn) else { return nil }
+            guard !handleDiskRollback(&turn) else { return nil }
             // A follower whose disk could not save its own vote must not offer to take over.
-            if case .appendEntries = message, disk.isHung || !disk.isWritable {
-                step(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
+            if case .appendEntries = message, diskHealth.isHung || !diskHealth.isWritable {
+                stepNode(.electionCooldown(for: node.timing.heartbeatInterval), &turn)
             }
             deliver(
                 message, from: from, configuration?.membershipHeader, sequence: sequence,
@@ -85,58 +88,58 @@ extension RaftServer {
             // depose the real cluster.
             guard peers.isConfigured(datagram.source) || peers.peer(at: datagram.source) == from
             else { throw .stranger }
-            try verify(from, to: to, in: datagram, of: sender, proof)
+            try verifySender(from, to: to, in: datagram, of: sender, proof)
             // A machine that missed a membership change must learn of it, even if the timing
             // settings have changed since.
-            if !node.hasRecord { try compare(configuration, of: from, &turn) }
-            try hear(from, with: configuration, at: datagram.source, &turn)
+            if !node.hasRecord { try checkConfiguration(configuration, of: from, &turn) }
+            try recordContact(from, with: configuration, at: datagram.source, &turn)
             receiveRecordPiece(piece, from: from, configuration.membershipHeader, &turn)
             return nil
         case .query(.store(let request), let sequence):
-            return try admit(request, sequence, in: datagram, proof, &turn)
+            return try admitStoreRequest(request, sequence, in: datagram, proof, &turn)
         case .query(let query, let sequence):
             // A query from a peer's address has not been charged to the rate limiter yet.
             let baseCost = sender == nil ? 0 : 1
-            let pageCost = query.asksForPage ? DatagramRateLimiter.page : 0
+            let pageCost = query.asksForPage ? DatagramRateLimiter.pageCost : 0
             guard unknownSenderLimiter.spend(baseCost + pageCost, at: turn.now) else {
                 throw .tooMany
             }
-            guard let client = try admit(query, sequence, in: datagram, proof, &turn) else {
+            guard let client = try admitQuery(query, sequence, in: datagram, proof, &turn) else {
                 return nil
             }
             // Without keys, this allows every user of this machine, because a datagram does not
             // identify a user.
             let isAllowed = proof.freshClient != nil || datagram.isLocal
-            return answer(query, of: client, isAllowed: isAllowed, &turn)
+            return answerQuery(query, of: client, isAllowed: isAllowed, &turn)
         case .reply: throw .unasked
         }
     }
 
     /// Checks that a datagram is addressed to this peer, and really comes from the peer that it
     /// names as its sender.
-    private mutating func verify(
-        _ from: NodeID, to: NodeID, in datagram: ArrivedDatagram, of sender: NodeID?,
-        _ proof: Proof
+    private mutating func verifySender(
+        _ from: NodeID, to: NodeID, in datagram: IncomingDatagram, of sender: NodeID?,
+        _ proof: SenderProof
     ) throws(DropReason) {
         guard to == node.id else { throw .misaddressed }
         guard sender == from, proof == .signed || peers.isConfigured(datagram.source) else {
             throw .stranger
         }
-        trust.recordProof(proof, of: from)
-        guard proof.isPeers else { throw .unauthenticated }
+        authentication.recordProof(proof, of: from)
+        guard proof.isSufficientForPeer else { throw .unauthenticated }
     }
 
     /// Records that a peer is alive, along with its source address, disk id and configuration.
-    private mutating func hear(
+    private mutating func recordContact(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ turn: inout ServerStep
     ) throws(DropReason) {
-        try meet(peer, with: file, at: source, &turn)
+        try updateContact(peer, with: file, at: source, &turn)
         let isMember = node.record?.hasVoter(peer, disk: file?.membershipHeader?.disk) ?? true
-        peers.hear(
+        peers.recordContact(
             peer, with: file?.membershipHeader?.disk, from: source, isMember: isMember, at: turn.now
         )
-        paths.hear(peer)
+        connectivityChecks.markReachable(peer)
         if !mismatches.isEmpty { mismatches.clusters.remove(peer) }
     }
 
@@ -149,18 +152,18 @@ extension RaftServer {
     /// Returns `nil` unless the datagram names a silent peer and comes from that peer's host.
     /// Without keys, any process on that host could claim to be the peer, so the change is only
     /// logged and the result is also `nil`.
-    private mutating func speakerBehindRouter(
-        _ datagram: ArrivedDatagram, _ turn: inout ServerStep
+    private mutating func identifyPeerBehindNAT(
+        _ datagram: IncomingDatagram, _ turn: inout ServerStep
     ) -> NodeID? {
         let silent = peers.silentPeers(onHostOf: datagram.source, at: turn.now)
         guard !silent.isEmpty,
             case .peer(let from, let to, _, _, _)? = try? codec.decode(datagram.bytes),
             to == node.id, silent.contains(from)
         else { return nil }
-        if peers.isWarningDue(of: from, at: turn.now) {
-            turn.log(.portChanged(of: from, settings, to: datagram.source, trust.hasKeys))
+        if peers.shouldWarnAboutPort(of: from, at: turn.now) {
+            turn.log(.portChanged(of: from, settings, to: datagram.source, authentication.hasKeys))
         }
-        return trust.hasKeys ? from : nil
+        return authentication.hasKeys ? from : nil
     }
 
     private func decode(_ bytes: [UInt8]) throws(DropReason) -> Datagram {
@@ -177,7 +180,7 @@ extension RaftServer {
     /// That is the case if the timing differs, or if the peer ids differ while there is no
     /// membership record to settle who the members are. `other` is `nil` for a peer that runs an
     /// earlier release, which does not send its configuration.
-    private mutating func compare(
+    private mutating func checkConfiguration(
         _ other: ConfigurationDigest?, of peer: NodeID, _ turn: inout ServerStep
     ) throws(DropReason) {
         guard let other, !other.isSameFile(as: digest) || !mismatches.isEmpty else { return }
@@ -186,24 +189,27 @@ extension RaftServer {
             if hasSameTiming, other.membershipHeader != nil { recordSoleMembership(&turn) }
             guard hasSameTiming, node.admitsDifferentPeerList(from: other.membershipHeader) else {
                 if mismatches.configurations.insert(peer).inserted {
-                    turn.log(.otherConfiguration(peer, difference))
+                    turn.log(.configurationMismatch(peer, difference))
                 }
                 throw .otherConfiguration
             }
         }
-        if mismatches.configurations.remove(peer) != nil { turn.log(.sameConfiguration(peer)) }
+        if mismatches.configurations.remove(peer) != nil {
+            turn.log(.configurationMatchesAgain(peer))
+        }
         if other.layout == digest.layout {
             mismatches.layouts.remove(peer)
         } else if mismatches.layouts.insert(peer).inserted {
-            turn.log(.otherLayout(peer))
+            turn.log(.minorConfigurationMismatch(peer))
         }
     }
 
     /// Logs, once for each peer, that a dropped datagram carries a different cluster name.
     ///
     /// The name is part of the signature, so such a peer fails authentication too.
-    private mutating func suspectOtherCluster(_ datagram: ArrivedDatagram, _ turn: inout ServerStep)
-    {
+    private mutating func checkForClusterNameMismatch(
+        _ datagram: IncomingDatagram, _ turn: inout ServerStep
+    ) {
         guard let peer = peers.peer(at: datagram.source), !mismatches.clusters.contains(peer),
             let name = codec.otherCluster(claimedBy: datagram.bytes)
         else { return }
@@ -211,7 +217,7 @@ extension RaftServer {
         // Anybody can forge such a datagram, so the name is logged only if it differs from this
         // cluster's name just in letter case.
         let isSameWord = name.lowercased() == settings.cluster.lowercased()
-        turn.log(.otherCluster(peer, isSameWord ? name : nil, than: settings.cluster))
+        turn.log(.clusterNameMismatch(peer, isSameWord ? name : nil, than: settings.cluster))
     }
 
     /// Handles a host's report that no process is listening at `endpoint`.
@@ -222,16 +228,17 @@ extension RaftServer {
         counters.unsent[.refused, default: 0] += 1
         guard let peer = peers.peer(at: endpoint) else { return }
         // A peer that is moving may still answer at its other address.
-        guard !peers.moving.contains(peer) || peers.endpoint(of: peer, at: turn.now) == endpoint
+        guard
+            !peers.movingPeers.contains(peer) || peers.endpoint(of: peer, at: turn.now) == endpoint
         else { return }
         peers.recordRefusal(by: peer, at: turn.now)
-        step(.connectionRefused(by: peer), &turn)
+        stepNode(.connectionRefused(by: peer), &turn)
     }
 }
 
 /// The peers whose last datagram showed settings that differ from this peer's, so that each
 /// mismatch is logged only once.
-struct Mismatches: Hashable, Sendable {
+struct ConfigurationMismatches: Hashable, Sendable {
     /// The peers that are ignored because their timing or their peer ids differ from this peer's.
     var configurations: Set<NodeID> = []
     /// The peers whose cluster file differs only in ways that do not affect safety, such as
@@ -250,35 +257,35 @@ struct Mismatches: Hashable, Sendable {
 ///
 /// It allows an initial burst, and then a fixed rate.
 struct DatagramRateLimiter: Hashable, Sendable {
-    private var left = DatagramRateLimiter.burst
-    private var refilled: Instant
+    private var tokens = DatagramRateLimiter.burst
+    private var lastRefillTime: Instant
 
     /// The maximum number of tokens, which is how many datagrams a burst may have.
     static let burst = 256
 
     /// The extra tokens that a query costs if it asks for a page of the leader changes or of the
     /// metrics.
-    static let page = 3
+    static let pageCost = 3
 
     /// The time it takes to earn one token, which allows 2,000 datagrams per second.
     static let interval = Duration.microseconds(500)
 
-    init(at now: Instant) { refilled = now }
+    init(at now: Instant) { lastRefillTime = now }
 
     /// Spends `cost` tokens, and returns `false` without spending any if too few are left.
     ///
     /// One datagram costs one token.
     mutating func spend(_ cost: Int = 1, at now: Instant) -> Bool {
-        let earned = (now - refilled).microseconds / Self.interval.microseconds
+        let earned = (now - lastRefillTime).microseconds / Self.interval.microseconds
         if earned > 0 {
-            left = Int(min(Int64(Self.burst), Int64(left) + earned))
-            refilled = refilled + Self.interval * Int(clamping: earned)
+            tokens = Int(min(Int64(Self.burst), Int64(tokens) + earned))
+            lastRefillTime = lastRefillTime + Self.interval * Int(clamping: earned)
         }
-        guard left >= cost else { return false }
-        left -= cost
+        guard tokens >= cost else { return false }
+        tokens -= cost
         return true
     }
 
     /// Refunds the token for a datagram whose sender turned out to be trusted.
-    mutating func giveBack() { left = min(Self.burst, left + 1) }
+    mutating func refund() { tokens = min(Self.burst, tokens + 1) }
 }

@@ -4,20 +4,20 @@ internal import Raft
 // ahead of it.
 extension RaftServer {
     /// Whether the state machine runs on a thread of its own (see ``DetachedStateMachine``).
-    var isDetached: Bool { if case .some = replica?.queue { true } else { false } }
+    var isStateMachineDetached: Bool { if case .some = applyState?.queue { true } else { false } }
 
     /// Whether this leader must not append to its log, because it is waiting for a snapshot that
     /// covers the whole log.
-    var isSealed: Bool { node.isLeader && replica?.queue?.sealedTerm == node.durable.term }
+    var isLogSealed: Bool { node.isLeader && applyState?.queue?.sealedTerm == node.durable.term }
 
     /// Whether this peer leads, and its state machine has applied every command that any leader has
     /// acknowledged to a client.
     ///
     /// Only earlier terms need checking, because a command of the current term is acknowledged only
     /// after this peer has applied it.
-    var hasAllConfirmed: Bool {
-        guard node.leadsWithAllCommitted, !isSealed else { return false }
-        guard let queue = replica?.queue else { return replica?.isCurrent ?? true }
+    var hasAppliedAllAcknowledged: Bool {
+        guard node.leadsWithAllCommitted, !isLogSealed else { return false }
+        guard let queue = applyState?.queue else { return applyState?.isCurrent ?? true }
         return node.log.last == .zero || queue.lastApplied.term == node.durable.term
     }
 
@@ -27,12 +27,12 @@ extension RaftServer {
     /// leave in the same step.
     mutating func queueBacklog(_ turn: inout ServerStep) {
         updateCatchUp()
-        if !isSealed { replica?.queue?.unseal() }
+        if !isLogSealed { applyState?.queue?.unseal() }
         let isEarly = awaitsEarlierLease(at: turn.now)
-        let queued = replica?.fillQueue(before: isEarly ? node.durable.term : nil, &turn) ?? []
-        for command in queued { requests.markApplied(command) }
-        let waitingBytes = replica?.queue?.waitingBytes ?? 0
-        if waitingBytes > StateMachineQueue.mostWaiting {
+        let queued = applyState?.fillQueue(before: isEarly ? node.durable.term : nil, &turn) ?? []
+        for command in queued { pendingRequests.markApplied(command) }
+        let waitingBytes = applyState?.queue?.waitingBytes ?? 0
+        if waitingBytes > StateMachineQueue.maximumWaitingBytes {
             node.lastAcceptableIndex = node.lastAcceptableIndex ?? node.log.last.index
         } else {
             node.lastAcceptableIndex = nil
@@ -46,7 +46,7 @@ extension RaftServer {
     @inline(never)
     private func awaitsEarlierLease(at now: Instant) -> Bool {
         guard let end = node.leaseFreeFrom else { return false }
-        return now < end && requests.hasCommands
+        return now < end && pendingRequests.hasCommands
     }
 
     /// Updates `hasCaughtUp` for a state machine that runs on its own thread.
@@ -54,20 +54,20 @@ extension RaftServer {
     /// The state machine has caught up once it has applied everything that was committed when this
     /// peer first heard a leader.
     mutating func updateDetachedCatchUp(after message: Message?) {
-        if replica?.queue?.goal == nil {
-            let goal = committedByLeader(message)
-            replica?.queue?.goal = goal
+        if applyState?.queue?.catchUpTarget == nil {
+            let goal = leaderCommitPosition(message)
+            applyState?.queue?.catchUpTarget = goal
         }
-        guard let queue = replica?.queue, let goal = queue.goal else { return }
-        hasCaughtUp = queue.lastApplied >= goal
+        guard let queue = applyState?.queue, let catchUpTarget = queue.catchUpTarget else { return }
+        hasCaughtUp = queue.lastApplied >= catchUpTarget
     }
 
     /// Returns the leader's term and commit index, or zero if the leader's log is empty.
     ///
     /// Returns `nil` unless this peer leads or `message` is an AppendEntries request from its
     /// leader.
-    private func committedByLeader(_ message: Message?) -> LogPosition? {
-        if node.isLeader { return node.log.last == .zero ? .zero : committedInTerm }
+    private func leaderCommitPosition(_ message: Message?) -> LogPosition? {
+        if node.isLeader { return node.log.last == .zero ? .zero : readBarrier }
         guard case .appendEntries(let request) = message, request.term == node.durable.term,
             request.leader == node.leader
         else { return nil }
@@ -77,7 +77,7 @@ extension RaftServer {
     }
 }
 
-extension Replica {
+extension ApplyState {
     /// Queues any snapshot that waits to be restored, and then committed entries until the queue is
     /// full.
     ///
@@ -92,7 +92,7 @@ extension Replica {
         var queued: [AppliedCommand] = []
         func add(_ job: StateMachineJob?) { if let job { turn.stateMachineJobs.append(job) } }
         var restoredBytes = 0
-        if queue.hasRoom, let snapshot = restoring.take() {
+        if queue.hasRoom, let snapshot = pendingSnapshot.take() {
             cursor = ApplyCursor(after: snapshot.last)
             restoredBytes = snapshot.data.count
             add(.restore(snapshot))
@@ -108,8 +108,8 @@ extension Replica {
             }
             add(queue.advance(to: entry.position, by: entry.bytes))
         }
-        backlog.releaseRemoved()
-        if isCurrent { add(queue.beginWholeState()) }
+        backlog.releaseRemovedElements()
+        if isCurrent { add(queue.beginFullSnapshot()) }
         return queued
     }
 }
@@ -119,7 +119,7 @@ extension ArraySlice {
     /// remaining elements.
     ///
     /// A slice would otherwise keep them alive until it has to grow.
-    @inlinable package mutating func releaseRemoved() {
+    @inlinable package mutating func releaseRemovedElements() {
         if startIndex > count { self = isEmpty ? [] : Array(self)[...] }
     }
 }

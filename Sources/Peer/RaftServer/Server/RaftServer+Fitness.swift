@@ -24,7 +24,7 @@ extension RaftServer {
 
     /// Whether this peer has been left out of the cluster: the membership record does not list its
     /// disk as a member, and no leader is replicating the log to it.
-    package var isDismissed: Bool { members.isExcludedFromCluster(node) }
+    package var isDismissed: Bool { membersPolicy.isExcludedFromCluster(node) }
 
     /// Whether this peer has no service configured although another member has one.
     ///
@@ -53,24 +53,24 @@ extension RaftServer {
     ///
     /// That is the case if it is drained, stopping, resigning, in an election cooldown, or not a
     /// member.
-    package func shunsLeadership(at now: Instant) -> Bool {
+    package func avoidsLeadership(at now: Instant) -> Bool {
         node.isDrained || isStopping || !node.isMember || lifecycle == .resigning
             || node.isCoolingDown(at: now)
     }
 
     /// Plans a hand-over if this leader cannot run its work and a follower may be able to.
-    mutating func handOverToFitter(_ turn: inout ServerStep) {
-        guard turn.now >= nextFitnessHandOver, let (successor, line) = fitterPeer(at: turn.now)
+    mutating func planHandOverToFitterPeer(_ turn: inout ServerStep) {
+        guard turn.now >= nextFitnessHandOver, let (successor, line) = findFitterPeer(at: turn.now)
         else { return }
         nextFitnessHandOver = turn.now + RaftNode.minFitnessHandOverInterval
         turn.log(line)
         lifecycle = .transferring(to: successor)
     }
 
-    private func fitterPeer(at now: Instant) -> (NodeID, LogLine)? {
+    private func findFitterPeer(at now: Instant) -> (NodeID, LogLine)? {
         func fittest(_ why: String, _ isSuitable: (Fitness) -> Bool) -> (NodeID, LogLine)? {
             node.fittestSuccessor(at: now) { $1.rank < fitness.rank && isSuitable($1) }
-                .map { ($0, .failingHandOver(to: $0, because: why)) }
+                .map { ($0, .handOverAfterFailure(to: $0, because: why)) }
         }
         switch fitness.reason {
         case .check:
@@ -78,15 +78,19 @@ extension RaftServer {
             // another try each time its backoff has ended.
             return fittest("the check fails") { $0.readiness == .ready || $0 == Fitness() }
         case .stuck: return fittest("the last run does not end") { _ in true }
-        case .start where work == .ended && fitness.failure?.term == node.durable.term:
+        case .start where workState == .ended && fitness.failure?.term == node.durable.term:
             return fittest("the service cannot start") { $0.reason != .start }
         case .noService:
             return node.fittestSuccessor(at: now) { peer, _ in peersWithCommand.contains(peer) }
-                .map { ($0, .commandLacking(to: $0)) }
+                .map { ($0, .handOverToPeerWithService(to: $0)) }
         case nil, .run, .start, .network, .drained:
-            guard work == .ended else { return nil }
-            return node.warmSuccessor(at: now, orCold: isDetached).map {
-                ($0, .warmingHandOver(to: $0, of: isDetached ? "state machine" : "standby"))
+            guard workState == .ended else { return nil }
+            return node.warmSuccessor(at: now, orCold: isStateMachineDetached).map {
+                (
+                    $0,
+                    .handOverWhileWarming(
+                        to: $0, of: isStateMachineDetached ? "state machine" : "standby")
+                )
             }
         }
     }
@@ -98,8 +102,8 @@ extension RaftServer {
     /// message.
     mutating func updateCatchUp(after message: Message? = nil) {
         guard !hasCaughtUp else { return }
-        guard !isDetached else { return updateDetachedCatchUp(after: message) }
-        guard replica?.isCurrent == true else { return }
+        guard !isStateMachineDetached else { return updateDetachedCatchUp(after: message) }
+        guard applyState?.isCurrent == true else { return }
         if case .appendEntries(let request) = message {
             hasCaughtUp = node.hasAllCommitted(asOf: request)
         } else {

@@ -9,7 +9,7 @@ extension RaftServer {
     /// refused.
     ///
     /// The reply to the client is sent only after the change has been saved.
-    mutating func pause(_ isPaused: Bool, _ turn: inout ServerStep) -> String? {
+    mutating func setPaused(_ isPaused: Bool, _ turn: inout ServerStep) -> String? {
         let isResumingWithoutLeader = !isPaused && node.leader == nil
         guard node.isLeader || isResumingWithoutLeader else { return "it does not lead" }
         var isLeaving = !wantsWork
@@ -17,7 +17,7 @@ extension RaftServer {
         guard !isPaused || !isLeaving else { return "it is stopping or handing over" }
         guard isPaused != self.isPaused else { return nil }
         guard node.storage == .writable else { return "it cannot write its files" }
-        save(isPaused: isPaused, &turn)
+        savePauseState(isPaused: isPaused, &turn)
         return nil
     }
 
@@ -29,10 +29,10 @@ extension RaftServer {
         guard isPaused, let leader = node.leader, leader != node.id,
             !node.membership.contains(leader) || node.membership.priority(of: leader) > 0
         else { return }
-        save(isPaused: false, &turn)
+        savePauseState(isPaused: false, &turn)
     }
 
-    private mutating func save(isPaused: Bool, _ turn: inout ServerStep) {
+    private mutating func savePauseState(isPaused: Bool, _ turn: inout ServerStep) {
         settings.isPaused = isPaused
         turn.save(DurableChange(isPaused: isPaused))
         turn.log(isPaused ? .paused : .resumed)

@@ -4,7 +4,7 @@ package import RaftWire
 
 /// A client that is waiting for the reply to its query, with everything needed to address and sign
 /// that reply.
-package struct Correspondent: Hashable, Sendable {
+package struct ReplyRecipient: Hashable, Sendable {
     let endpoint: SocketAddress
     let sequence: UInt64
 
@@ -17,63 +17,70 @@ package struct Correspondent: Hashable, Sendable {
     /// The maximum size of the reply, in bytes.
     ///
     /// A reply is never longer than its query, so that nobody can use a peer to amplify traffic.
-    let room: Int
+    let maximumReplyBytes: Int
 }
 
 /// A client's query that ``RaftServer`` has admitted but leaves to its caller to answer, because
 /// the caller may have information to add.
 package enum ClientQuery {
-    case state(asksForLease: Bool, Correspondent)
-    case metrics(afterLine: UInt64, Correspondent)
-    case store(StoreDatagram, Correspondent)
+    case state(asksForLease: Bool, ReplyRecipient)
+    case metrics(afterLine: UInt64, ReplyRecipient)
+    case store(StoreDatagram, ReplyRecipient)
 }
 
 extension RaftServer {
     /// Answers a client's query, or returns it if the caller has to answer it.
     ///
     /// `isAllowed` says whether the client may make changes.
-    mutating func answer(
-        _ query: Query, of client: Correspondent, isAllowed: Bool, _ turn: inout ServerStep
+    mutating func answerQuery(
+        _ query: Query, of client: ReplyRecipient, isAllowed: Bool, _ turn: inout ServerStep
     ) -> ClientQuery? {
         let bytes: [UInt8]?
         switch query {
         case .state, .lease: return .state(asksForLease: query == .lease, client)
         case .paths:
-            paths.begin(node, peers, at: turn.now)
+            connectivityChecks.begin(node, peers, at: turn.now)
             return .state(asksForLease: false, client)
         case .metrics(let line): return .metrics(afterLine: line, client)
         case .store(let request): return .store(request, client)
         case .transfer(let target):
-            bytes = execute(Reply.transfer, isAllowed, client, &turn) {
-                $0.transfer(to: target, &$1)
+            bytes = executeChange(Reply.transfer, isAllowed, client, &turn) {
+                $0.requestTransfer(to: target, &$1)
             }
-        case .drain: bytes = execute(Reply.drain, isAllowed, client, &turn) { $0.drain(true, &$1) }
+        case .drain:
+            bytes = executeChange(Reply.drain, isAllowed, client, &turn) {
+                $0.setDrained(true, &$1)
+            }
         case .undrain:
-            bytes = execute(Reply.undrain, isAllowed, client, &turn) { $0.drain(false, &$1) }
+            bytes = executeChange(Reply.undrain, isAllowed, client, &turn) {
+                $0.setDrained(false, &$1)
+            }
         case .pause(let isPaused):
-            bytes = execute(Reply.pause, isAllowed, client, &turn) { $0.pause(isPaused, &$1) }
+            bytes = executeChange(Reply.pause, isAllowed, client, &turn) {
+                $0.setPaused(isPaused, &$1)
+            }
         case .vouch, .vouchForFile:
-            bytes = execute(Reply.vouch, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.vouch, isAllowed, client, &turn) {
                 $0.vouch(query == .vouchForFile, client.sequence, &$1)
             }
         case .recover(let gone):
-            bytes = execute(Reply.recover, isAllowed, client, &turn) {
+            bytes = executeChange(Reply.recover, isAllowed, client, &turn) {
                 $0.recover(gone: gone, request: client.sequence, &$1)
             }
         case .members(let offset):
             bytes = membersPage(from: offset, at: turn.now).flatMap {
                 encode(.members($0), for: client)
             }
-            post(bytes, to: client, promisesNothing: true, &turn)
+            enqueueReply(bytes, to: client, promisesNothing: true, &turn)
             return nil
         case .leaderChanges(let number):
             bytes = try? codec.encode(
-                leaders.changes(after: number, at: turn.now), from: node.id,
-                sequence: client.sequence, maximumBytes: client.room)
-            post(bytes, to: client, promisesNothing: true, &turn)
+                leaderHistory.changes(after: number, at: turn.now), from: node.id,
+                sequence: client.sequence, maximumBytes: client.maximumReplyBytes)
+            enqueueReply(bytes, to: client, promisesNothing: true, &turn)
             return nil
         }
-        post(bytes, to: client, &turn)
+        enqueueReply(bytes, to: client, &turn)
         return nil
     }
 
@@ -83,7 +90,7 @@ extension RaftServer {
     /// in ``reportedLeaseEnd``. If the report is too long for the reply, its less important parts
     /// are left out.
     package mutating func reply(
-        _ report: consuming StateReport, withLease: Bool, to client: Correspondent,
+        _ report: consuming StateReport, withLease: Bool, to client: ReplyRecipient,
         _ turn: inout ServerStep
     ) {
         if withLease, let lease = node.leaseForClient(at: turn.now) {
@@ -95,45 +102,47 @@ extension RaftServer {
             }
         }
         var bytes = encode(.state(report), for: client)
-        for omit in StateReport.omissions where bytes == nil {
+        for omit in StateReport.shorteningSteps where bytes == nil {
             omit(&report)
             bytes = encode(.state(report), for: client)
         }
-        post(bytes, to: client, promisesNothing: !withLease, &turn)
+        enqueueReply(bytes, to: client, promisesNothing: !withLease, &turn)
     }
 
     /// Sends a client the page of the metrics that begins after the given line number.
     package mutating func reply(
-        _ metrics: PrometheusText, afterLine line: UInt64, to client: Correspondent,
+        _ metrics: PrometheusText, afterLine line: UInt64, to client: ReplyRecipient,
         _ turn: inout ServerStep
     ) {
         let bytes = try? codec.encode(
             metrics: metrics.lines, after: line, from: node.id, sequence: client.sequence,
-            maximumBytes: client.room)
-        post(bytes, to: client, promisesNothing: true, &turn)
+            maximumBytes: client.maximumReplyBytes)
+        enqueueReply(bytes, to: client, promisesNothing: true, &turn)
     }
 
     package mutating func reply(
-        _ report: StoreReply, to client: Correspondent, _ turn: inout ServerStep
+        _ report: StoreReply, to client: ReplyRecipient, _ turn: inout ServerStep
     ) {
-        post(encode(.store(report), for: client), to: client, &turn)
+        enqueueReply(encode(.store(report), for: client), to: client, &turn)
     }
 
     /// Queues a reply to a client, and signs it if the query was signed.
     ///
     /// A `reply` of `nil` means that the reply was too long, and counts the query as dropped.
-    private mutating func post(
-        _ reply: [UInt8]?, to client: Correspondent, promisesNothing: Bool = false,
+    private mutating func enqueueReply(
+        _ reply: [UInt8]?, to client: ReplyRecipient, promisesNothing: Bool = false,
         _ turn: inout ServerStep
     ) {
         guard let reply else { return countDrop(.shortQuery, from: client.endpoint, at: turn.now) }
-        let signed = client.signer.flatMap { trust.authenticator?.sign(reply: reply, to: $0) }
-        guard promisesNothing, !disk.isWritable else {
-            return post(signed ?? reply, to: client.endpoint, &turn)
+        let signed = client.signer.flatMap {
+            authentication.authenticator?.sign(reply: reply, to: $0)
+        }
+        guard promisesNothing, !diskHealth.isWritable else {
+            return enqueue(signed ?? reply, to: client.endpoint, &turn)
         }
         // The operator must be able to find out why the peer cannot save, so this reply does not
         // wait for a save.
-        postAtOnce(signed ?? reply, to: client.endpoint, &turn)
+        enqueueImmediate(signed ?? reply, to: client.endpoint, &turn)
     }
 
     /// Executes a client's request for a change, and returns the encoded reply.
@@ -142,8 +151,8 @@ extension RaftServer {
     ///
     /// If the reply would be too long to send, nothing is changed and the result is `nil`, because
     /// the client would never learn the outcome.
-    private mutating func execute(
-        _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: Correspondent,
+    private mutating func executeChange(
+        _ reply: (TransferReport) -> Reply, _ isAllowed: Bool, _ client: ReplyRecipient,
         _ turn: inout ServerStep, _ change: (inout RaftServer, inout ServerStep) -> String?
     ) -> [UInt8]? {
         var changed = self
@@ -158,19 +167,20 @@ extension RaftServer {
         return bytes
     }
 
-    private func encode(_ reply: Reply, for client: Correspondent) -> [UInt8]? {
+    private func encode(_ reply: Reply, for client: ReplyRecipient) -> [UInt8]? {
         try? codec.encode(
-            .reply(reply, from: node.id, sequence: client.sequence), maximumBytes: client.room)
+            .reply(reply, from: node.id, sequence: client.sequence),
+            maximumBytes: client.maximumReplyBytes)
     }
 
     /// Plans a hand-over that a client has requested, and returns the reason if the request is
     /// refused.
-    private mutating func transfer(to target: NodeID?, _ turn: inout ServerStep) -> String? {
+    private mutating func requestTransfer(to target: NodeID?, _ turn: inout ServerStep) -> String? {
         switch lifecycle {
         case .transferring(target): return nil
-        case .givingWay(let successor) where successor == target: return nil
+        case .yielding(let successor) where successor == target: return nil
         case .running: break
-        case .transferring, .givingWay, .resigning, .stopping:
+        case .transferring, .yielding, .resigning, .stopping:
             return "it is stopping, resigning or handing over to another peer"
         }
         if target == node.id, node.isLeader { return "it leads already" }
@@ -181,7 +191,7 @@ extension RaftServer {
                 let who = target.map { "peer \($0)" } ?? "every willing follower"
                 return "\(who) lags behind the log; its disk may be full or slow"
             }
-            if let refusal = checkRefusal(to: target, at: turn.now) { return refusal }
+            if let refusal = successorFitnessRefusal(to: target, at: turn.now) { return refusal }
             lifecycle = .transferring(to: target)
         case .underWay: break
         case let refusal?: return "\(refusal)"
@@ -194,7 +204,7 @@ extension RaftServer {
     /// A successor whose health check fails is refused, unless the client named it and this
     /// leader's check fails too. A successor whose last run of the service has not ended is always
     /// refused, because it could not start another run.
-    private func checkRefusal(to target: NodeID?, at now: Instant) -> String? {
+    private func successorFitnessRefusal(to target: NodeID?, at now: Instant) -> String? {
         guard let successor = target ?? node.successors(at: now).first else { return nil }
         let reason = node.fitness(of: successor).reason
         if reason == .stuck { return "the last run on peer \(successor) has not ended" }
@@ -207,15 +217,15 @@ extension RaftServer {
     ///
     /// A drained peer does not lead. The reply to the client is sent only after the change has been
     /// saved.
-    private mutating func drain(_ isDrained: Bool, _ turn: inout ServerStep) -> String? {
+    private mutating func setDrained(_ isDrained: Bool, _ turn: inout ServerStep) -> String? {
         guard isDrained != node.isDrained else {
             // The client takes this reply to mean that the drain has succeeded, so the peer may no
             // longer lead even as a last resort.
-            if node.hasReservedTerm, !node.isLeader { step(.willingness(false), &turn) }
+            if node.hasReservedTerm, !node.isLeader { stepNode(.willingness(false), &turn) }
             return nil
         }
         guard node.storage == .writable else { return "it cannot write its files" }
-        step(.willingness(!isDrained), &turn)
+        stepNode(.willingness(!isDrained), &turn)
         turn.save(DurableChange(state: nil, log: nil, isDrained: isDrained))
         turn.log(isDrained ? .drained : .undrained)
         return nil
@@ -228,10 +238,10 @@ extension RaftServer {
     private mutating func vouch(_ isForFile: Bool, _ request: UInt64, _ turn: inout ServerStep)
         -> String?
     {
-        switch members.vouchOutcome(isForFile: isForFile, node, settings.file, at: turn.now) {
+        switch membersPolicy.vouchOutcome(isForFile: isForFile, node, settings.file, at: turn.now) {
         case .refused(let reason): return reason
         case .startsRecovery: return recover(gone: nil, request: request, &turn)
-        case .allowsVoting: step(.firstRunVouched, &turn)
+        case .allowsVoting: stepNode(.firstRunVouched, &turn)
         case .changesNothing: break
         }
         return nil
@@ -242,32 +252,32 @@ extension RaftServer {
         var report = StateReport(
             id: node.id, role: StateReport.Role(node.role), term: node.durable.term,
             leader: node.leader, votedFor: node.durable.vote, commitIndex: node.commitIndex,
-            lastLog: node.log.last, cause: node.cause?.rawValue ?? leaders.loss,
-            mayVote: node.hasFullVote, configuration: introduction,
-            key: trust.signingKey.map { "\($0)" })
+            lastLog: node.log.last, cause: node.cause?.rawValue ?? leaderHistory.leaderLossCause,
+            mayVote: node.hasFullVote, configuration: advertisedConfiguration,
+            key: authentication.signingKey.map { "\($0)" })
         report.holdsLease = node.lease(at: now) != nil
         report.electionTimer = node.electionDeadline.map { max(.zero, $0 - now) }
         report.awaitedPeers = awaitedPeers
-        report.refusingPeers = peers.refusing(at: now)
-        let connectivity = paths.results(node, peers, at: now)
+        report.refusingPeers = peers.refusingPeers(at: now)
+        let connectivity = connectivityChecks.results(node, peers, at: now)
         report.unheard = connectivity.unheard
         report.untried = connectivity.untried
-        report.replayed = trust.repeats.suspects(node.timing, at: now)
-        distances.add(to: &report, node, at: now)
-        report.isChanging = members.isChanging(node)
-        report.refusal = reloads.refusal
+        report.replayed = authentication.reusedCounters.suspects(node.timing, at: now)
+        distantFollowers.add(to: &report, node, at: now)
+        report.isChanging = membersPolicy.isChanging(node)
+        report.refusal = reloadState.refusal
         report.restartKeys =
-            reloads.restartKeys.isEmpty ? nil : reloads.restartKeys.joined(separator: ", ")
+            reloadState.restartKeys.isEmpty ? nil : reloadState.restartKeys.joined(separator: ", ")
         report.members = node.record?.ids ?? []
         report.moved = movedPeers(at: now)
-        report.peersWithOtherClusterID = members.peersOfOtherClusters(node, at: now)
-        report.foreignPeer = members.foreignPeers(node, at: now).first
+        report.peersWithOtherClusterID = membersPolicy.peersOfOtherClusters(node, at: now)
+        report.foreignPeer = membersPolicy.foreignPeers(node, at: now).first
         report.mayBootstrap = settings.mayBootstrap
         report.isDrained = node.isDrained
         report.isPaused = isPaused
         report.catchUp = node.catchUp
-        report.isDiskFull = disk.isFull
-        report.isDiskHung = disk.isHung
+        report.isDiskFull = diskHealth.isFull
+        report.isDiskHung = diskHealth.isHung
         report.diskFault = diskFault
         report.priority = priority
         report.version = settings.version
@@ -289,9 +299,9 @@ extension StateReport {
     ///
     /// The first three only shorten a text or drop hints, which cannot mislead a client. From the
     /// fourth step on, the report is marked with `isShortened`.
-    fileprivate static let omissions: [@Sendable (inout StateReport) -> Void] = [
+    fileprivate static let shorteningSteps: [@Sendable (inout StateReport) -> Void] = [
         { $0.command?.unit = nil },
-        { $0.refusal = $0.refusal?.cut(to: 120) },
+        { $0.refusal = $0.refusal?.truncated(toBytes: 120) },
         { $0.moved = Array($0.moved.prefix(2)) },
         {
             $0.isShortened = true

@@ -5,8 +5,8 @@ internal import RaftWire
 // Turns the Raft node's messages into signed datagrams.
 extension RaftServer {
     /// The maximum size in bytes of a message to a peer, before its signature is added.
-    var messageBytes: Int {
-        settings.datagramBytes - (trust.hasKeys ? Authenticator.signatureBytes : 0)
+    var maximumMessageBytes: Int {
+        settings.datagramBytes - (authentication.hasKeys ? Authenticator.signatureBytes : 0)
     }
 
     /// Sends the requests that the Raft node has produced.
@@ -27,11 +27,11 @@ extension RaftServer {
             while next < requests.count, case let envelope = requests[next],
                 let request = first.burstRequest(in: envelope),
                 let bytes = frame.datagram(
-                    with: request.entries, after: request.previous, limit: messageBytes)
+                    with: request.entries, after: request.previous, limit: maximumMessageBytes)
             {
                 counters.countSentMessage(envelope.message)
-                let signed = trust.sign(bytes, to: first.to, at: turn.now)
-                post(signed, to: sent.endpoint, carrying: envelope, &turn)
+                let signed = authentication.sign(bytes, to: first.to, at: turn.now)
+                enqueue(signed, to: sent.endpoint, carrying: envelope, &turn)
                 next += 1
             }
         }
@@ -48,17 +48,17 @@ extension RaftServer {
     {
         let envelope = Envelope(
             to: envelope.to, sequence: envelope.sequence,
-            message: complete(envelope.message, to: envelope.to, at: turn.now))
+            message: addServerFields(envelope.message, to: envelope.to, at: turn.now))
         guard let endpoint = endpoint ?? peers.endpoint(of: envelope.to, at: turn.now) else {
             counters.unsent[.unknownAddress, default: 0] += 1
             return nil
         }
         do throws(WireError) {
             let bytes = try codec.encode(
-                envelope, from: node.id, introduction, maximumBytes: messageBytes)
+                envelope, from: node.id, advertisedConfiguration, maximumBytes: maximumMessageBytes)
             counters.countSentMessage(envelope.message)
-            let signed = trust.sign(bytes, to: envelope.to, at: turn.now)
-            post(signed, to: endpoint, carrying: envelope, &turn)
+            let signed = authentication.sign(bytes, to: envelope.to, at: turn.now)
+            enqueue(signed, to: endpoint, carrying: envelope, &turn)
             return (bytes, endpoint)
         } catch {
             counters.unsent[.unencodable, default: 0] += 1
@@ -69,18 +69,18 @@ extension RaftServer {
 
     /// Fills in the fields of an outgoing message that the Raft node does not know, such as whether
     /// this peer has a service.
-    mutating func complete(
+    mutating func addServerFields(
         _ message: Message, to peer: NodeID, at now: Instant
     ) -> Message {
-        switch memory.annotate(message, to: peer, at: now) {
+        switch memoryKeeper.annotate(message, to: peer, at: now) {
         case .probe(var probe):
             probe.hasCommand = settings.hasCommand == true
             return .probe(probe)
         case .probeReply(var reply):
-            members.annotateProbeReply(&reply, of: node, at: now)
+            membersPolicy.annotateProbeReply(&reply, of: node, at: now)
             reply.hasCommand = settings.hasCommand == true
             return .probeReply(reply)
-        case .appendEntriesReply(var reply) where disk.isFull:
+        case .appendEntriesReply(var reply) where diskHealth.isFull:
             // A peer with a full disk claims a recent failure. Otherwise a leader might stop a
             // working service to hand over to a machine that cannot save the service's last
             // changes.
@@ -100,22 +100,24 @@ extension RaftServer {
     /// `nil` if there are no keys.
     ///
     /// When the result changes, earlier orders for that peer are no longer valid.
-    package func signingBasis(with peer: NodeID) -> SigningBasis? { trust.basis(with: peer) }
+    package func signingBasis(with peer: NodeID) -> SigningBasis? {
+        authentication.signingBasis(with: peer)
+    }
 
     /// Returns a signed TimeoutNow datagram that another process can send after this peer has died,
     /// to make `successor` take over.
     ///
     /// Returns `nil` if the successor would not accept the datagram.
-    package mutating func order(
+    package mutating func makeTakeoverOrder(
         to successor: NodeID, lease: Duration?, at now: Instant
     ) -> [UInt8]? {
         let order = TimeoutNow(
             term: node.durable.term, leader: node.id, lease: lease, isLeaderDead: true)
         let datagram = Datagram.peer(
             from: node.id, to: successor, sequence: now.microseconds, .timeoutNow(order),
-            configuration: introduction)
-        return (try? codec.encode(datagram, maximumBytes: messageBytes))
-            .flatMap { trust.signAhead($0, to: successor) }
+            configuration: advertisedConfiguration)
+        return (try? codec.encode(datagram, maximumBytes: maximumMessageBytes))
+            .flatMap { authentication.signAhead($0, to: successor) }
     }
 
     /// Queues a datagram for sending.
@@ -126,7 +128,7 @@ extension RaftServer {
     /// A granted pre-vote promises nothing, so it also leaves at once. If a slow disk held such
     /// grants back, they would reach several candidates at the same time, and those candidates
     /// would split the vote.
-    mutating func post(
+    mutating func enqueue(
         _ bytes: [UInt8], to endpoint: SocketAddress, carrying envelope: Envelope? = nil,
         _ turn: inout ServerStep
     ) {
@@ -140,8 +142,9 @@ extension RaftServer {
     }
 
     /// Queues a datagram that makes no promise, and therefore leaves without waiting for the disk.
-    mutating func postAtOnce(_ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout ServerStep)
-    {
+    mutating func enqueueImmediate(
+        _ bytes: [UInt8], to endpoint: SocketAddress, _ turn: inout ServerStep
+    ) {
         counters.datagramsSent += 1
         turn.output.requests.append(
             OutgoingDatagram(bytes: bytes, destination: endpoint, envelope: nil))

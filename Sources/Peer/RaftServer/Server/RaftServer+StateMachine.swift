@@ -6,11 +6,13 @@ extension RaftServer {
     ///
     /// After a long log or a snapshot has arrived, the state machine may lag behind the commit
     /// index for a few steps.
-    package var stateMachine: Machine? { if case .some = replica { stateMachines[0] } else { nil } }
+    package var stateMachine: Machine? {
+        if case .some = applyState { stateMachines[0] } else { nil }
+    }
 
     /// Whether the last snapshot was too large to send to other peers, so that the log cannot be
     /// compacted and keeps growing.
-    package var isSnapshotTooLarge: Bool { snapshots.oversize > 0 }
+    package var isSnapshotTooLarge: Bool { snapshotSchedule.oversizedSnapshotBytes > 0 }
 
     /// Proposes a client's command.
     ///
@@ -24,7 +26,7 @@ extension RaftServer {
     /// The caller may read the state machine once `ticket` appears as readable in
     /// ``ServerStep/responses``, in this step or a later one.
     package mutating func read(ticket: UInt64, _ turn: inout ServerStep) {
-        requests.addRead(ticket, at: turn.now, after: committedInTerm)
+        pendingRequests.addRead(ticket, at: turn.now, after: readBarrier)
     }
 
     /// The current term paired with the commit index, which is the position that a read has to wait
@@ -38,7 +40,7 @@ extension RaftServer {
     /// entry 10 and wins term 5, but its commit index is still 9. A read that waited only for index
     /// 9 would miss the acknowledged change. Waiting for term 5 means waiting for entry 11, the
     /// first entry of peer 2, and entry 10 is applied before that.
-    var committedInTerm: LogPosition {
+    var readBarrier: LogPosition {
         LogPosition(term: node.durable.term, index: node.commitIndex)
     }
 
@@ -48,11 +50,11 @@ extension RaftServer {
         guard !turn.commands.isEmpty else { return }
         var entries: [[UInt8]] = []
         var ends: [(ticket: UInt64, count: Int, bytes: Int)] = []
-        var room = settings.waitingBytes - requests.bytes
+        var room = settings.maximumPendingBytes - pendingRequests.bytes
         for (command, ticket) in turn.commands {
             if command.count > Applier.longestCommand {
                 refuse(ticket, .refused(.tooLong(limit: Applier.longestCommand)), &turn)
-            } else if command.count > room || isSealed {
+            } else if command.count > room || isLogSealed {
                 refuse(ticket, .busy, &turn)
             } else {
                 room -= command.count
@@ -60,13 +62,15 @@ extension RaftServer {
                 ends.append((ticket, entries.count, command.count))
             }
         }
-        guard !ends.isEmpty, let outcome = step(.proposedTogether(entries), &turn) else { return }
+        guard !ends.isEmpty, let outcome = stepNode(.proposedTogether(entries), &turn) else {
+            return
+        }
         for (ticket, count, bytes) in ends {
             switch outcome {
             case .appended(let last):
                 let index = LogIndex(last.index.number - UInt64(entries.count - count))
                 let position = LogPosition(term: last.term, index: index)
-                requests.add(ticket, of: bytes, at: position, turn.now)
+                pendingRequests.addCommand(ticket, of: bytes, at: position, turn.now)
             case .refused(let refusal): refuse(ticket, .refused(refusal), &turn)
             }
         }
@@ -83,29 +87,29 @@ extension RaftServer {
     ///
     /// A new leader first appends an empty entry if it needs one to commit earlier entries (§8).
     mutating func serveClients(_ turn: inout ServerStep) {
-        if node.lacksOwnEntry, replica != nil, !isSealed {
-            step(.proposed(command: [EntryKind.empty.rawValue]), &turn)
+        if node.lacksOwnEntry, applyState != nil, !isLogSealed {
+            stepNode(.proposed(command: [EntryKind.empty.rawValue]), &turn)
         }
-        if isDetached { queueBacklog(&turn) } else { applyBacklog(&turn) }
-        turn.responses += requests.takeResponses(of: node, replica, at: turn.now)
-        planSnapshot(&turn)
+        if isStateMachineDetached { queueBacklog(&turn) } else { applyBacklog(&turn) }
+        turn.responses += pendingRequests.takeResponses(of: node, applyState, at: turn.now)
+        startSnapshotIfDue(&turn)
     }
 
     /// Hands a snapshot and newly committed entries from the Raft node to the state machine.
-    mutating func apply(_ promises: Output.Promises, _ turn: inout ServerStep) {
+    mutating func applyCommitted(_ promises: Output.Promises, _ turn: inout ServerStep) {
         if let snapshot = promises.snapshot { install(snapshot, &turn) }
         guard !promises.committed.isEmpty else { return }
         turn.output.actions.committed += promises.committed
-        replica?.backlog += promises.committed
-        replica?.queue?.waitingBytes += promises.committed.reduce(0) { $0 + $1.bytes }
+        applyState?.backlog += promises.committed
+        applyState?.queue?.waitingBytes += promises.committed.reduce(0) { $0 + $1.bytes }
         applyBacklog(&turn)
     }
 
     private mutating func applyBacklog(_ turn: inout ServerStep) {
-        guard replica?.deadline != nil else { return }
+        guard applyState?.deadline != nil else { return }
         let limit = settings.appliedBytesPerStep
-        let applied = replica?.apply(to: &stateMachines[0], upTo: limit, &turn) ?? []
-        for command in applied { requests.markApplied(command) }
+        let applied = applyState?.apply(to: &stateMachines[0], upTo: limit, &turn) ?? []
+        for command in applied { pendingRequests.markApplied(command) }
         turn.output.actions.applied += applied
     }
 
@@ -113,15 +117,17 @@ extension RaftServer {
     ///
     /// A large snapshot is decoded on another thread.
     private mutating func install(_ snapshot: Snapshot, _ turn: inout ServerStep) {
-        snapshots.forgetDiscardedTrial()
-        guard let current = stateMachine, let cursor = replica?.cursor else {
+        snapshotSchedule.forgetDiscardedTrial()
+        guard let current = stateMachine, let cursor = applyState?.cursor else {
             return turn.output.actions.installed = snapshot
         }
-        replica?.backlog = []
-        replica?.restoring = snapshot
-        replica?.queue?.waitingBytes = 0
-        guard !isDetached else { return }
-        guard snapshot.data.count > settings.appliedBytesPerStep else { return restoreNow(&turn) }
+        applyState?.backlog = []
+        applyState?.pendingSnapshot = snapshot
+        applyState?.queue?.waitingBytes = 0
+        guard !isStateMachineDetached else { return }
+        guard snapshot.data.count > settings.appliedBytesPerStep else {
+            return restoreSnapshotNow(&turn)
+        }
         turn.output.actions.snapshotJobs.append(
             .restore(snapshot, like: Applier(current, at: cursor)))
     }
@@ -131,10 +137,12 @@ extension RaftServer {
     ///
     /// A state machine on its own thread takes a while to produce the snapshot. Until it has, the
     /// result is `nil`, and the caller should try again in a later step.
-    mutating func wholeState(_ turn: inout ServerStep) -> [UInt8]? {
-        guard !isDetached else { return replica?.queue?.takeWholeState(in: node.durable.term) }
-        restoreNow(&turn)
-        while replica?.backlog.isEmpty == false {
+    mutating func fullSnapshot(_ turn: inout ServerStep) -> [UInt8]? {
+        guard !isStateMachineDetached else {
+            return applyState?.queue?.takeFullSnapshot(in: node.durable.term)
+        }
+        restoreSnapshotNow(&turn)
+        while applyState?.backlog.isEmpty == false {
             turn.appliedBytes = 0
             applyBacklog(&turn)
         }
@@ -143,9 +151,9 @@ extension RaftServer {
 
     /// Decodes the snapshot that is waiting to be restored, if there is one, without leaving the
     /// current thread.
-    private mutating func restoreNow(_ turn: inout ServerStep) {
-        guard let snapshot = replica?.restoring else { return }
-        endRestoring(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
+    private mutating func restoreSnapshotNow(_ turn: inout ServerStep) {
+        guard let snapshot = applyState?.pendingSnapshot else { return }
+        finishRestoringSnapshot(snapshot.last, with: Machine(snapshot: snapshot.data), &turn)
     }
 
     /// Installs a state machine that was decoded from the snapshot ending at `last`, unless a later
@@ -153,19 +161,19 @@ extension RaftServer {
     ///
     /// If the snapshot was unreadable, the argument is `nil`, and the server continues without a
     /// state machine.
-    mutating func endRestoring(
+    mutating func finishRestoringSnapshot(
         _ last: LogPosition, with machine: Machine?, _ turn: inout ServerStep
     ) {
-        guard let snapshot = replica?.restoring, snapshot.last == last else { return }
+        guard let snapshot = applyState?.pendingSnapshot, snapshot.last == last else { return }
         turn.output.actions.installed = snapshot
         turn.output.actions.applied = []
         guard let machine else {
-            replica = nil
+            applyState = nil
             stateMachines = []
             return turn.log(.snapshotUnreadable)
         }
         stateMachines = [machine]
-        replica?.cursor = ApplyCursor(after: last)
-        replica?.restoring = nil
+        applyState?.cursor = ApplyCursor(after: last)
+        applyState?.pendingSnapshot = nil
     }
 }

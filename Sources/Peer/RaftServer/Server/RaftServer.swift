@@ -35,35 +35,35 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     let codec: DatagramCodec
     var lifecycle = Lifecycle.running
     var peers: PeerDirectory
-    var paths = PathTrials()
-    var distances = Distances()
-    var reloads = Reloads()
-    var trust: PeerTrust
+    var connectivityChecks = ConnectivityChecks()
+    var distantFollowers = DistantFollowerDetector()
+    var reloadState = ReloadState()
+    var authentication: PeerAuthentication
     var unknownSenderLimiter: DatagramRateLimiter
-    var mismatches = Mismatches()
-    var requests = ClientRequests()
-    var leaders = LeaderChanges()
+    var mismatches = ConfigurationMismatches()
+    var pendingRequests = PendingClientRequests()
+    var leaderHistory = LeaderChangeHistory()
     var counters = Counters()
-    var health = ClusterHealth()
-    var drops = DropSummary()
-    var heartbeatDelay = HeartbeatDelay()
-    var memory: ClusterMemoryTracker
-    var members: MembersPolicy
-    var exchange: RecordExchange
-    var schedule = QuerySchedule()
+    var clusterHealth = ClusterHealthMonitor()
+    var dropSummary = DropSummary()
+    var heartbeatDelay = HeartbeatDelayMonitor()
+    var memoryKeeper: ClusterMemoryTracker
+    var membersPolicy: MembersPolicy
+    var recordExchange: MembershipRecordExchange
+    var querySchedule = QuerySchedule()
     var clusterIDQueries: [SocketAddress: StateQuery] = [:]
     var leaderServiceQuery: LeaderServiceQuery?
-    var saving = RecordSaving()
-    var promise: SavedPromiseDuration
-    var disk = DiskHealth()
-    var snapshots = SnapshotSchedule()
+    var recordSave = RecordSaveState()
+    var savedPromise: SavedPromiseDuration
+    var diskHealth = DiskHealth()
+    var snapshotSchedule = SnapshotSchedule()
     /// The state of the repair of a damaged log.
     ///
     /// The value is `nil` if the log is intact.
     var repair: LogRepair?
 
     /// The time of day as the host last reported it.
-    var wallClock: WallClock
+    var wallClock: WallClockReading
 
     /// The other peers that have said that they run a service when they lead.
     var peersWithCommand: Set<NodeID> = []
@@ -82,7 +82,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// The state of the leader's work.
     ///
     /// The caller must keep this value up to date, because a hand-over waits for the work to end.
-    package var work = Work.ended
+    package var workState = WorkState.ended
 
     /// The state machine as the only element of an array, or an empty array if the server has none.
     ///
@@ -93,7 +93,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// How far the log has been applied to the state machine.
     ///
     /// The value is `nil` if the server has no state machine.
-    var replica: Replica?
+    var applyState: ApplyState?
 
     private let inPlace = PassByAddressMarker()
 
@@ -121,25 +121,25 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
             snapshot.map { Machine(snapshot: $0.data) } ?? initial
         }
         stateMachines = restored.map { [$0] } ?? []
-        replica = restored.map {
-            Replica(after: snapshot?.last ?? .zero, isDetached: $0 is DetachedStateMachine)
+        applyState = restored.map {
+            ApplyState(after: snapshot?.last ?? .zero, isDetached: $0 is DetachedStateMachine)
         }
         peers = PeerDirectory(
             settings.peers.filter { $0.id != settings.id }, family: family, at: now)
         if let record = settings.record {
             peers.update(listed: settings.peers, record, without: settings.id, at: now)
         }
-        members = MembersPolicy(for: node, at: now)
-        exchange = RecordExchange(at: now)
-        wallClock = WallClock(seconds: 0, read: now)
-        trust = PeerTrust(settings, others: peers.ids, at: now, using: &generator)
+        membersPolicy = MembersPolicy(for: node, at: now)
+        recordExchange = MembershipRecordExchange(at: now)
+        wallClock = WallClockReading(seconds: 0, readTime: now)
+        authentication = PeerAuthentication(settings, others: peers.ids, at: now, using: &generator)
         unknownSenderLimiter = DatagramRateLimiter(at: now)
         repair = settings.logDamage.map { _ in LogRepair(at: now) }
-        memory = ClusterMemoryTracker(
+        memoryKeeper = ClusterMemoryTracker(
             settings.memory, restoring: durable, others: peers.ids, at: now)
-        promise = SavedPromiseDuration(settings.promiseDuration)
+        savedPromise = SavedPromiseDuration(settings.promiseDuration)
         if repair != nil { _ = node.reconfigure(.storage(.damaged), at: now, using: &generator) }
-        for order in members.reconfigurations(for: node, settings.file, at: now) {
+        for order in membersPolicy.reconfigurations(for: node, settings.file, at: now) {
             _ = node.reconfigure(order, at: now, using: &generator)
         }
         node.restoreEarlierPromise(savedTimeout: settings.promiseDuration, at: now)
@@ -153,11 +153,16 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     package var deadline: Instant {
         // While the log is damaged, the node gets no ticks, and the first query to the other peers
         // is due at once.
-        let first = repair == nil ? node.deadline : schedule.deadline ?? .zero
-        return first.orEarlier(schedule.deadline).orEarlier(requests.deadline(of: node))
-            .orEarlier(replica?.deadline).orEarlier(peers.deadline(isLed: node.leader != nil))
-            .orEarlier(health.deadline).orEarlier(drops.deadline).orEarlier(trust.deadline)
-            .orEarlier(members.deadline).orEarlier(saving.deadline).orEarlier(reloads.held?.until)
+        let first = repair == nil ? node.deadline : querySchedule.deadline ?? .zero
+        return first.orEarlier(querySchedule.deadline).orEarlier(pendingRequests.deadline(of: node))
+            .orEarlier(applyState?.deadline).orEarlier(
+                peers.deadline(hasLeader: node.leader != nil)
+            )
+            .orEarlier(clusterHealth.deadline).orEarlier(dropSummary.deadline).orEarlier(
+                authentication.deadline
+            )
+            .orEarlier(membersPolicy.deadline).orEarlier(recordSave.deadline).orEarlier(
+                reloadState.held?.until)
     }
 
     /// Begins a step of the server.
@@ -169,9 +174,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServerStep {
         var turn = ServerStep(at: now, seed: generator.next())
-        if trust.hasKeys { turn.secrets.source = generator }
-        turn.log(disk.advance(to: now))
-        members.beginIteration(at: now)
+        if authentication.hasKeys { turn.secrets.source = generator }
+        turn.log(diskHealth.advance(to: now))
+        membersPolicy.beginIteration(at: now)
         return turn
     }
 
@@ -180,50 +185,54 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Returns a client's query if the caller has to answer it, and otherwise `nil`.
     package mutating func handle(_ input: ServerInput, _ turn: inout ServerStep) -> ClientQuery? {
         switch input {
-        case .started(let startup): start(startup, &turn)
+        case .started(let startup): handleStartup(startup, &turn)
         case .datagram(let datagram): return receive(datagram, &turn)
         case .refused(let endpoint): handleConnectionRefused(by: endpoint, &turn)
-        case .socketsReach(let family): peers.family = family
+        case .socketFamilyChanged(let family): peers.family = family
         case .undelivered(let failure): counters.unsent[failure, default: 0] += 1
         case .tick:
             guard turn.now >= node.deadline, repair == nil else { break }
             if node.isLeader {
                 turn.log(heartbeatDelay.recordHeartbeat(due: node.deadline, at: turn.now))
             }
-            step(.clockAdvanced, &turn)
-        case .wallClock(let seconds): wallClock = WallClock(seconds: seconds, read: turn.now)
+            stepNode(.clockAdvanced, &turn)
+        case .wallClock(let seconds):
+            wallClock = WallClockReading(seconds: seconds, readTime: turn.now)
         case .event(.snapshotTaken(let snapshot)): handleTakenSnapshot(snapshot, &turn)
         case .snapshotRestored(let last, let applier):
-            endRestoring(last, with: applier?.machine as? Machine, &turn)
-        case .event(let event): step(event, &turn)
-        case .diskFull(let reason): turn.log(disk.setFull(reason))
+            finishRestoringSnapshot(last, with: applier?.machine as? Machine, &turn)
+        case .event(let event): stepNode(event, &turn)
+        case .diskFull(let reason): turn.log(diskHealth.setFull(reason))
         case .disk(let diskEvent): handleDiskEvent(diskEvent, &turn)
         case .recordSaved(let failure): finishRecordSave(failure: failure, &turn)
         case .configurationRead(let change): reload(change, &turn)
         case .configurationRefused(let reason): refuseReload(because: reason, &turn)
         case .keysRead(let ring):
-            reloads.areKeysRefused = false
+            reloadState.areKeysRefused = false
             if node.hasRecord {
-                members.forgetForeignPeers()
-                exchange.foreignPeers = ForeignPeerTable()
+                membersPolicy.forgetForeignPeers()
+                recordExchange.foreignPeers = ForeignPeerTable()
             }
-            turn.log(trust.replaceKeys(ring, using: &turn.secrets))
+            turn.log(authentication.replaceKeys(ring, using: &turn.secrets))
         case .keysRefused(let reason):
-            reloads.areKeysRefused = true
-            turn.log(.keysRefused(reason, trust.signingKey))
-        case .resolved(let id, let endpoints) where reloads.unwanted?.ids.contains(id) == true:
-            _ = reloads.unwanted?.resolve(id, to: endpoints, at: turn.now)
-        case .lookupFailed(let id, _) where reloads.unwanted?.ids.contains(id) == true:
-            _ = reloads.unwanted?.failLookup(of: id, at: turn.now)
+            reloadState.areKeysRefused = true
+            turn.log(.keysRefused(reason, authentication.signingKey))
+        case .resolved(let id, let endpoints)
+        where reloadState.peersOfRefusedFile?.ids.contains(id) == true:
+            _ = reloadState.peersOfRefusedFile?.storeLookupResult(
+                id, endpoints: endpoints, at: turn.now)
+        case .lookupFailed(let id, _) where reloadState.peersOfRefusedFile?.ids.contains(id) == true:
+            _ = reloadState.peersOfRefusedFile?.recordLookupFailure(of: id, at: turn.now)
         case .resolved(let id, let endpoints):
-            if peers.resolve(id, to: endpoints, at: turn.now), let name = peers.address(of: id),
+            if peers.storeLookupResult(id, endpoints: endpoints, at: turn.now),
+                let name = peers.address(of: id),
                 name != "\(endpoints[0])"
             {
                 turn.log(.nameResolved(id, name, endpoints))
             }
         case .lookupFailed(let id, let reason):
-            if peers.failLookup(of: id, at: turn.now) {
-                turn.log(.nameUnknown(id, peers.address(of: id) ?? "", reason))
+            if peers.recordLookupFailure(of: id, at: turn.now) {
+                turn.log(.nameLookupFailed(id, peers.address(of: id) ?? "", reason))
             }
         }
         return nil
@@ -233,18 +242,18 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// commands and planning a hand-over.
     ///
     /// Afterwards, ``wantsWork`` tells the caller whether the leader's work has to end.
-    package mutating func plan(_ turn: inout ServerStep) {
-        deliverJoinedRequests(&turn)
+    package mutating func planStep(_ turn: inout ServerStep) {
+        flushAppendEntriesBatch(&turn)
         advanceRepair(&turn)
-        endHeldReload(&turn)
-        advanceMembers(&turn)
+        finishHeldReloadIfDue(&turn)
+        runMembershipPolicy(&turn)
         sendDueQueries(&turn)
         proposeCommands(&turn)
         planHandOver(&turn)
-        turn.log(drops.take(at: turn.now))
-        turn.log(trust.takeReminder(at: turn.now))
-        peers.startLookups(isLed: node.leader != nil, &turn)
-        reloads.unwanted?.startLookups(isLed: false, &turn)
+        turn.log(dropSummary.takeSummaryIfDue(at: turn.now))
+        turn.log(authentication.takeReminder(at: turn.now))
+        peers.startLookups(hasLeader: node.leader != nil, &turn)
+        reloadState.peersOfRefusedFile?.startLookups(hasLeader: false, &turn)
     }
 
     /// Finishes a step by carrying out a planned hand-over if the leader's work has ended, and by
@@ -252,7 +261,7 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ///
     /// `generator` must be the one that was passed to ``beginStep(at:using:)``. The step has used a
     /// copy of it, whose state is written back here.
-    package mutating func finish<Generator: RandomNumberGenerator>(
+    package mutating func finishStep<Generator: RandomNumberGenerator>(
         _ turn: inout ServerStep, using generator: inout Generator
     ) {
         if let lent = turn.secrets.source.take() { Self.restoreGenerator(&generator, from: lent) }
@@ -260,9 +269,9 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
         serveClients(&turn)
         updateCatchUp()
         guard repair == nil else { return }
-        updateHealth(&turn)
-        if let change = promise.changeToSave(for: node) { turn.save(change) }
-        turn.output.actions.memory = memory.update(from: node, at: turn.now)
+        updateClusterHealth(&turn)
+        if let change = savedPromise.changeToSave(for: node) { turn.save(change) }
+        turn.output.actions.memory = memoryKeeper.update(from: node, at: turn.now)
     }
 
     /// Writes the state of the step's copy of the random number generator back to the caller's
@@ -281,27 +290,29 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     ///
     /// If the event proposes a command, the result is the outcome of that proposal.
     @discardableResult
-    mutating func step(_ event: Event, _ turn: inout ServerStep) -> ProposalOutcome? {
-        step(for: event, &turn) { $0.handle(event, at: $1, using: &$2) }
+    mutating func stepNode(_ event: Event, _ turn: inout ServerStep) -> ProposalOutcome? {
+        stepNode(for: event, &turn) { $0.handle(event, at: $1, using: &$2) }
     }
 
     /// Passes a reconfiguration to the Raft node, and processes the node's output.
-    mutating func step(_ order: Reconfiguration, _ turn: inout ServerStep) {
+    mutating func stepNode(_ order: Reconfiguration, _ turn: inout ServerStep) {
         let wasWaiting = node.awaitsRecordSave
-        step(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
+        stepNode(for: nil, &turn) { $0.reconfigure(order, at: $1, using: &$2) }
         // This peer has just joined a cluster in which it has promised nothing yet, so what it
         // remembers about other peers no longer applies.
         guard wasWaiting, !node.awaitsRecordSave else { return }
-        memory = ClusterMemoryTracker(ClusterMemory(), restoring: .empty, others: [], at: turn.now)
+        memoryKeeper = ClusterMemoryTracker(
+            ClusterMemory(), restoring: .empty, others: [], at: turn.now)
     }
 
     /// Passes a peer's message to the Raft node, and processes the node's output.
-    mutating func step(
+    mutating func stepNode(
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
         _ turn: inout ServerStep
     ) {
-        distances.measureRoundTrip(message, from: peer, sequence: sequence, node, at: turn.now)
-        step(for: .received(message, from: peer, sequence: sequence), &turn) {
+        distantFollowers.measureRoundTrip(
+            message, from: peer, sequence: sequence, node, at: turn.now)
+        stepNode(for: .received(message, from: peer, sequence: sequence), &turn) {
             $0.receive(message, from: peer, standing, sequence: sequence, at: $1, using: &$2)
         }
     }
@@ -312,26 +323,27 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
     /// Every step of the node goes through this method, which first delivers any batched
     /// AppendEntries requests so that the node sees its inputs in order.
     @discardableResult
-    private mutating func step(
+    private mutating func stepNode(
         for event: Event?, _ turn: inout ServerStep,
         _ body: (inout RaftNode, Instant, inout SplitMix64) -> Output
     ) -> ProposalOutcome? {
-        deliverJoinedRequests(&turn)
-        let old = settings.keepsSteps ? node : nil
-        node.leaseUse = work == .stuck ? .unbounded : .until(reportedLeaseEnd)
-        let writeDuration = turn.now - (disk.writingSince ?? turn.now)
+        flushAppendEntriesBatch(&turn)
+        let old = settings.recordsNodeSteps ? node : nil
+        node.leaseUse = workState == .stuck ? .unbounded : .until(reportedLeaseEnd)
+        let writeDuration = turn.now - (diskHealth.writeStartTime ?? turn.now)
         node.isFlushSlow = writeDuration > node.timing.heartbeatInterval
         let output = body(&node, turn.now, &turn.generator)
         if let old {
             turn.output.steps.append(
-                NodeStep(input: turn.input, event: event, old: old, new: node, output: output))
+                NodeStep(
+                    inputIndex: turn.inputIndex, event: event, old: old, new: node, output: output))
         }
         send(output.requests, &turn)
         // This only adds the change to the step. `GroupCommit` holds the replies until it is saved.
         let promises = output.release { turn.save($0) }
         for reply in promises.replies { send(reply, &turn) }
-        apply(promises, &turn)
-        observe(output.observations, after: event, &turn)
+        applyCommitted(promises, &turn)
+        recordObservations(output.observations, after: event, &turn)
         endPauseIfReplaced(&turn)
         return output.proposal
     }
@@ -339,57 +351,62 @@ package struct RaftServer<Machine: StateMachine>: Hashable, Sendable {
 
 extension RaftServer {
     /// Counts and logs the observations of the Raft node, and announces any change of leader.
-    private mutating func observe(
+    private mutating func recordObservations(
         _ observations: [Observation], after event: Event?, _ turn: inout ServerStep
     ) {
         for observation in observations {
             counters.countObservation(observation)
-            leaders.record(observation, after: event, of: node, at: turn.now)
-            if health.shouldLog(observation, at: turn.now) {
-                turn.log(LogLine(observation, of: node, isOrdered: event == nil))
+            leaderHistory.record(observation, after: event, of: node, at: turn.now)
+            if clusterHealth.shouldLog(observation, at: turn.now) {
+                turn.log(LogLine(observation, of: node, isReconfiguration: event == nil))
             }
-            if observation == .bootstrapped, settings.givesTokens { turn.log(.tokenBegins) }
+            if observation == .bootstrapped, settings.usesFencingTokens {
+                turn.log(.fencingTokenStartsAtOne)
+            }
         }
-        leaders.update(from: node)
+        leaderHistory.update(from: node)
         guard observations.contains(where: { $0.isAboutLeadership }) else { return }
-        announce(node.leader, because: node.cause?.rawValue ?? leaders.loss, &turn)
+        announceLeader(
+            node.leader, because: node.cause?.rawValue ?? leaderHistory.leaderLossCause, &turn)
     }
 
     /// Logs changes in the cluster's health, and announces when the leader is lost or comes back.
     ///
     /// The Raft node does not report these two events if the term stays the same.
-    private mutating func updateHealth(_ turn: inout ServerStep) {
-        if health.update(node, peers, &turn), health.hasNamedLeader {
-            announce(nil, because: leaders.loss ?? ElectionCause.timeout.rawValue, &turn)
-        } else if !health.hasNamedLeader, node.hearsLeader(at: turn.now) {
-            announce(node.leader, because: node.cause?.rawValue, &turn)
+    private mutating func updateClusterHealth(_ turn: inout ServerStep) {
+        if clusterHealth.update(node, peers, &turn), clusterHealth.hasNamedLeader {
+            announceLeader(
+                nil, because: leaderHistory.leaderLossCause ?? ElectionCause.timeout.rawValue, &turn
+            )
+        } else if !clusterHealth.hasNamedLeader, node.hearsLeader(at: turn.now) {
+            announceLeader(node.leader, because: node.cause?.rawValue, &turn)
         }
     }
 
-    private mutating func announce(
+    private mutating func announceLeader(
         _ leader: NodeID?, because reason: String?, _ turn: inout ServerStep
     ) {
-        health.hasNamedLeader = leader != nil
+        clusterHealth.hasNamedLeader = leader != nil
         let address = leader.flatMap { settings.address(of: $0) ?? node.record?[$0]?.address }
-        turn.changes.append(
-            ChangeNotice(
+        turn.leaderChanges.append(
+            LeaderChangeEvent(
                 term: node.durable.term, leader: leader, address: address, reason: reason ?? ""))
     }
 
     /// Records in the history of leader changes that the leader's work has started in the given
     /// term.
     package mutating func recordWorkStarted(in term: Term, at now: Instant) {
-        leaders.recordWorkStart(of: node.id, in: term, at: now)
+        leaderHistory.recordWorkStart(of: node.id, in: term, at: now)
     }
 
     package mutating func recordWorkEnded(_ cause: ServiceGap.Cause, in term: Term, at end: Instant)
     {
-        leaders.recordServiceGap(cause, of: node.id, in: term, at: end)
+        leaderHistory.recordServiceGap(cause, of: node.id, in: term, at: end)
     }
 }
 
 /// The time of day in seconds since 2026, and the time on the monotonic clock at which it was read.
-struct WallClock: Hashable, Sendable {
+struct WallClockReading: Hashable, Sendable {
     let seconds: UInt64
-    let read: Instant
+    let readTime: Instant
 }

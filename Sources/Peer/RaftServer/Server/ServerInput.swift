@@ -9,9 +9,9 @@ package enum ServerInput: Hashable, Sendable {
     /// The host has started listening.
     ///
     /// This is always the first input.
-    case started(Startup)
+    case started(StartupInfo)
 
-    case datagram(ArrivedDatagram)
+    case datagram(IncomingDatagram)
 
     /// A host refused a datagram because no process is listening at this address.
     ///
@@ -23,7 +23,7 @@ package enum ServerInput: Hashable, Sendable {
 
     /// The host has reopened its sockets at other addresses, and they can reach addresses of this
     /// family.
-    case socketsReach(SocketAddress.Family)
+    case socketFamilyChanged(SocketAddress.Family)
 
     /// Time has passed.
     ///
@@ -80,7 +80,7 @@ package enum ServerInput: Hashable, Sendable {
 
 /// What the host found when it started, for the server to log.
 @usableFromInline
-package struct Startup: Hashable, Sendable {
+package struct StartupInfo: Hashable, Sendable {
     package var endpoint: SocketAddress
     package var otherEndpoints: [SocketAddress]
 
@@ -124,7 +124,7 @@ package struct ConfigurationChange: Hashable, Sendable {
 }
 
 @usableFromInline
-package struct ArrivedDatagram: Hashable, Sendable {
+package struct IncomingDatagram: Hashable, Sendable {
     package let bytes: [UInt8]
 
     package let source: SocketAddress

@@ -5,7 +5,7 @@ public import Raft
 /// A reply that makes a promise must not leave before the state that it depends on is saved (Figure
 /// 2). Requests and log lines leave at once.
 @usableFromInline
-package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
+package struct ServerOutput<Actions: DeferrableActions>: Hashable, Sendable {
     @usableFromInline var durableChange: DurableChange?
 
     /// The actions of the step.
@@ -29,7 +29,7 @@ package struct ServerOutput<Actions: HeldActions>: Hashable, Sendable {
 /// The actions of a server step, which the ``EventLoop`` holds back until any new term or vote is
 /// saved.
 @usableFromInline
-package protocol HeldActions: Hashable, Sendable {
+package protocol DeferrableActions: Hashable, Sendable {
     /// Creates a value with no actions.
     init()
 
@@ -52,7 +52,7 @@ package struct NodeStep: Hashable, Sendable {
     /// The index of the server input that caused this step.
     ///
     /// It equals the number of inputs if the step was taken after all of them.
-    package let input: Int
+    package let inputIndex: Int
 
     /// The event that the node handled.
     ///
@@ -100,7 +100,7 @@ package struct ServerActions: Hashable, Sendable {
     /// The backup is made only when the action is performed. The server must therefore accept no
     /// entry or snapshot from the recovered cluster until the record is saved, and must set this
     /// flag again for each retry.
-    package internal(set) var setsLogAside = false
+    package internal(set) var backsUpLog = false
 
     /// What this peer remembers about the other peers, if it is time to save that.
     ///
@@ -112,7 +112,7 @@ package struct ServerActions: Hashable, Sendable {
     @usableFromInline package init() {}
 }
 
-extension ServerActions: HeldActions {
+extension ServerActions: DeferrableActions {
     @usableFromInline package var peer: ServerActions {
         get { self }
         set { self = newValue }
@@ -135,7 +135,7 @@ package struct OutgoingDatagram: Hashable, Sendable {
 }
 
 /// Reports that the cluster has a new leader, or has lost its leader.
-package struct ChangeNotice: Hashable, Sendable {
+package struct LeaderChangeEvent: Hashable, Sendable {
     package let term: Term
     package let leader: NodeID?
     package let address: String?
@@ -167,13 +167,13 @@ package struct ServerStep {
 
     /// The index of the input that is being handled, which equals the number of inputs handled so
     /// far.
-    package var input = 0
+    package var inputIndex = 0
 
     /// The size in bytes of the entries that this step has applied to the state machine.
     var appliedBytes = 0
 
     /// The AppendEntries requests that have been merged but not yet passed to the Raft node.
-    var joined: JoinedRequests?
+    var appendEntriesBatch: AppendEntriesBatch?
 
     /// The commands that clients have submitted in this step, each with the ticket that identifies
     /// its request.
@@ -185,7 +185,7 @@ package struct ServerStep {
     /// The responses to commands and reads, which the caller passes on to the clients.
     package internal(set) var responses: [ClientResponse] = []
     /// The changes of leader that this step has observed.
-    package var changes: [ChangeNotice] = []
+    package var leaderChanges: [LeaderChangeEvent] = []
 
     var output = ServerOutput<ServerActions>()
 

@@ -71,15 +71,15 @@ package struct ServerSettings: Hashable, Sendable {
     /// Whether the peer's terms are used as fencing tokens.
     ///
     /// If so, the peer warns when a new cluster starts again at term 1.
-    package var givesTokens = false
+    package var usesFencingTokens = false
 
     /// The size in bytes that the log must reach before it is compacted into a snapshot.
-    package var leastLogBytes = 1 << 20
+    package var snapshotThresholdBytes = 1 << 20
 
     /// The maximum total size in bytes of the commands that are waiting to be committed.
     ///
     /// If the disks hang, these commands stay in memory even after their clients have given up.
-    package var waitingBytes = 1 << 23
+    package var maximumPendingBytes = 1 << 23
 
     /// The maximum number of bytes of entries to apply in one step, so that applying a long log
     /// does not delay heartbeats.
@@ -91,7 +91,7 @@ package struct ServerSettings: Hashable, Sendable {
     /// can check them.
     ///
     /// This is slow, because it copies the log.
-    package var keepsSteps = false
+    package var recordsNodeSteps = false
 
     /// The version of the program, which is logged and reported to clients.
     ///

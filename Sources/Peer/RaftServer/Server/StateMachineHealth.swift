@@ -5,7 +5,7 @@ package struct StateMachineActivity: Hashable, Sendable {
     /// A number that identifies the job or read that the thread is running.
     ///
     /// If two samples have the same number, the thread has been in one call all the time.
-    package var call = 0
+    package var callNumber = 0
     package var lastApplied = LogIndex.zero
 
     package init() {}
@@ -22,15 +22,15 @@ struct StateMachineHealth: Hashable, Sendable {
     /// Whether committed commands have to wait a second or more before they are applied.
     private(set) var isLagging = false
 
-    private var call: Int?
-    private var callSince = Instant.zero
+    private var currentCall: Int?
+    private var callStartTime = Instant.zero
 
     /// A commit index from an earlier sample, which is used to measure how long the state machine
     /// takes to reach it.
     ///
     /// The value is `nil` if the state machine is up to date.
-    private var goal: LogIndex?
-    private var goalSince = Instant.zero
+    private var targetIndex: LogIndex?
+    private var targetSetTime = Instant.zero
 
     /// Updates the health with a new sample of the state machine's thread.
     ///
@@ -38,27 +38,27 @@ struct StateMachineHealth: Hashable, Sendable {
     mutating func recordSample(
         _ activity: StateMachineActivity?, committed: LogIndex, _ turn: inout ServerStep
     ) {
-        if activity?.call != call {
-            call = activity?.call
-            callSince = turn.now
+        if activity?.callNumber != currentCall {
+            currentCall = activity?.callNumber
+            callStartTime = turn.now
         }
-        let isCallOverdue = call != nil && turn.now >= callSince + .seconds(10)
+        let isCallOverdue = currentCall != nil && turn.now >= callStartTime + .seconds(10)
         if isBlocked != isCallOverdue {
             isBlocked.toggle()
             turn.log(isBlocked ? .stateMachineBlocked : .stateMachineResumed)
         }
         guard let applied = activity?.lastApplied, applied < committed else {
-            goal = nil
+            targetIndex = nil
             isLagging = false
             return
         }
-        let isLate = goal != nil && turn.now >= goalSince + .seconds(1)
-        if let target = goal, applied < target {
+        let isLate = targetIndex != nil && turn.now >= targetSetTime + .seconds(1)
+        if let target = targetIndex, applied < target {
             isLagging = isLagging || isLate
             return
         }
         isLagging = isLate
-        goal = committed
-        goalSince = turn.now
+        targetIndex = committed
+        targetSetTime = turn.now
     }
 }

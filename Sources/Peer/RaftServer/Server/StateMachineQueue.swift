@@ -8,7 +8,7 @@ package import Raft
 package struct DetachedStateMachine: StateMachine {
     /// Keeps the type from being empty, because the thread sanitizer occasionally crashes when
     /// generic code passes an empty value around.
-    private var nothing = false
+    private var padding = false
 
     package init() {}
 
@@ -52,7 +52,7 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The position of the last progress report that was queued.
     private var lastRequestedReport = StateMachineProgress()
     /// The position of the last progress report that the thread has sent back.
-    private var done = StateMachineProgress()
+    private var lastReceivedReport = StateMachineProgress()
 
     /// The size in bytes of the committed entries that are waiting for space in the queue.
     var waitingBytes = 0
@@ -60,20 +60,20 @@ struct StateMachineQueue: Hashable, Sendable {
     /// The log position that the state machine must reach to count as caught up.
     ///
     /// The value is `nil` until a leader is known.
-    var goal: LogPosition?
+    var catchUpTarget: LogPosition?
 
     /// Why the snapshot that is in progress is being taken.
     ///
     /// The value is `nil` if no snapshot is in progress.
-    private var snapshot: Purpose?
-    private var seal: Seal?
+    private var snapshotPurpose: SnapshotPurpose?
+    private var seal: LogSeal?
 
-    enum Purpose { case compaction, wholeState }
+    enum SnapshotPurpose { case compaction, fullSnapshot }
 
     /// A leader's request for a snapshot that covers its whole log.
     ///
     /// The log is *sealed*, which means that nothing may be appended, until that snapshot arrives.
-    private struct Seal: Hashable {
+    private struct LogSeal: Hashable {
         let term: Term
         var isSnapshotRequested = false
         var state: [UInt8]?
@@ -88,12 +88,12 @@ struct StateMachineQueue: Hashable, Sendable {
     ///
     /// The leader resumes sending only after the next heartbeat, so the limit is large enough to
     /// keep the state machine busy for one heartbeat interval at 40 MB/s.
-    static let mostWaiting = 1 << 22
+    static let maximumWaitingBytes = 1 << 22
 
-    var hasRoom: Bool { end.bytes - done.bytes < Self.capacity }
+    var hasRoom: Bool { end.bytes - lastReceivedReport.bytes < Self.capacity }
 
     /// The last entry that the state machine is known to have applied.
-    var lastApplied: LogPosition { done.position }
+    var lastApplied: LogPosition { lastReceivedReport.position }
 
     /// Moves the end of the queue past newly queued work, and returns a job for a progress report
     /// if the server needs one at that point.
@@ -105,7 +105,7 @@ struct StateMachineQueue: Hashable, Sendable {
         end.position = position
         end.bytes += bytes
         let reachesTarget =
-            goal.map { lastRequestedReport.position < $0 && $0 <= position } ?? false
+            catchUpTarget.map { lastRequestedReport.position < $0 && $0 <= position } ?? false
         let hasQueuedMuch = end.bytes - lastRequestedReport.bytes >= Self.capacity / 4
         let beginsTerm = position.term != lastRequestedReport.position.term
         guard hasQueuedMuch || beginsTerm || reachesTarget else { return nil }
@@ -113,22 +113,24 @@ struct StateMachineQueue: Hashable, Sendable {
         return .report(end)
     }
 
-    mutating func recordProgress(_ progress: StateMachineProgress) { done = progress }
+    mutating func recordProgress(_ progress: StateMachineProgress) { lastReceivedReport = progress }
 
     // MARK: Snapshots
 
-    var isFreeForSnapshot: Bool { snapshot == nil && seal == nil }
+    var isFreeForSnapshot: Bool { snapshotPurpose == nil && seal == nil }
 
     mutating func beginSnapshot(after last: LogPosition) -> StateMachineJob {
-        snapshot = .compaction
+        snapshotPurpose = .compaction
         return .takeSnapshot(last)
     }
 
     /// Records that the state machine has finished a snapshot, and returns why that snapshot was
     /// requested.
-    mutating func endSnapshot(with data: [UInt8]) -> Purpose? {
-        if snapshot == .wholeState, seal?.isSnapshotRequested == true { seal?.state = data }
-        return snapshot.take()
+    mutating func endSnapshot(with data: [UInt8]) -> SnapshotPurpose? {
+        if snapshotPurpose == .fullSnapshot, seal?.isSnapshotRequested == true {
+            seal?.state = data
+        }
+        return snapshotPurpose.take()
     }
 
     // MARK: A snapshot of the whole log
@@ -141,8 +143,8 @@ struct StateMachineQueue: Hashable, Sendable {
     /// Returns the snapshot of the whole log and unseals the log, if that snapshot has arrived.
     ///
     /// Otherwise, seals the log and returns `nil`.
-    mutating func takeWholeState(in term: Term) -> [UInt8]? {
-        if seal?.term != term { seal = Seal(term: term) }
+    mutating func takeFullSnapshot(in term: Term) -> [UInt8]? {
+        if seal?.term != term { seal = LogSeal(term: term) }
         return seal?.state == nil ? nil : seal.take()?.state
     }
 
@@ -150,10 +152,10 @@ struct StateMachineQueue: Hashable, Sendable {
     /// snapshot is in progress.
     ///
     /// Call this only when every entry of the log has been queued.
-    mutating func beginWholeState() -> StateMachineJob? {
-        guard seal?.isSnapshotRequested == false, snapshot == nil else { return nil }
+    mutating func beginFullSnapshot() -> StateMachineJob? {
+        guard seal?.isSnapshotRequested == false, snapshotPurpose == nil else { return nil }
         seal?.isSnapshotRequested = true
-        snapshot = .wholeState
+        snapshotPurpose = .fullSnapshot
         return .takeSnapshot(end.position)
     }
 

@@ -1,7 +1,7 @@
 extension String {
     /// Returns this string shortened to at most `bytes` bytes of UTF-8, ending in "..." if anything
     /// was removed.
-    package func cut(to bytes: Int) -> String {
+    package func truncated(toBytes bytes: Int) -> String {
         guard utf8.count > bytes else { return self }
         var kept = prefix(bytes)
         while kept.utf8.count > bytes - 3 { kept.removeLast() }

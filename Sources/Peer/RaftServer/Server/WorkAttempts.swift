@@ -4,16 +4,16 @@ internal import RaftWire
 /// Tracks the runs of the leader's work in a `RaftPeer`, and reports them to clients in the same
 /// form as the runs of a service.
 struct WorkAttempts: Hashable, Sendable {
-    private(set) var failures = RunFailures()
+    private(set) var failures = WorkFailureTracker()
     private var report = CommandReport(state: .idle, since: .zero)
-    private var since: Instant
+    private var stateStartTime: Instant
 
     /// The term in which the work returned without an error.
     ///
     /// The work is still reported as running for as long as this peer leads that term.
     private var finishedTerm: Term?
 
-    init(at now: Instant) { since = now }
+    init(at now: Instant) { stateStartTime = now }
 
     /// Records that the work has ended without being cancelled.
     ///
@@ -23,16 +23,18 @@ struct WorkAttempts: Hashable, Sendable {
         enter(.backingOff, at: turn.now)
         failures.beginBackoff(after: .init(.run, in: term), handsOver: true, at: turn.now)
         report.exits += 1
-        report.reason = "with the error \(error.cut(to: 80))"
+        report.reason = "with the error \(error.truncated(toBytes: 80))"
         turn.log(.workFailed(error, in: term, backoff: failures.backoffEnd - turn.now))
     }
 
-    mutating func follow(_ work: LeaderWork, _ node: RaftNode, at now: Instant) {
+    mutating func update(_ work: LeaderWorkController, _ node: RaftNode, at now: Instant) {
         failures.forgetIfOutdated(node, at: now)
         let hasFinishedThisTerm = node.isLeader && finishedTerm == node.durable.term
-        if work.runs(at: now) || hasFinishedThisTerm {
+        if work.isRunning(at: now) || hasFinishedThisTerm {
             enter(.running, at: now)
-            if now - since >= RunFailures.probations.lowerBound { failures.last = nil }
+            if now - stateStartTime >= WorkFailureTracker.probationRange.lowerBound {
+                failures.last = nil
+            }
         } else if report.state != .backingOff {
             enter(work.state == .ended ? .idle : .stopping, at: now)
         }
@@ -41,20 +43,21 @@ struct WorkAttempts: Hashable, Sendable {
     private mutating func enter(_ state: CommandReport.State, at now: Instant) {
         guard state != report.state else { return }
         if report.state == .running {
-            failures.reset(afterRunOf: now - since)
-            failures.count(runOf: now - since, hasFailed: state == .backingOff)
+            failures.resetIfHealthy(afterRunOf: now - stateStartTime)
+            failures.recordRun(lasting: now - stateStartTime, hasFailed: state == .backingOff)
         }
         report.state = state
         report.reason = nil
-        since = now
+        stateStartTime = now
     }
 
     func report(_ fitness: Fitness, at now: Instant) -> CommandReport {
         var report = report
-        report.since = now - since
+        report.since = now - stateStartTime
         report.failing = fitness.reason
         if report.state == .running {
-            report.failures = failures.inRow(despiteRunOf: now - since, at: now)
+            report.failures = failures.consecutiveFailures(
+                currentRun: now - stateStartTime, at: now)
         }
         return report
     }

@@ -161,7 +161,7 @@ extension SimulationChecker {
             violations += heartbeats.checkHeartbeat(from: index, to: envelope.to.index, at: now)
         case .timeoutNow:
             violations += commands.checkHandOver(index)
-            if peers[index].isCleaningUp, peers[index].server.peer.work != .stuck,
+            if peers[index].isCleaningUp, peers[index].server.peer.workState != .stuck,
                 !commands.lateCleanups.contains(index),
                 peers[index].guardian?.subject.isRetryingCleanup != true
             {

@@ -122,7 +122,7 @@ extension SimulatedCluster {
         case .running:
             let source = SocketAddress(
                 SimulatedAddresses.local.host, port: UInt16(Self.firstPort + client))
-            peers[index].loop.add(.datagram(ArrivedDatagram(bytes, from: source)))
+            peers[index].loop.add(.datagram(IncomingDatagram(bytes, from: source)))
             alert(index)
         case .suspended, .leaving:
             plan(inIncarnationOf: index, after: 5_000) {

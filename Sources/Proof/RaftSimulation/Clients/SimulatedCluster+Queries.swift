@@ -27,7 +27,7 @@ extension SimulatedCluster {
         guard let ring = ring(of: index, for: peers[index].firstFile),
             client == SimulatedAddresses.local
         else {
-            return handle(.datagram(ArrivedDatagram(plain, from: client)), at: index)
+            return handle(.datagram(IncomingDatagram(plain, from: client)), at: index)
         }
         let paddingLength = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
         let padded = plain + repeatElement(UInt8(ascii: " "), count: paddingLength)
@@ -35,9 +35,9 @@ extension SimulatedCluster {
             with: peers[index].id.number, cluster: Wire.cluster, ring: ring,
             using: &generators.processes)
         lastReply = []
-        handle(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
+        handle(.datagram(IncomingDatagram(session.sign(padded), from: client)), at: index)
         guard session.receive(lastReply) == .challenged, peers[index].isRunning else { return }
-        handle(.datagram(ArrivedDatagram(session.sign(padded), from: client)), at: index)
+        handle(.datagram(IncomingDatagram(session.sign(padded), from: client)), at: index)
     }
 
     /// Decides at random whether to simulate `raftctl vouch`, which assures a newly started peer

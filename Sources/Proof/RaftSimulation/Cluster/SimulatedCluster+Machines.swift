@@ -105,8 +105,8 @@ extension SimulatedCluster {
         server.memory = disk.memory
         server.promiseDuration = disk.promiseDuration
         server.logDamage = disk.isLogDamaged ? "a bit has flipped" : nil
-        server.keepsSteps = true
-        server.leastLogBytes = settings.leastLogBytes
+        server.recordsNodeSteps = true
+        server.snapshotThresholdBytes = settings.leastLogBytes
         server.appliedBytesPerStep = settings.appliedBytesPerIteration
         return ServiceServer(
             server, command: settings.command(of: index)?.adapted(to: file.timing),

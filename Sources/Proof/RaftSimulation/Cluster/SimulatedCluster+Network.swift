@@ -64,7 +64,7 @@ extension SimulatedCluster {
         serial += 1
         var packet = Flight(
             sender: sender, receiver: receiver,
-            input: .datagram(ArrivedDatagram(bytes, from: network.addresses[sender])),
+            input: .datagram(IncomingDatagram(bytes, from: network.addresses[sender])),
             envelope: envelope, serial: serial,
             senderIncarnation: incarnation ?? peers[sender].incarnation)
         packet.senderID = peers[sender].id

@@ -187,7 +187,7 @@ extension SimulatedCluster {
         clearResources(at: index)
         startGuard(of: index)
         let problem = cleanUpAtStart(of: index)
-        peers[index].loop.add(.started(Startup(at: network.addresses[index])))
+        peers[index].loop.add(.started(StartupInfo(at: network.addresses[index])))
         if peers[index].disk.id != nil {
             let seconds = UInt64(now.microseconds / 1_000_000)
             peers[index].loop.add(.wallClock(secondsSince2026: seconds))

@@ -86,13 +86,14 @@ extension SimulatedCluster {
             // the filter.
             let steps =
                 inputs.count == 1
-                ? output.steps : output.steps.filter { min($0.input, inputs.count - 1) == position }
+                ? output.steps
+                : output.steps.filter { min($0.inputIndex, inputs.count - 1) == position }
             trace.recorder?.recordRead(of: packet?.datagram)
             // The recorder needs the node as it is after this input. If the input caused no step,
             // that is the node before the next step, or the current node if no step follows.
             trace.recorder?.recordStep(
                 of: index, by: input, steps,
-                to: steps.last?.new ?? output.steps.first { $0.input > position }?.old
+                to: steps.last?.new ?? output.steps.first { $0.inputIndex > position }?.old
                     ?? peers[index].node, peers[index].clock, at: now)
             for step in steps {
                 trackCluster(after: step, at: index)
@@ -112,7 +113,7 @@ extension SimulatedCluster {
                 checker.machines[index].heard[packet.sender] = (disk, now)
             }
             let events = steps.indices.compactMap {
-                inputs.count == 1 || steps[$0].input == position ? steps[$0].event : nil
+                inputs.count == 1 || steps[$0].inputIndex == position ? steps[$0].event : nil
             }
             let incarnation = peers[index].incarnation
             report(
@@ -183,7 +184,7 @@ extension SimulatedCluster {
     private mutating func perform(_ actions: ServiceActions, at index: Int) {
         if let memory = actions.peer.memory { write(memory, at: index) }
         if let record = actions.peer.record {
-            write(record: record, settingLogAside: actions.peer.setsLogAside, at: index)
+            write(record: record, settingLogAside: actions.peer.backsUpLog, at: index)
         }
         report(checker.checkAfterSave(index, peers, at: now), by: index)
         if settings.hasStateMachine || !clients.isEmpty {

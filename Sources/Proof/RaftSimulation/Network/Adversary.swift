@@ -79,7 +79,7 @@ struct Adversary: Sendable {
     private func forged(
         _ bytes: [UInt8], from sender: Int, to receiver: Int, _ addresses: SimulatedAddresses
     ) -> Flight {
-        let input = ServerInput.datagram(ArrivedDatagram(bytes, from: addresses[sender]))
+        let input = ServerInput.datagram(IncomingDatagram(bytes, from: addresses[sender]))
         let original = (heard.first + heard.latest).first {
             $0.sender == sender && $0.addressee == receiver && $0.bytes == bytes
         }

@@ -77,7 +77,7 @@ extension Operator {
     private mutating func signalAgain(_ index: Int, _ stallCount: Int) {
         guard peers[index].isRunning else { return }
         cluster.record(.custom(.stopRequest, "is asked to stop once more"), at: index)
-        let duration = peers[index].server.peer.hasLeft ? 0 : cluster.hookTime
+        let duration = peers[index].server.peer.isReadyToExit ? 0 : cluster.hookTime
         cluster.expectExit(of: index, after: duration, stallCount)
         cluster.handle(.signal(.terminate), at: index)
     }
@@ -110,7 +110,7 @@ extension Operator {
         cluster.runEventLoop(at: victim)
     }
 
-    private mutating func makeForeignDatagram(for victim: Int) -> ArrivedDatagram {
+    private mutating func makeForeignDatagram(for victim: Int) -> IncomingDatagram {
         let other = generator.below(peers.count)
         let id = NodeID(at: other)
         let term = Term(peers[victim].node.durable.term.number + UInt64(generator.below(3)))
@@ -125,19 +125,19 @@ extension Operator {
         let foreignAddress = SocketAddress(
             .ipv4(0xC0A8_0100 | UInt32(generator.below(256))), port: 7_001)
         switch generator.below(4) {
-        case 0: return ArrivedDatagram(bytes, from: foreignAddress)
+        case 0: return IncomingDatagram(bytes, from: foreignAddress)
         // In the remaining cases, one peer impersonates another, the datagram comes from a
         // different cluster, or it is truncated. If hosts can move, an impersonator may have the
         // other peer's old address, and only keys would expose it.
         case 1 where !settings.usesNames || settings.hasKeys:
             let speaker = (other + 1) % peers.count
-            return ArrivedDatagram(bytes, from: cluster.network.addresses[speaker])
+            return IncomingDatagram(bytes, from: cluster.network.addresses[speaker])
         case 2:
             let foreign = Wire.bytes(of: envelope, from: id, in: Wire.cluster + "2")
-            return ArrivedDatagram(foreign, from: cluster.network.addresses[other])
+            return IncomingDatagram(foreign, from: cluster.network.addresses[other])
         case _:
             let half = Array(bytes.prefix(generator.below(bytes.count)))
-            return ArrivedDatagram(half, from: cluster.network.addresses[other])
+            return IncomingDatagram(half, from: cluster.network.addresses[other])
         }
     }
 

@@ -189,6 +189,6 @@ extension ScriptedCluster {
         let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
         let bytes = Wire.bytes(of: envelope, from: id(sender))
         let source = cluster.network.addresses[index(sender)]
-        cluster.handle(.datagram(ArrivedDatagram(bytes, from: source)), at: index(receiver))
+        cluster.handle(.datagram(IncomingDatagram(bytes, from: source)), at: index(receiver))
     }
 }

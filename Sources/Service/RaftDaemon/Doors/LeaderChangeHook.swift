@@ -21,7 +21,7 @@ struct LeaderChangeHook: ~Copyable {
     ///
     /// - Returns: `nil` if the hook has started. Otherwise, the input that tells the server not to
     ///   wait for the hook.
-    mutating func run(_ notice: ChangeNotice) -> ServiceInput? {
+    mutating func run(_ notice: LeaderChangeEvent) -> ServiceInput? {
         guard let command else { return .hookEnded }
         var environment = environment
         for variable in notice.variables { environment[variable.name] = variable.value }

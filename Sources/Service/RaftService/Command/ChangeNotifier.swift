@@ -1,7 +1,7 @@
 internal import Raft
 package import RaftServer
 
-extension ChangeNotice {
+extension LeaderChangeEvent {
     /// The environment variables that describe this change of leader to the `--on-change` hook.
     package var variables: [(name: String, value: String)] {
         [
@@ -27,7 +27,7 @@ struct ChangeNotifier: Hashable, Sendable {
     private static let exitTimeout = Duration.seconds(1)
 
     private var phase = Phase.idle
-    private var waiting: [ChangeNotice] = []
+    private var waiting: [LeaderChangeEvent] = []
     private var hasGivenUp = false
 
     /// The state of the hook's process.
@@ -60,7 +60,7 @@ struct ChangeNotifier: Hashable, Sendable {
     /// Queues a change of leader for the hook.
     ///
     /// If two changes are already queued, the new change replaces the second one.
-    mutating func add(_ notice: ChangeNotice) {
+    mutating func add(_ notice: LeaderChangeEvent) {
         guard !hasGivenUp else { return }
         if waiting.count == 2 { waiting.removeLast() }
         waiting.append(notice)
@@ -100,7 +100,7 @@ struct ChangeNotifier: Hashable, Sendable {
 /// `--on-change`.
 package enum HookAction: Hashable, Sendable {
     /// Run the hook for this change of leader, and report its exit with ``ServiceInput/hookEnded``.
-    case run(ChangeNotice)
+    case run(LeaderChangeEvent)
 
     /// Kill the running hook and its process group.
     case kill

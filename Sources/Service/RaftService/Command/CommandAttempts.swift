@@ -24,7 +24,7 @@ struct CommandAttempts: Hashable, Sendable {
     private(set) var wasStandby = false
 
     /// The recent failures of the service on this peer, and the backoff before its next start.
-    var failures = RunFailures()
+    var failures = WorkFailureTracker()
 
     /// The service's last exit status, in the form that a shell reports.
     ///
@@ -77,11 +77,11 @@ struct CommandAttempts: Hashable, Sendable {
     ) -> Consequence? {
         let length = turn.now - run.ordered
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
-        if isChecked { failures.reset(afterRunOf: uptime(of: run, at: turn.now)) }
+        if isChecked { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: turn.now)) }
         lastCrash = nil
         let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
-        failures.count(runOf: length, hasFailed: exits > exitsBefore)
+        failures.recordRun(lasting: length, hasFailed: exits > exitsBefore)
         wasStandby = run.isStandby
         if wasStandby { standbyExits += exits - exitsBefore }
         lateTerm = end.reason == .lease ? run.term : nil
@@ -132,8 +132,8 @@ struct CommandAttempts: Hashable, Sendable {
         case .lease where lateTerm == term:
             // The problem lies with the network and not with the service, so the backoff does not
             // grow.
-            failures.backoffEnd = now + RunFailures.backoffRange.lowerBound
-            return .restart(after: RunFailures.backoffRange.lowerBound)
+            failures.backoffEnd = now + WorkFailureTracker.backoffRange.lowerBound
+            return .restart(after: WorkFailureTracker.backoffRange.lowerBound)
         case .lease, .ordered: return nil
         }
     }
@@ -174,7 +174,7 @@ struct CommandAttempts: Hashable, Sendable {
     mutating func clearFailureIfHealthy(_ run: CommandRun, runningFor duration: Duration) {
         let works =
             settings.plan.check == nil
-            ? duration >= RunFailures.probations.lowerBound : run.hasPassedCheck
+            ? duration >= WorkFailureTracker.probationRange.lowerBound : run.hasPassedCheck
         if works || failures.last?.reason == .start { failures.last = nil }
     }
 }

@@ -17,7 +17,7 @@ struct FailedCleanup: Hashable, Sendable {
     var problem: String
 
     private var attempt: Attempt
-    private var backoff = RunFailures.backoffRange.lowerBound
+    private var backoff = WorkFailureTracker.backoffRange.lowerBound
 
     /// The last trigger for which an attempt was made, or `nil` if there has been no trigger yet.
     private var tried: Occasion?
@@ -82,7 +82,7 @@ struct FailedCleanup: Hashable, Sendable {
     /// backoff.
     mutating func end(at now: Instant) {
         guard isUnderWay else { return }
-        backoff = min(backoff * 2, RunFailures.backoffRange.upperBound)
+        backoff = min(backoff * 2, WorkFailureTracker.backoffRange.upperBound)
         attempt = .due(now + backoff)
     }
 

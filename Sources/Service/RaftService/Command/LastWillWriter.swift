@@ -135,12 +135,13 @@ struct LastWillWriter: Hashable, Sendable {
         let leaseLeft = inputs.freeFrom - now
         // The best version is signed last. A successor that has accepted one version rejects all
         // that were signed before it, so this order lets a better version follow a worse one.
-        let unknown = peer.order(to: successor, lease: nil, at: now)
+        let unknown = peer.makeTakeoverOrder(to: successor, lease: nil, at: now)
             .map { LastWill.Version($0, requiresServiceEnd: false) }
         let running =
-            (leaseLeft > .zero ? peer.order(to: successor, lease: leaseLeft, at: now) : nil)
+            (leaseLeft > .zero
+            ? peer.makeTakeoverOrder(to: successor, lease: leaseLeft, at: now) : nil)
             .map { LastWill.Version($0, requiresServiceEnd: true) }
-        let free = peer.order(to: successor, lease: .zero, at: now)
+        let free = peer.makeTakeoverOrder(to: successor, lease: .zero, at: now)
             .map { LastWill.Version($0, validFrom: inputs.freeFrom, requiresServiceEnd: true) }
         return [free, running, unknown].compactMap(\.self)
     }

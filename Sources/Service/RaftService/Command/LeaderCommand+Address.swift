@@ -61,10 +61,10 @@ extension LeaderCommand {
 
     func addAddressMetrics(to text: inout PrometheusText) {
         guard settings.plan.holdsAddress else { return }
-        text.gauge(
+        text.addGauge(
             "raft_floating_ip_held", "Whether this machine has the floating addresses.",
             holdsAddress || addressSeen != nil ? "1" : "0")
-        text.gauge(
+        text.addGauge(
             "raft_floating_ip_usable",
             "Whether this machine has the interface, the network and the carrier for them.",
             networkProblem == nil ? "1" : "0")

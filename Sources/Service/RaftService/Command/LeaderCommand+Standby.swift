@@ -131,7 +131,7 @@ extension LeaderCommand {
             return isPaused || machineCheck?.result == .passing ? .ready : .warming
         }
         guard settings.isStandby else { return .cold }
-        guard let run, !peer.shunsLeadership(at: now) else { return .warming }
+        guard let run, !peer.avoidsLeadership(at: now) else { return .warming }
         let isReady = run.isStandby ? run.isWaiting : run.state != .stopping
         return isReady ? .ready : .warming
     }
@@ -166,10 +166,10 @@ extension LeaderCommand {
 
     func addStandbyMetrics(_ report: CommandReport, to text: inout PrometheusText) {
         guard let standby = report.standby else { return }
-        text.states(
+        text.addStateGauge(
             "raft_standby_state", "Whether the command warms up, waits to lead, or has its term.",
             "state", CommandReport.Standby.allCases, standby)
-        text.counter(
+        text.addCounter(
             "raft_standby_exits_total", "How often the command ended by itself before its answer.",
             attempts.standbyExits)
     }

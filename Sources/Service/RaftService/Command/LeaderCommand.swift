@@ -161,7 +161,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// service is running.
     ///
     /// A standby has no lease, so it counts as ended.
-    var work: Work {
+    var work: WorkState {
         guard run?.isStandby != true else {
             return failedCleanup?.isStuck == true ? .stuck : .ended
         }
@@ -370,7 +370,7 @@ extension LeaderCommand {
                 run.problem ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
             report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
             let uptime = attempts.uptime(of: run, at: now)
-            report.failures = attempts.failures.inRow(despiteRunOf: uptime, at: now)
+            report.failures = attempts.failures.consecutiveFailures(currentRun: uptime, at: now)
         case .backingOff:
             report.state = .backingOff
             report.nextTry = nextTry
@@ -393,27 +393,27 @@ extension LeaderCommand {
     }
 
     func addMetrics(_ report: CommandReport, to text: inout PrometheusText) {
-        text.states(
+        text.addStateGauge(
             "raft_command_state", "What the guarded command is doing.", "state",
             CommandReport.State.allCases, report.state)
-        text.counter(
+        text.addCounter(
             "raft_command_exits_total",
             "How often the service ended by itself, not counting a standby before its answer.",
             report.exits - attempts.standbyExits)
-        text.counter(
+        text.addCounter(
             "raft_command_interruptions_total",
             "How often a lapsed lease has ended the service on this peer.", interruptions.total)
-        text.gauge(
+        text.addGauge(
             "raft_command_last_status", "The last exit status of the service; -1 before the first.",
             report.lastStatus.map { "\($0)" } ?? "-1")
-        text.gauge(
+        text.addGauge(
             "raft_command_next_try_seconds",
             "How long until the guarded command is started again; 0 where that is not to be.",
             (report.nextTry ?? .zero).inSeconds)
-        text.gauge(
+        text.addGauge(
             "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
             run?.stopped == nil ? "0" : "1")
-        text.gauge(
+        text.addGauge(
             "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
             report.cleanup == nil ? "0" : "1")
     }

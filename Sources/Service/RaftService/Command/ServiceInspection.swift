@@ -67,12 +67,12 @@ extension LeaderCommand {
     /// Adds the findings of the last inspection to a report for clients.
     func addInspection(to report: inout CommandReport) {
         report.lacksGate = inspection.lacksGate
-        report.ungatedUnit = inspection.ungatedUnit?.cut(to: 64)
+        report.ungatedUnit = inspection.ungatedUnit?.truncated(toBytes: 64)
         report.hasOutdatedGate = inspection.hasOutdatedGate
-        report.pathThatExposesRoot = inspection.pathThatExposesRoot?.cut(to: 64)
+        report.pathThatExposesRoot = inspection.pathThatExposesRoot?.truncated(toBytes: 64)
         // If a start has already failed, the report has a more precise reason.
         guard let startBlocker, report.state != .cannotStart else { return }
         report.state = .cannotStart
-        report.reason = startBlocker.cut(to: 120)
+        report.reason = startBlocker.truncated(toBytes: 120)
     }
 }

@@ -4,7 +4,7 @@ package import RaftServer
 
 /// The actions that `raftd` must carry out after a step of its server, in the order in which the
 /// properties are declared.
-package struct ServiceActions: HeldActions {
+package struct ServiceActions: DeferrableActions {
     /// The orders for the guard process.
     ///
     /// They come first, because the guard must know about a lease before anybody relies on that

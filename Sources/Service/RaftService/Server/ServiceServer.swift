@@ -54,7 +54,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
         settings.hasCommand = command != nil
-        settings.givesTokens = command != nil || hasHook
+        settings.usesFencingTokens = command != nil || hasHook
         peer = RaftServer(
             settings, restoring: durable, log: log, snapshot: snapshot, stateMachine: machine,
             reaching: family, at: now, using: &generator)
@@ -83,7 +83,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     ) -> ServiceOutput {
         var step = ServiceStep(peer: peer.beginStep(at: now, using: &generator))
         begin(with: inputs, &step)
-        peer.finish(&step.peer, using: &generator)
+        peer.finishStep(&step.peer, using: &generator)
         return end(&step)
     }
 
@@ -94,7 +94,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         for input in inputs {
             handleInput(input, &turn)
             align(&turn)
-            turn.peer.input += 1
+            turn.peer.inputIndex += 1
         }
         if let pending = command?.pendingNetworkProblem {
             handleInput(.networkChanged(problem: pending.problem), &turn)
@@ -103,12 +103,12 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         command?.attempts.failures.forgetIfOutdated(peer.node, at: turn.now)
         command?.giveUpWaiting(&turn)
         align(&turn)
-        if command?.socketProblem != nil, peer.wantsWork, peer.work != .stuck, !peer.isPaused,
+        if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
             peer.canHandOver(at: turn.now)
         {
             accept(command?.resignWithoutSocket(&turn), &turn)
         }
-        peer.plan(&turn.peer)
+        peer.planStep(&turn.peer)
         shutdown?.wait?.queryLeaderIfDue(of: &peer, &turn)
         align(&turn)
         command?.startOrStopMachineCheck(on: peer, &turn)
@@ -192,14 +192,14 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             command?.stop(&turn)
         }
         command?.pause(peer.isPaused, &turn)
-        peer.work = command?.work ?? .ended
+        peer.workState = command?.work ?? .ended
         peer.fitness = fitness(at: turn.now)
-        guard !turn.peer.changes.isEmpty else { return }
-        for change in turn.peer.changes {
+        guard !turn.peer.leaderChanges.isEmpty else { return }
+        for change in turn.peer.leaderChanges {
             turn.actions.notifications.append(.status(change.status(of: peer.node.id)))
             notifier?.add(change)
         }
-        turn.peer.changes = []
+        turn.peer.leaderChanges = []
     }
 
     /// Returns how suitable this peer is as a leader, given the state of its service and whether
@@ -282,7 +282,7 @@ extension ServiceServer {
 
     /// Returns the metrics of the peer, its store and its service in the text format of Prometheus.
     func prometheus(at now: Instant) -> PrometheusText {
-        var text = peer.prometheus(at: now)
+        var text = peer.prometheusMetrics(at: now)
         storeHandler.addMetrics(of: peer.stateMachine?.store, to: &text)
         if let command {
             let report = command.report(on: peer, at: now)
@@ -294,7 +294,7 @@ extension ServiceServer {
     }
 }
 
-extension ChangeNotice {
+extension LeaderChangeEvent {
     /// Returns the status text for systemd that describes this change of leader from the viewpoint
     /// of the peer `id`.
     fileprivate func status(of id: NodeID) -> String {

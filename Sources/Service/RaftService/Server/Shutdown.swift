@@ -60,14 +60,14 @@ extension ServiceServer {
         if let plan = command?.settings.plan, plan.service == .units {
             turn.actions.notifications.append(.needs(plan.plannedGrace))
         }
-        peer.leave(&turn.peer)
+        peer.beginShutdown(&turn.peer)
         command?.departure = .orderly
     }
 
     /// Moves the shutdown on to its next stages once the peer has handed over, and sets the exit
     /// status when nothing is left to wait for.
     mutating func advanceShutdown(_ turn: inout ServiceStep) {
-        guard peer.hasLeft else { return }
+        guard peer.isReadyToExit else { return }
         if shutdown?.stage == .peer {
             shutdown?.stage = .hook
             // If this peer still leads, no other peer could take over, so the hook's last report
@@ -75,7 +75,7 @@ extension ServiceServer {
             let term = peer.node.durable.term
             if peer.node.isLeader {
                 notifier?.add(
-                    ChangeNotice(term: term, leader: nil, address: nil, reason: "stopped"))
+                    LeaderChangeEvent(term: term, leader: nil, address: nil, reason: "stopped"))
             } else if systemState == .stopping {
                 shutdown?.wait = ShutdownWait(
                     in: term, longestStop: command?.longestStop, at: turn.now)

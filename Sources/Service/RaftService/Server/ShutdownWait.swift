@@ -74,7 +74,7 @@ struct ShutdownWait: Hashable, Sendable {
             term = peer.node.durable.term
             initialEnd = turn.now + Self.initialWait
         }
-        switch peer.takeLeaderService() {
+        switch peer.takeLeaderServiceReply() {
         case nil: break
         case .absent?: return false
         case .notStopping?: if reportEnd != nil { reportEnd = turn.now }

@@ -43,7 +43,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         /// The client to which the response will be sent.
         ///
         /// It is `nil` until the complete request is passed on for execution.
-        var client: Correspondent?
+        var client: ReplyRecipient?
 
         enum State: Hashable {
             case incomplete(JoinedPieces)
@@ -73,7 +73,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// If `refusal` is not `nil`, a new request is rejected with that reply. Requests that are
     /// already known are still served.
     mutating func handleDatagram(
-        _ datagram: StoreDatagram, from client: Correspondent, unless refusal: StoreReply?,
+        _ datagram: StoreDatagram, from client: ReplyRecipient, unless refusal: StoreReply?,
         at now: Instant
     ) -> Step {
         var request: TrackedRequest
@@ -99,7 +99,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
 
     /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
     private mutating func advance(
-        _ request: inout TrackedRequest, by part: StoreDatagram.Part, from client: Correspondent
+        _ request: inout TrackedRequest, by part: StoreDatagram.Part, from client: ReplyRecipient
     ) -> Step {
         switch (request.state, part) {
         case (.incomplete(var pieces), .request(let piece)):
@@ -143,7 +143,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// long response. Returns `nil` if the request has been forgotten.
     mutating func complete(
         with bytes: [UInt8], ticket: UInt64, at now: Instant
-    ) -> (client: Correspondent, report: StoreReply)? {
+    ) -> (client: ReplyRecipient, report: StoreReply)? {
         // The outcome of a change fits into one piece, so its client always learns it.
         guard bytes.count <= Limits.pieceBytes || makeRoom(for: bytes.count, at: now) else {
             return end(ticket, with: .busy)
@@ -159,7 +159,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// Returns `nil` if the request has been forgotten.
     mutating func end(
         _ ticket: UInt64, with report: StoreReply
-    ) -> (client: Correspondent, report: StoreReply)? {
+    ) -> (client: ReplyRecipient, report: StoreReply)? {
         guard let index = index(of: ticket) else { return nil }
         let client = requests[index].client
         if report == .undecided {

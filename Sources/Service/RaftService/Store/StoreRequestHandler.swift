@@ -45,7 +45,7 @@ struct StoreRequestHandler: Hashable, Sendable {
     /// Handles a datagram from a client of the store, and either replies at once or passes the
     /// completed request to the Raft peer.
     mutating func handleDatagram<Machine: StoreKeeper>(
-        _ datagram: StoreDatagram, from client: Correspondent, on peer: inout RaftServer<Machine>,
+        _ datagram: StoreDatagram, from client: ReplyRecipient, on peer: inout RaftServer<Machine>,
         _ turn: inout ServiceStep
     ) {
         let refusal: StoreReply? =
@@ -124,7 +124,7 @@ struct StoreRequestHandler: Hashable, Sendable {
     /// forgotten.
     private mutating func reply(
         to ticket: UInt64, _ outcome: ClientResponse.Outcome, _ store: Store?, at now: Instant
-    ) -> (client: Correspondent, report: StoreReply)? {
+    ) -> (client: ReplyRecipient, report: StoreReply)? {
         switch outcome {
         case .applied(_, let response):
             let answer = StoreOutcome(response).map { StoreResponse.outcome($0) } ?? .notUnderstood
@@ -148,11 +148,11 @@ struct StoreRequestHandler: Hashable, Sendable {
     }
 
     func addMetrics(of store: Store?, to text: inout PrometheusText) {
-        text.counters(
+        text.addLabeledCounter(
             "raft_store_changes_total", "Changes that clients of this leader wanted, by outcome.",
             "outcome", room.outcomes)
-        text.gauge("raft_store_keys", "Keys in the store.", "\(store?.entries.count ?? 0)")
-        text.gauge(
+        text.addGauge("raft_store_keys", "Keys in the store.", "\(store?.entries.count ?? 0)")
+        text.addGauge(
             "raft_store_bytes", "Size of the store, of at most \(StoreLimits.storeBytes).",
             "\(store?.size ?? 0)")
     }

@@ -35,9 +35,9 @@ package struct ClientResponse: Hashable, Sendable {
 
 /// The commands and reads that are waiting for this leader to respond, in the order in which they
 /// arrived.
-struct ClientRequests: Hashable, Sendable {
-    private var commands: [Command] = []
-    private var reads: [Read] = []
+struct PendingClientRequests: Hashable, Sendable {
+    private var commands: [PendingCommand] = []
+    private var reads: [PendingRead] = []
     private var term = Term.zero
 
     /// How many commands have been applied and acknowledged.
@@ -54,7 +54,7 @@ struct ClientRequests: Hashable, Sendable {
     /// spin.
     private var lastCheckTime = Instant.zero
 
-    private struct Command: Hashable {
+    private struct PendingCommand: Hashable {
         let ticket: UInt64
         let index: LogIndex
         let bytes: Int
@@ -62,7 +62,7 @@ struct ClientRequests: Hashable, Sendable {
         var applied: AppliedCommand?
     }
 
-    private struct Read: Hashable {
+    private struct PendingRead: Hashable {
         let ticket: UInt64
         let requestTime: Instant
 
@@ -73,16 +73,18 @@ struct ClientRequests: Hashable, Sendable {
     var hasCommands: Bool { !commands.isEmpty }
 
     /// Adds a command whose last log entry is at `position`.
-    mutating func add(_ ticket: UInt64, of bytes: Int, at position: LogPosition, _ now: Instant) {
+    mutating func addCommand(
+        _ ticket: UInt64, of bytes: Int, at position: LogPosition, _ now: Instant
+    ) {
         term = position.term
         self.bytes += bytes
         commands.append(
-            Command(ticket: ticket, index: position.index, bytes: bytes, requestTime: now))
+            PendingCommand(ticket: ticket, index: position.index, bytes: bytes, requestTime: now))
     }
 
     mutating func addRead(_ ticket: UInt64, at now: Instant, after committed: LogPosition) {
         term = committed.term
-        reads.append(Read(ticket: ticket, requestTime: now, committed: committed))
+        reads.append(PendingRead(ticket: ticket, requestTime: now, committed: committed))
     }
 
     /// Marks the pending command at this log position as applied, if there is one.
@@ -119,7 +121,7 @@ struct ClientRequests: Hashable, Sendable {
     ///
     /// If this peer no longer leads the term of the requests, all commands end as `unknown`, and
     /// all reads are refused.
-    mutating func takeResponses(of node: RaftNode, _ replica: Replica?, at now: Instant)
+    mutating func takeResponses(of node: RaftNode, _ replica: ApplyState?, at now: Instant)
         -> [ClientResponse]
     {
         lastCheckTime = now
@@ -137,7 +139,8 @@ struct ClientRequests: Hashable, Sendable {
         guard now >= leaseFreeFrom, mayHaveResponse else { return [] }
         let done = commands.prefix { $0.applied != nil }
         let readable = reads.prefix {
-            replica?.serves($0.committed) != false && node.mayRead(askedAt: $0.requestTime, at: now)
+            replica?.canServeRead(after: $0.committed) != false
+                && node.mayRead(askedAt: $0.requestTime, at: now)
         }
         commands.removeFirst(done.count)
         reads.removeFirst(readable.count)
@@ -149,7 +152,7 @@ struct ClientRequests: Hashable, Sendable {
     }
 
     private mutating func completeCommand(
-        _ command: Command, _ outcome: ClientResponse.Outcome, at now: Instant
+        _ command: PendingCommand, _ outcome: ClientResponse.Outcome, at now: Instant
     ) -> ClientResponse {
         bytes -= command.bytes
         if case .applied = outcome {

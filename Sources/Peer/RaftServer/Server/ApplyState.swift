@@ -1,18 +1,18 @@
 package import Raft
 
 /// Tracks how far the committed log has been applied to this peer's state machine.
-struct Replica: Hashable, Sendable {
+struct ApplyState: Hashable, Sendable {
     var cursor: ApplyCursor
 
     /// The committed entries that have not been applied yet.
     var backlog: ArraySlice<LogEntry> = []
     /// When a step last ended with entries still in the backlog.
-    private var backlogSince = Instant.zero
+    private var lastPartialApplyTime = Instant.zero
 
     /// The snapshot that another thread is decoding, if any.
     ///
     /// The entries in the backlog come after this snapshot.
-    var restoring: Snapshot?
+    var pendingSnapshot: Snapshot?
 
     /// The bookkeeping for the jobs of a ``DetachedStateMachine``.
     ///
@@ -28,10 +28,10 @@ struct Replica: Hashable, Sendable {
     }
 
     /// Whether every entry that is known to be committed has been applied or queued.
-    var isCurrent: Bool { backlog.isEmpty && restoring == nil }
+    var isCurrent: Bool { backlog.isEmpty && pendingSnapshot == nil }
 
     var mayTakeSnapshot: Bool {
-        queue.map { $0.isFreeForSnapshot && restoring == nil } ?? isCurrent
+        queue.map { $0.isFreeForSnapshot && pendingSnapshot == nil } ?? isCurrent
     }
 
     /// Returns whether a read that must see the entries up to `position` may go ahead.
@@ -39,10 +39,10 @@ struct Replica: Hashable, Sendable {
     /// With a state machine on its own thread, the read does not wait for an empty backlog, because
     /// under load the backlog of a slow state machine is never empty. However, a read is never
     /// queued behind commands of earlier terms, where it would keep waiting even after a hand-over.
-    func serves(_ position: LogPosition) -> Bool {
+    func canServeRead(after position: LogPosition) -> Bool {
         guard let term = queue?.lastApplied.term else { return isCurrent }
         guard term == cursor.lastApplied.term else { return false }
-        let hasQueuedPosition = restoring == nil && cursor.lastApplied >= position
+        let hasQueuedPosition = pendingSnapshot == nil && cursor.lastApplied >= position
         return isCurrent || hasQueuedPosition
     }
 
@@ -51,7 +51,8 @@ struct Replica: Hashable, Sendable {
     /// The value is `nil` if there is nothing to apply now, or if the state machine has its own
     /// thread, whose progress reports wake the server instead.
     var deadline: Instant? {
-        backlog.isEmpty || restoring != nil || queue != nil ? nil : backlogSince + .microseconds(1)
+        backlog.isEmpty || pendingSnapshot != nil || queue != nil
+            ? nil : lastPartialApplyTime + .microseconds(1)
     }
 
     /// Applies entries from the backlog until the current step has applied `limit` bytes, and
@@ -69,9 +70,9 @@ struct Replica: Hashable, Sendable {
         }
         if backlog.isEmpty {
             backlog = []
-            backlogSince = .zero
+            lastPartialApplyTime = .zero
         } else {
-            backlogSince = turn.now
+            lastPartialApplyTime = turn.now
         }
         return applied
     }

@@ -3,19 +3,19 @@ internal import Raft
 internal import RaftWire
 
 /// The state for sending membership records to other machines, and for receiving theirs.
-struct RecordExchange: Hashable, Sendable {
+struct MembershipRecordExchange: Hashable, Sendable {
     /// The exchange of membership records with one known peer.
     ///
     /// It starts over whenever that peer's disk changes.
-    struct Partner: Hashable {
+    struct PeerTransfer: Hashable {
         /// The earliest time to send this peer's membership record to the other peer again, or to
         /// ask for the other peer's record.
         var nextOffer = Instant.zero
-        var incoming: Incoming?
+        var incoming: PartialRecord?
     }
 
     /// A membership record of which only some pieces have arrived.
-    struct Incoming: Hashable {
+    struct PartialRecord: Hashable {
         let clusterID: UInt64?
         let version: MembershipRecord.Version?
         var pieces: JoinedPieces
@@ -23,7 +23,7 @@ struct RecordExchange: Hashable, Sendable {
 
     /// The state for talking to a foreign peer, which is a machine that uses this cluster's name
     /// but that this peer does not work with.
-    struct Link: Hashable, Sendable {
+    struct ForeignPeerLink: Hashable, Sendable {
         /// How many bytes may still be sent to the foreign peer.
         ///
         /// This is the number of bytes received from its address, minus the number sent there.
@@ -38,13 +38,13 @@ struct RecordExchange: Hashable, Sendable {
         var session: ForeignPeerSession?
     }
 
-    var partners: [NodeID: Partner] = [:]
-    var foreignPeers = ForeignPeerTable<Link>()
+    var transfers: [NodeID: PeerTransfer] = [:]
+    var foreignPeers = ForeignPeerTable<ForeignPeerLink>()
 
     /// Limits how many dropped datagrams are checked for signs of a foreign peer.
-    var budget: DatagramRateLimiter
+    var rateLimiter: DatagramRateLimiter
 
-    init(at now: Instant) { budget = DatagramRateLimiter(at: now) }
+    init(at now: Instant) { rateLimiter = DatagramRateLimiter(at: now) }
 }
 
 // Tells the Raft node and the membership policy which disk each message comes from, and spreads the
@@ -54,16 +54,16 @@ extension RaftServer {
     ///
     /// - Throws: `DropReason.stranger` if the sender is a duplicate: it uses the id of a member
     ///   that still answers at another address, but has a different disk.
-    mutating func meet(
+    mutating func updateContact(
         _ peer: NodeID, with file: ConfigurationDigest?, at source: SocketAddress,
         _ turn: inout ServerStep
     ) throws(DropReason) {
         guard node.disk != nil else { return }
-        switch members.updateContact(peer, with: file, at: source, node, turn.now) {
+        switch membersPolicy.updateContact(peer, with: file, at: source, node, turn.now) {
         case .sameDisk: break
         case .otherDisk:
-            exchange.partners[peer] = .init()
-            step(.diskObserved(peer, disk: file?.membershipHeader?.disk), &turn)
+            recordExchange.transfers[peer] = .init()
+            stepNode(.diskObserved(peer, disk: file?.membershipHeader?.disk), &turn)
         case .duplicate:
             if file?.membershipHeader != nil { offerRecord(to: peer, at: source, &turn) }
             throw .stranger
@@ -77,36 +77,35 @@ extension RaftServer {
     /// The cluster needs a cluster id before it meets new peers, which may have bootstrapped a
     /// cluster of their own.
     mutating func recordSoleMembership(_ turn: inout ServerStep) {
-        guard members.needsSingleMemberRecord(node, remembered: memory.memory.members) else {
-            return
-        }
-        let record = members.makeSingleMemberRecord(
+        guard membersPolicy.needsSingleMemberRecord(node, remembered: memoryKeeper.memory.members)
+        else { return }
+        let record = membersPolicy.makeSingleMemberRecord(
             of: node, policyContext(at: turn.now), using: &turn.generator)
-        use(node.isLeader ? .write(record) : .adopt(record), &turn)
+        reconfigure(node.isLeader ? .write(record) : .adopt(record), &turn)
     }
 
     /// Returns whether the Raft node may process a message, given the sender's membership header.
     ///
     /// If either peer has an outdated membership record, this also starts the exchange that updates
     /// it.
-    mutating func admits(
+    mutating func admitMessage(
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?,
         _ turn: inout ServerStep
     ) throws(DropReason) -> Bool {
         guard node.disk != nil else { return true }
-        members.observeMessage(message, from: peer, standing, node, turn.now)
+        membersPolicy.observeMessage(message, from: peer, standing, node, turn.now)
         let isAdmitted = node.admits(message, from: peer, standing)
         guard let version = node.record?.version else {
             guard standing?.clusterID != nil else { return isAdmitted }
-            if node.isEmpty, let source = members.contacts[peer]?.source {
-                sight(peer, at: source, standing, &turn)
+            if node.isEmpty, let source = membersPolicy.contacts[peer]?.source {
+                observeForeignPeer(peer, at: source, standing, &turn)
             }
             requestRecord(of: peer, &turn)
-            return isAdmitted && !members.hasConflict(with: peer, at: turn.now)
+            return isAdmitted && !membersPolicy.hasConflict(with: peer, at: turn.now)
         }
         guard !node.awaitsRecordSave else { return isAdmitted }
         guard let standing else {
-            if mismatches.versions.insert(peer).inserted { turn.log(.earlierVersion(peer)) }
+            if mismatches.versions.insert(peer).inserted { turn.log(.peerNeedsUpgrade(peer)) }
             guard isAdmitted else { throw .otherConfiguration }
             return true
         }
@@ -123,7 +122,9 @@ extension RaftServer {
     private mutating func offerRecord(
         to peer: NodeID, at endpoint: SocketAddress? = nil, _ turn: inout ServerStep
     ) {
-        if mayOffer(to: peer, at: turn.now) { sendRecord(to: peer, at: endpoint, &turn) }
+        if reserveRecordExchange(to: peer, at: turn.now) {
+            sendRecord(to: peer, at: endpoint, &turn)
+        }
     }
 
     /// Requests another peer's membership record by sending it a probe.
@@ -131,14 +132,16 @@ extension RaftServer {
     /// The probe shows this peer's version of the record, and a peer with a newer version responds
     /// by sending its record.
     private mutating func requestRecord(of peer: NodeID, _ turn: inout ServerStep) {
-        if mayOffer(to: peer, at: turn.now) { probe(peer, &turn) }
+        if reserveRecordExchange(to: peer, at: turn.now) { sendProbe(to: peer, &turn) }
     }
 
     /// Returns whether 20 ms have passed since the last offer or request of a membership record for
     /// this peer, and if so starts the next interval.
-    private mutating func mayOffer(to peer: NodeID, at now: Instant) -> Bool {
-        guard let next = exchange.partners[peer]?.nextOffer, now >= next else { return false }
-        exchange.partners[peer]?.nextOffer = now + .milliseconds(20)
+    private mutating func reserveRecordExchange(to peer: NodeID, at now: Instant) -> Bool {
+        guard let next = recordExchange.transfers[peer]?.nextOffer, now >= next else {
+            return false
+        }
+        recordExchange.transfers[peer]?.nextOffer = now + .milliseconds(20)
         return true
     }
 
@@ -147,7 +150,8 @@ extension RaftServer {
     ) {
         guard let endpoint = endpoint ?? peers.endpoint(of: peer, at: turn.now) else { return }
         for plain in recordDatagrams(to: peer) {
-            postAtOnce(trust.sign(plain, to: peer, at: turn.now), to: endpoint, &turn)
+            enqueueImmediate(
+                authentication.sign(plain, to: peer, at: turn.now), to: endpoint, &turn)
         }
     }
 
@@ -158,8 +162,8 @@ extension RaftServer {
             offset in
             let piece = Piece(of: bytes, at: offset, in: MembershipRecord.pieceBytes)
             let datagram = Datagram.record(
-                piece, from: node.id, to: peer, configuration: introduction)
-            let plain = try? codec.encode(datagram, maximumBytes: messageBytes)
+                piece, from: node.id, to: peer, configuration: advertisedConfiguration)
+            let plain = try? codec.encode(datagram, maximumBytes: maximumMessageBytes)
             if plain == nil { counters.unsent[.unencodable, default: 0] += 1 }
             return plain
         }
@@ -170,36 +174,36 @@ extension RaftServer {
     mutating func receiveRecordPiece(
         _ piece: Piece, from peer: NodeID, _ standing: MembershipHeader?, _ turn: inout ServerStep
     ) {
-        guard let standing, exchange.partners[peer] != nil else { return }
-        var incoming = exchange.partners[peer]?.incoming.take()
+        guard let standing, recordExchange.transfers[peer] != nil else { return }
+        var incoming = recordExchange.transfers[peer]?.incoming.take()
         if incoming?.clusterID != standing.clusterID || incoming?.version != standing.version
             || incoming?.pieces.wholeBytes != piece.wholeBytes
         {
-            incoming = RecordExchange.Incoming(
+            incoming = MembershipRecordExchange.PartialRecord(
                 clusterID: standing.clusterID, version: standing.version,
                 pieces: JoinedPieces(wholeBytes: piece.wholeBytes, in: MembershipRecord.pieceBytes))
         }
         incoming?.pieces.add(piece)
         guard let bytes = incoming?.pieces.whole else {
-            exchange.partners[peer]?.incoming = incoming
+            recordExchange.transfers[peer]?.incoming = incoming
             return
         }
-        if let record = MembershipRecord(bytes: bytes) { consider(record, of: peer, &turn) }
+        if let record = MembershipRecord(bytes: bytes) { reconcileRecord(record, of: peer, &turn) }
     }
 
     /// Compares another peer's membership record with this peer's record, and adopts or spreads the
     /// one that takes precedence.
-    private mutating func consider(
+    private mutating func reconcileRecord(
         _ adoptTheirs: MembershipRecord, of peer: NodeID, _ turn: inout ServerStep
     ) {
         switch node.precedence(of: adoptTheirs, at: peer) {
-        case .adoptTheirs: use(.adopt(adoptTheirs), &turn)
+        case .adoptTheirs: reconfigure(.adopt(adoptTheirs), &turn)
         case .sendOwn: offerRecord(to: peer, &turn)
-        case .rewriteOwn: if let own = node.record { carryOut(.write(own), &turn) }
+        case .rewriteOwn: if let own = node.record { applyPolicyDecision(.write(own), &turn) }
         case .neither: break
         case .differentClusters:
             turn.log(
-                members.recordClusterConflict(adoptTheirs, of: peer, node, turn.now).map(
+                membersPolicy.recordClusterConflict(adoptTheirs, of: peer, node, turn.now).map(
                     LogLine.init))
         }
     }

@@ -6,41 +6,41 @@ internal import Raft
 /// 5,000 when the machine is reverted to that snapshot. Its next 4,100 datagrams are dropped as
 /// replays, although the network works. This type only lets the operator know why. It never causes
 /// such a datagram to be accepted.
-struct RepeatedCounters: Hashable, Sendable {
-    private struct Series: Hashable {
+struct ReusedCounterDetector: Hashable, Sendable {
+    private struct ReuseStreak: Hashable {
         var count: Int
         var last: Instant
     }
 
     /// For each peer, the reused counters that have arrived since its last accepted datagram.
-    private var series: [NodeID: Series] = [:]
+    private var streaks: [NodeID: ReuseStreak] = [:]
 
     /// How long a peer must have been silent before a reused counter is counted.
     ///
     /// This excludes datagrams that the network has duplicated, because such a copy arrives right
     /// after the original.
-    static let silence = Duration.milliseconds(500)
+    static let minimumSilence = Duration.milliseconds(500)
 
     /// How many reused counters it takes to suspect that a peer's machine was reverted.
     private static let threshold = 3
 
     /// Counts a datagram with a reused counter, and returns whether its sender is now suspected of
     /// having been reverted.
-    mutating func count(_ peer: NodeID, at now: Instant) -> Bool {
-        let count = min(Self.threshold, (series[peer]?.count ?? 0) + 1)
-        series[peer] = Series(count: count, last: now)
+    mutating func countReuse(_ peer: NodeID, at now: Instant) -> Bool {
+        let count = min(Self.threshold, (streaks[peer]?.count ?? 0) + 1)
+        streaks[peer] = ReuseStreak(count: count, last: now)
         return count == Self.threshold
     }
 
     /// Resets the count for a peer, because one of its datagrams was accepted.
     mutating func reset(_ peer: NodeID) {
-        if !series.isEmpty { series[peer] = nil }
+        if !streaks.isEmpty { streaks[peer] = nil }
     }
 
     /// Returns the peers that are suspected of having been reverted, and that are still sending
     /// reused counters.
     func suspects(_ timing: Timing, at now: Instant) -> [NodeID] {
         let limit = max(.seconds(2), timing.heartbeatInterval * 3)
-        return series.filter { $1.count == Self.threshold && now < $1.last + limit }.keys.sorted()
+        return streaks.filter { $1.count == Self.threshold && now < $1.last + limit }.keys.sorted()
     }
 }

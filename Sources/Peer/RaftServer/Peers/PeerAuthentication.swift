@@ -3,7 +3,7 @@ internal import Raft
 internal import RaftWire
 
 /// What the signature of a datagram, or the lack of one, proves about its sender.
-enum Proof: Hashable, Sendable {
+enum SenderProof: Hashable, Sendable {
     /// This peer has no keys, so datagrams need no signature.
     case notNeeded
     /// The peer at the source address signed the datagram, and it is not a replay.
@@ -20,7 +20,9 @@ enum Proof: Hashable, Sendable {
     case freshClient(QuerySender)
 
     /// Whether this proof is enough to accept a message from a peer.
-    var isPeers: Bool { self == .notNeeded || self == .signed || self == .unsignedAccepted }
+    var isSufficientForPeer: Bool {
+        self == .notNeeded || self == .signed || self == .unsignedAccepted
+    }
 
     /// The client that signed the datagram, if the signature is fresh and so authorizes a change.
     ///
@@ -32,7 +34,7 @@ enum Proof: Hashable, Sendable {
 ///
 /// A problem is logged again only if a datagram from that peer was accepted in between, and at most
 /// once a minute. Anybody can forge a peer's address, and could otherwise flood the log.
-struct PeerTrust: Hashable, Sendable {
+struct PeerAuthentication: Hashable, Sendable {
     /// Signs and verifies datagrams.
     ///
     /// The value is `nil` if this peer has no keys.
@@ -41,25 +43,25 @@ struct PeerTrust: Hashable, Sendable {
 
     /// Whether unsigned datagrams from peers are accepted even though this peer has keys.
     let acceptsUnsigned: Bool
-    var repeats = RepeatedCounters()
-    private var said: [Said] = []
-    private var reminder: Reminder?
+    var reusedCounters = ReusedCounterDetector()
+    private var loggedProblems: [LoggedProblem] = []
+    private var reminder: UnsignedReminder?
 
     /// The minimum time between two log lines about the same problem.
-    static let interval = Duration.seconds(60)
+    static let logInterval = Duration.seconds(60)
 
     /// The next reminder that unsigned datagrams are accepted, and how many have been accepted
     /// since the last reminder.
-    private struct Reminder: Hashable, Sendable {
+    private struct UnsignedReminder: Hashable, Sendable {
         let due: Instant
         var count: UInt64
     }
 
-    private struct Said: Hashable, Sendable {
+    private struct LoggedProblem: Hashable, Sendable {
         let problem: Problem
         let time: Instant
         /// Whether a datagram from the peer has been accepted since the problem was logged.
-        var isSettled = false
+        var isResolved = false
     }
 
     /// An authentication problem with the datagrams that come from a peer's address.
@@ -85,7 +87,7 @@ struct PeerTrust: Hashable, Sendable {
         /// Returns whether two problems count as the same for logging.
         ///
         /// Key ids are ignored, because an attacker could put a new key id into every datagram.
-        fileprivate func isLike(_ other: Problem) -> Bool {
+        fileprivate func isSameProblem(_ other: Problem) -> Bool {
             switch (self, other) {
             case (.otherKey(let peer, _), .otherKey(let otherPeer, _)): peer == otherPeer
             case _: self == other
@@ -100,7 +102,7 @@ struct PeerTrust: Hashable, Sendable {
         hasKeys = settings.keys != nil
         acceptsUnsigned = settings.keys?.unsigned == .accepted
         guard let keys = settings.keys else { return }
-        if acceptsUnsigned { reminder = Reminder(due: now + Self.interval, count: 0) }
+        if acceptsUnsigned { reminder = UnsignedReminder(due: now + Self.logInterval, count: 0) }
         authenticator = Authenticator(
             id: settings.id.number, cluster: settings.cluster,
             others: others.map(\.number),
@@ -108,7 +110,7 @@ struct PeerTrust: Hashable, Sendable {
     }
 
     /// The lines to log at startup about the keys in use.
-    var announcement: [LogLine] {
+    var startupLogLines: [LogLine] {
         guard let authenticator else { return [] }
         return [.keysInUse(authenticator.ring)] + (acceptsUnsigned ? [.unsignedAccepted] : [])
     }
@@ -131,7 +133,7 @@ struct PeerTrust: Hashable, Sendable {
 
     /// Returns the key and the session that a datagram signed in advance for a peer depends on, or
     /// `nil` if there are no keys.
-    func basis(with peer: NodeID) -> SigningBasis? {
+    func signingBasis(with peer: NodeID) -> SigningBasis? {
         authenticator.map {
             SigningBasis(key: $0.signingKeyID, sessions: $0.sessionCount(with: peer.number))
         }
@@ -148,11 +150,11 @@ struct PeerTrust: Hashable, Sendable {
     ///
     /// A valid signature resolves the problems that were logged for the peer, and an unsigned
     /// message is counted for the next reminder.
-    mutating func recordProof(_ proof: Proof, of peer: NodeID) {
+    mutating func recordProof(_ proof: SenderProof, of peer: NodeID) {
         switch proof {
         case .signed, .notNeeded:
-            for index in said.indices where said[index].problem.peer == peer {
-                said[index].isSettled = true
+            for index in loggedProblems.indices where loggedProblems[index].problem.peer == peer {
+                loggedProblems[index].isResolved = true
             }
         case .unsignedAccepted: reminder?.count += 1
         case .missing, .client, .freshClient: break
@@ -161,10 +163,10 @@ struct PeerTrust: Hashable, Sendable {
 
     /// Returns a log line about a problem, or `nil` if the problem has already been logged.
     mutating func reportProblem(_ problem: Problem, at now: Instant) -> LogLine? {
-        let last = said.first { $0.problem.isLike(problem) }
-        if let last, !last.isSettled || now - last.time < Self.interval { return nil }
-        said.removeAll { $0.problem.isLike(problem) }
-        said.append(Said(problem: problem, time: now))
+        let last = loggedProblems.first { $0.problem.isSameProblem(problem) }
+        if let last, !last.isResolved || now - last.time < Self.logInterval { return nil }
+        loggedProblems.removeAll { $0.problem.isSameProblem(problem) }
+        loggedProblems.append(LoggedProblem(problem: problem, time: now))
         return LogLine(problem)
     }
 
@@ -177,8 +179,8 @@ struct PeerTrust: Hashable, Sendable {
     /// is not due.
     mutating func takeReminder(at now: Instant) -> LogLine? {
         guard let due = reminder, now >= due.due else { return nil }
-        reminder = Reminder(due: now + Self.interval, count: 0)
-        return .unsignedBelieved(due.count)
+        reminder = UnsignedReminder(due: now + Self.logInterval, count: 0)
+        return .unsignedDatagramsReminder(due.count)
     }
 }
 

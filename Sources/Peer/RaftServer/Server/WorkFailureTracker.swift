@@ -9,7 +9,7 @@ package import Raft
 ///
 /// Both delays double with each failure, and are reset by a run that lasts a minute. A streak ends
 /// when a run outlasts its *probation*, which is twice as long as the last failed run.
-package struct RunFailures: Hashable, Sendable {
+package struct WorkFailureTracker: Hashable, Sendable {
     /// The most recent failure.
     ///
     /// The value is `nil` if the work has not failed on this peer, or has succeeded here since.
@@ -25,25 +25,25 @@ package struct RunFailures: Hashable, Sendable {
     /// The backoff after the next failure.
     ///
     /// It doubles each time, until a run lasts long enough to count as healthy.
-    private var nextBackoff = RunFailures.backoffRange.lowerBound
+    private var nextBackoff = WorkFailureTracker.backoffRange.lowerBound
 
     /// How long this peer will refrain from preempting the leader after it next resigns.
     ///
     /// The delay doubles like the backoff, but only a long run on this peer resets it. Otherwise a
     /// preferred machine that stays broken would take the work away from a healthy machine every
     /// minute.
-    private var nextPreemptionDelay = RunFailures.preemptionDelays.lowerBound
+    private var nextPreemptionDelay = WorkFailureTracker.preemptionDelayRange.lowerBound
 
     /// When the streak of failures was last extended.
     ///
     /// The value is `nil` if there is no streak that could expire.
-    private var continuedAt: Instant?
+    private var streakUpdateTime: Instant?
 
     /// The hand-overs that this peer has seen since its own last failure.
-    private var handOvers = HandOvers()
+    private var handOvers = HandOverTracker()
 
     /// How many runs in a row have failed.
-    private var series: UInt64 = 0
+    private var streakLength: UInt64 = 0
     /// How long a run must last to end the streak of failures.
     private var probation = Duration.zero
 
@@ -51,24 +51,24 @@ package struct RunFailures: Hashable, Sendable {
     /// retried.
     package static let backoffRange = Duration.milliseconds(100)...Duration.seconds(10)
 
-    private static let preemptionDelays = Duration.seconds(10)...Duration.seconds(1_000)
+    private static let preemptionDelayRange = Duration.seconds(10)...Duration.seconds(1_000)
 
     /// How long a streak of failures is remembered after it was last extended.
-    private static let seriesLifetime = Duration.seconds(60)
+    private static let streakLifetime = Duration.seconds(60)
 
     /// The limits of the probation period.
     ///
     /// Work stops counting as failing once it has run for twice as long as its last failed run,
     /// clamped to this range.
-    package static let probations = Duration.seconds(5)...Duration.seconds(60)
+    package static let probationRange = Duration.seconds(5)...Duration.seconds(60)
 
     package init() {}
 
     /// Ends the streak of failures and resets the backoff, if a run has lasted as long as the
     /// longest probation period.
-    package mutating func reset(afterRunOf length: Duration) {
-        if length >= Self.probations.upperBound {
-            series = 0
+    package mutating func resetIfHealthy(afterRunOf length: Duration) {
+        if length >= Self.probationRange.upperBound {
+            streakLength = 0
             resetBackoff()
         }
     }
@@ -76,35 +76,36 @@ package struct RunFailures: Hashable, Sendable {
     /// Records the end of a run.
     ///
     /// A failure extends the streak, and a run that has outlasted its probation ends it.
-    package mutating func count(runOf length: Duration, hasFailed: Bool) {
+    package mutating func recordRun(lasting length: Duration, hasFailed: Bool) {
         if hasFailed {
-            series += 1
-            probation = min(max(length * 2, Self.probations.lowerBound), Self.probations.upperBound)
+            streakLength += 1
+            probation = min(
+                max(length * 2, Self.probationRange.lowerBound), Self.probationRange.upperBound)
         } else if length >= probation {
-            series = 0
+            streakLength = 0
         }
     }
 
     /// Counts a failure after which something other than this peer restarts the work, so that no
     /// backoff applies.
     package mutating func countCrash(after length: Duration, at now: Instant) {
-        reset(afterRunOf: length)
-        count(runOf: length, hasFailed: true)
-        continuedAt = now
-        handOvers = HandOvers()
+        resetIfHealthy(afterRunOf: length)
+        recordRun(lasting: length, hasFailed: true)
+        streakUpdateTime = now
+        handOvers = HandOverTracker()
     }
 
     /// Returns how many times in a row the work has failed, or `nil` if it is not in a crash loop.
     ///
     /// `length` is how long the current run has lasted, and a run that has outlasted its probation
     /// is not in a crash loop.
-    package func inRow(despiteRunOf length: Duration, at now: Instant) -> UInt64? {
-        series > 1 && length < probation && !isOld(at: now) ? series : nil
+    package func consecutiveFailures(currentRun length: Duration, at now: Instant) -> UInt64? {
+        streakLength > 1 && length < probation && !hasStreakExpired(at: now) ? streakLength : nil
     }
 
-    private func isOld(at now: Instant) -> Bool {
-        guard let lastUpdate = continuedAt else { return true }
-        return now - lastUpdate >= Self.seriesLifetime
+    private func hasStreakExpired(at now: Instant) -> Bool {
+        guard let lastUpdate = streakUpdateTime else { return true }
+        return now - lastUpdate >= Self.streakLifetime
     }
 
     /// Forgets the streak of failures and its backoff once the streak is a minute old, or once
@@ -113,17 +114,19 @@ package struct RunFailures: Hashable, Sendable {
     /// Call this in every step. ``last`` is kept, so that every other peer is still tried before
     /// this one.
     package mutating func forgetIfOutdated(_ node: RaftNode, at now: Instant) {
-        guard let lastUpdate = continuedAt else { return }
+        guard let lastUpdate = streakUpdateTime else { return }
         // Work that crashes every 10 s takes over a minute to go around seven peers. So the streak
         // is kept alive for as long as no other peer outlasts the probation either.
-        if handOvers.observe(node), now - lastUpdate < probation { continuedAt = now }
+        if handOvers.observe(node), now - lastUpdate < probation { streakUpdateTime = now }
         // On a leader the streak does not expire, because the outcome of the current run is still
         // open. With `--check-grace 2m`, a service that never passes its check fails only every two
         // minutes, and that is still a streak.
-        let isOutdated = node.isLeader ? handOvers.findSuccess(node, at: now) : isOld(at: now)
+        let isOutdated =
+            node.isLeader
+            ? handOvers.checkForSuccessfulLeader(node, at: now) : hasStreakExpired(at: now)
         guard isOutdated else { return }
-        continuedAt = nil
-        series = 0
+        streakUpdateTime = nil
+        streakLength = 0
         nextBackoff = Self.backoffRange.lowerBound
         backoffEnd = min(backoffEnd, now + nextBackoff)
     }
@@ -140,9 +143,9 @@ package struct RunFailures: Hashable, Sendable {
             recordFailure(failure, unpreferredUntil: handsOver ? now + nextPreemptionDelay : .zero)
         }
         nextBackoff = min(nextBackoff * 2, Self.backoffRange.upperBound)
-        nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelays.upperBound)
-        continuedAt = now
-        handOvers = HandOvers()
+        nextPreemptionDelay = min(nextPreemptionDelay * 2, Self.preemptionDelayRange.upperBound)
+        streakUpdateTime = now
+        handOvers = HandOverTracker()
     }
 
     package mutating func recordFailure(
@@ -159,6 +162,6 @@ package struct RunFailures: Hashable, Sendable {
 
     private mutating func resetBackoff() {
         nextBackoff = Self.backoffRange.lowerBound
-        nextPreemptionDelay = Self.preemptionDelays.lowerBound
+        nextPreemptionDelay = Self.preemptionDelayRange.lowerBound
     }
 }

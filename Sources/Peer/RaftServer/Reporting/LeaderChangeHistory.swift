@@ -4,7 +4,7 @@ internal import RaftWire
 /// The most recent leader changes that this peer has learned of, oldest first.
 ///
 /// `raftctl history` shows them.
-struct LeaderChanges: Hashable, Sendable {
+struct LeaderChangeHistory: Hashable, Sendable {
     /// The maximum number of leader changes that are kept.
     static let capacity = 256
 
@@ -12,24 +12,24 @@ struct LeaderChanges: Hashable, Sendable {
     /// into a single datagram.
     static let gapCapacity = 8
 
-    private var changes: [Change] = []
-    private var count: UInt64 = 0
+    private var changes: [TimedChange] = []
+    private var totalCount: UInt64 = 0
 
     /// Whether this peer has taken part in an election.
     ///
     /// If it has not, the first leader that it hears was elected before this peer started.
     private var hasSeenElection = false
 
-    private struct Change: Hashable, Sendable {
+    private struct TimedChange: Hashable, Sendable {
         var change: LeaderChange
-        let at: Instant
-        var commandAt: Instant?
+        let time: Instant
+        var workStartTime: Instant?
     }
 
     /// Why the cluster currently has no leader.
     ///
     /// The value is `nil` if it has a leader, or if the cause is unknown.
-    private(set) var loss: String?
+    private(set) var leaderLossCause: String?
 
     /// When this peer last heard from a leader.
     ///
@@ -64,7 +64,7 @@ struct LeaderChanges: Hashable, Sendable {
         case .leadershipWon(let term, _, _, let cause):
             add(node.id, in: term, because: cause.rawValue, at: now)
         case .following(let leader, let term, let cause):
-            addMissingLoss(before: term, cause: cause, at: now)
+            recordMissedLeaderLoss(before: term, cause: cause, at: now)
             add(leader, in: term, because: cause?.rawValue, at: now)
         case .leadershipLost(let term, let reason):
             add(nil, in: term, because: reason.kind.rawValue, at: now)
@@ -106,8 +106,9 @@ struct LeaderChanges: Hashable, Sendable {
     /// Suppose that leader 1 is killed, and its guard process orders peer 2 to take over. Peer 3
     /// only votes. If peer 3 did not record the time without a leader, only peer 2 would know of
     /// it, and it would be forgotten when peer 2 restarts.
-    private mutating func addMissingLoss(before term: Term, cause: ElectionCause?, at now: Instant)
-    {
+    private mutating func recordMissedLeaderLoss(
+        before term: Term, cause: ElectionCause?, at now: Instant
+    ) {
         guard let last = changes.last?.change, let leader = last.leader, last.term < term
         else { return }
         let text = "peer \(leader) no longer leads term \(last.term)"
@@ -125,13 +126,13 @@ struct LeaderChanges: Hashable, Sendable {
         _ leader: NodeID?, in term: Term, because cause: String?, _ text: String,
         at instant: Instant
     ) {
-        count += 1
-        loss = leader == nil ? cause : nil
+        totalCount += 1
+        leaderLossCause = leader == nil ? cause : nil
         if changes.count == Self.capacity { changes.removeFirst() }
         let change = LeaderChange(
-            number: count, term: term, leader: leader, cause: cause, text: text, age: .zero,
-            beganEarlier: count == 1 && !hasSeenElection)
-        changes.append(Change(change: change, at: max(instant, changes.last?.at ?? .zero)))
+            number: totalCount, term: term, leader: leader, cause: cause, text: text, age: .zero,
+            beganEarlier: totalCount == 1 && !hasSeenElection)
+        changes.append(TimedChange(change: change, time: max(instant, changes.last?.time ?? .zero)))
     }
 
     /// Copies the time of the last contact with the leader from the Raft node.
@@ -152,9 +153,9 @@ struct LeaderChanges: Hashable, Sendable {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         let entry = changes[index]
-        changes[index].commandAt = entry.commandAt ?? now
+        changes[index].workStartTime = entry.workStartTime ?? now
         if let last = entry.change.gaps.indices.last, entry.change.gaps[last].until == nil {
-            changes[index].change.gaps[last].until = now - entry.at
+            changes[index].change.gaps[last].until = now - entry.time
         }
     }
 
@@ -166,7 +167,7 @@ struct LeaderChanges: Hashable, Sendable {
         let index = changes.lastIndex { $0.change.leader == id && $0.change.term == term }
         guard let index else { return }
         var gaps = changes[index].change.gaps
-        var from = max(.zero, end - changes[index].at)
+        var from = max(.zero, end - changes[index].time)
         if let last = gaps.last {
             guard let start = last.until else { return }
             if cause == last.cause, from - start < ServiceGap.leastRun {
@@ -187,8 +188,8 @@ struct LeaderChanges: Hashable, Sendable {
         }
         return changes.filter { $0.change.number > number }.map { entry in
             var change = entry.change
-            change.age = age(of: entry.at)
-            change.commandAge = entry.commandAt.map(age)
+            change.age = age(of: entry.time)
+            change.commandAge = entry.workStartTime.map(age)
             return change
         }
     }

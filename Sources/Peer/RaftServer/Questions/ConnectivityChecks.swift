@@ -5,8 +5,8 @@ internal import Raft
 ///
 /// Followers do not normally talk to each other, so a broken network path between two of them would
 /// go unnoticed until the next election. No probes are sent unless a client asks.
-struct PathTrials: Hashable, Sendable {
-    private struct Trial: Hashable {
+struct ConnectivityChecks: Hashable, Sendable {
+    private struct Check: Hashable {
         let peer: NodeID
 
         /// When the path counts as broken if the member has still not answered.
@@ -17,7 +17,7 @@ struct PathTrials: Hashable, Sendable {
     }
 
     /// The checks of the members that have not been heard since their check began.
-    private var open: [Trial] = []
+    private var checks: [Check] = []
 
     /// The time between two probes.
     ///
@@ -27,23 +27,26 @@ struct PathTrials: Hashable, Sendable {
     /// How long a result is kept for the next client.
     ///
     /// This is longer than the usual interval between two scrapes by a monitoring system.
-    private static let memory = Duration.seconds(120)
+    private static let resultLifetime = Duration.seconds(120)
 
     /// Returns the members to probe now: those whose check has no result yet, or whose result a
     /// client has just asked for.
-    func tried(at now: Instant) -> [NodeID] {
-        open.isEmpty
+    func peersToProbe(at now: Instant) -> [NodeID] {
+        checks.isEmpty
             ? []
-            : open.filter { now < max($0.end, $0.lastRequestTime + Self.probeInterval) }.map(\.peer)
+            : checks.filter { now < max($0.end, $0.lastRequestTime + Self.probeInterval) }.map(
+                \.peer)
     }
 
     /// Ends the check of a member, because a datagram from it has arrived.
-    mutating func hear(_ peer: NodeID) { if !open.isEmpty { open.removeAll { $0.peer == peer } } }
+    mutating func markReachable(_ peer: NodeID) {
+        if !checks.isEmpty { checks.removeAll { $0.peer == peer } }
+    }
 
     /// Returns how long a member may be silent before its path is checked.
     ///
     /// A member is reported only after twice this time.
-    private func silence(_ node: RaftNode) -> Duration {
+    private func silenceThreshold(_ node: RaftNode) -> Duration {
         max(.milliseconds(500), node.timing.heartbeatInterval * 3 / 2)
     }
 
@@ -54,13 +57,15 @@ struct PathTrials: Hashable, Sendable {
         // Also check the members for which a different disk answered last. That disk may be gone by
         // now, while the member's own disk is unreachable.
         let others = node.others + node.vacancies
-        open.removeAll { now >= $0.lastRequestTime + Self.memory || !others.contains($0.peer) }
-        for peer in others where peers.isSilent(peer, for: silence(node), at: now) {
-            guard !open.contains(where: { $0.peer == peer }) else { continue }
-            let end = now + node.timing.electionTimeout.lowerBound
-            open.append(.init(peer: peer, end: end, lastRequestTime: now))
+        checks.removeAll {
+            now >= $0.lastRequestTime + Self.resultLifetime || !others.contains($0.peer)
         }
-        for index in open.indices { open[index].lastRequestTime = now }
+        for peer in others where peers.isSilent(peer, for: silenceThreshold(node), at: now) {
+            guard !checks.contains(where: { $0.peer == peer }) else { continue }
+            let end = now + node.timing.electionTimeout.lowerBound
+            checks.append(.init(peer: peer, end: end, lastRequestTime: now))
+        }
+        for index in checks.indices { checks[index].lastRequestTime = now }
     }
 
     /// Returns the members that this peer cannot reach (`unheard`), and those whose check has no
@@ -68,9 +73,9 @@ struct PathTrials: Hashable, Sendable {
     func results(_ node: RaftNode, _ peers: PeerDirectory, at now: Instant) -> (
         unheard: [NodeID], untried: [NodeID]
     ) {
-        let threshold = silence(node) * 2
-        let trials = open.filter {
-            now < $0.lastRequestTime + Self.memory
+        let threshold = silenceThreshold(node) * 2
+        let trials = checks.filter {
+            now < $0.lastRequestTime + Self.resultLifetime
                 && peers.isSilent($0.peer, for: threshold, at: now)
         }
         var unheard = Set(trials.filter { now >= $0.end }.map(\.peer))

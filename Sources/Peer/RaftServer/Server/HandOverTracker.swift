@@ -4,7 +4,7 @@ internal import Raft
 ///
 /// A follower sees which peer hands over, but not why. It learns the reason only when it leads
 /// itself, because a peer whose work has failed says so in its replies to the leader.
-struct HandOvers: Hashable, Sendable {
+struct HandOverTracker: Hashable, Sendable {
     private var leader: NodeID?
     private var term = Term.zero
 
@@ -35,7 +35,7 @@ struct HandOvers: Hashable, Sendable {
     /// A peer that does not reply counts as a success, because a `raftd` that is being stopped
     /// hands over and exits. A peer that is still warming up does not count yet, because it may
     /// have handed over without running anything.
-    mutating func findSuccess(_ node: RaftNode, at now: Instant) -> Bool {
+    mutating func checkForSuccessfulLeader(_ node: RaftNode, at now: Instant) -> Bool {
         guard !formerLeaders.isEmpty, !node.awaitsFirstReplies(at: now) else { return false }
         formerLeaders.removeAll { node.fitness(of: $0).failure != nil }
         return formerLeaders.contains { node.fitness(of: $0).readiness != .warming }

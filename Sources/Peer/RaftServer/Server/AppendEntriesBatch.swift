@@ -8,7 +8,7 @@ internal import RaftWire
 /// A large value is split over as many as 150 requests, and merging them lets the Raft node handle
 /// all of them at once. To the follower, it is as if the leader had sent all the entries in its
 /// last request.
-struct JoinedRequests {
+struct AppendEntriesBatch {
     private let previous: LogPosition
     private var entries: [LogEntry]
     let membershipHeader: MembershipHeader?
@@ -18,11 +18,11 @@ struct JoinedRequests {
     /// The sequence number of the most recent request that was fully decoded.
     private(set) var sequence: UInt64
     /// The index, among the inputs of the step, of the last datagram in the batch.
-    private(set) var input: Int
+    private(set) var inputIndex: Int
 
     /// The datagram of the most recent request that was fully decoded, with the proof of its
     /// sender.
-    private var origin: (datagram: ArrivedDatagram, proof: Proof)?
+    private var template: (datagram: IncomingDatagram, proof: SenderProof)?
     /// The parts of `template` that further datagrams must repeat.
     ///
     /// It is computed when first needed.
@@ -30,30 +30,30 @@ struct JoinedRequests {
 
     init(
         _ request: AppendEntries, _ membershipHeader: MembershipHeader?, sequence: UInt64,
-        input: Int
+        inputIndex: Int
     ) {
         previous = request.previous
         entries = request.entries
         self.membershipHeader = membershipHeader
         last = request
         self.sequence = sequence
-        self.input = input
+        self.inputIndex = inputIndex
     }
 
     /// Appends a request from the same leader and term.
     ///
     /// Returns `false` if its entries do not directly follow those in the batch.
-    mutating func add(_ request: AppendEntries, sequence: UInt64, input: Int) -> Bool {
+    mutating func add(_ request: AppendEntries, sequence: UInt64, input inputIndex: Int) -> Bool {
         guard request.previous == entries.last?.position else { return false }
         entries += request.entries
         last = request
         self.sequence = sequence
-        self.input = input
+        self.inputIndex = inputIndex
         return true
     }
 
-    mutating func setTemplate(_ datagram: ArrivedDatagram, _ proof: Proof) {
-        origin = (datagram, proof)
+    mutating func setTemplate(_ datagram: IncomingDatagram, _ proof: SenderProof) {
+        template = (datagram, proof)
         frame = nil
     }
 
@@ -62,18 +62,20 @@ struct JoinedRequests {
     ///
     /// The datagram must differ from `template` only in its entries, which must directly follow
     /// those in the batch. Everything else in it has then already been checked.
-    mutating func add(_ datagram: ArrivedDatagram, _ proof: Proof, input: Int) -> Bool {
-        guard origin?.datagram.source == datagram.source, origin?.proof == proof else {
+    mutating func add(_ datagram: IncomingDatagram, _ proof: SenderProof, input inputIndex: Int)
+        -> Bool
+    {
+        guard template?.datagram.source == datagram.source, template?.proof == proof else {
             return false
         }
-        if frame == nil, let first = origin?.datagram.bytes {
+        if frame == nil, let first = template?.datagram.bytes {
             frame = BurstFrame(
                 of: first, signatureBytes: proof == .signed ? Authenticator.signatureBytes + 1 : 0)
         }
         guard frame?.read(datagram.bytes, into: &entries, in: last.term) == true else {
             return false
         }
-        self.input = input
+        self.inputIndex = inputIndex
         return true
     }
 
@@ -95,34 +97,35 @@ extension RaftServer {
     /// a change of term or role.
     mutating func deliver(
         _ message: Message, from peer: NodeID, _ standing: MembershipHeader?, sequence: UInt64,
-        in datagram: ArrivedDatagram,
-        _ proof: Proof, _ turn: inout ServerStep
+        in datagram: IncomingDatagram,
+        _ proof: SenderProof, _ turn: inout ServerStep
     ) {
-        let input = turn.input
+        let inputIndex = turn.inputIndex
         guard case .appendEntries(let request) = message, !request.entries.isEmpty,
             request.snapshot == nil, request.term == node.durable.term, node.leader == peer,
-            turn.joined?.add(request, sequence: sequence, input: input) != false
+            turn.appendEntriesBatch?.add(request, sequence: sequence, input: inputIndex) != false
         else {
-            return step(message, from: peer, standing, sequence: sequence, &turn)
+            return stepNode(message, from: peer, standing, sequence: sequence, &turn)
         }
-        if turn.joined == nil {
-            turn.joined = JoinedRequests(request, standing, sequence: sequence, input: input)
+        if turn.appendEntriesBatch == nil {
+            turn.appendEntriesBatch = AppendEntriesBatch(
+                request, standing, sequence: sequence, inputIndex: inputIndex)
         }
-        turn.joined?.setTemplate(datagram, proof)
+        turn.appendEntriesBatch?.setTemplate(datagram, proof)
     }
 
     /// Passes the current batch of AppendEntries requests to the Raft node, if there is one.
     ///
     /// This happens before the node handles anything else, and at the latest after the last input
     /// of the server step.
-    mutating func deliverJoinedRequests(_ turn: inout ServerStep) {
-        guard let joined = turn.joined.take() else { return }
-        let input = turn.input
-        turn.input = joined.input
-        step(
-            joined.message, from: joined.leader, joined.membershipHeader, sequence: joined.sequence,
-            &turn)
-        updateCatchUp(after: joined.message)
-        turn.input = input
+    mutating func flushAppendEntriesBatch(_ turn: inout ServerStep) {
+        guard let appendEntriesBatch = turn.appendEntriesBatch.take() else { return }
+        let inputIndex = turn.inputIndex
+        turn.inputIndex = appendEntriesBatch.inputIndex
+        stepNode(
+            appendEntriesBatch.message, from: appendEntriesBatch.leader,
+            appendEntriesBatch.membershipHeader, sequence: appendEntriesBatch.sequence, &turn)
+        updateCatchUp(after: appendEntriesBatch.message)
+        turn.inputIndex = inputIndex
     }
 }

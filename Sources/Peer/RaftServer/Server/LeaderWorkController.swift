@@ -2,7 +2,7 @@ package import Raft
 
 /// An order to start or cancel the leader's work, which runs under the lease in the peer's own
 /// process.
-package enum LeaseOrder: Hashable, Sendable {
+package enum LeaderWorkOrder: Hashable, Sendable {
     /// Start the work, and cancel it at `cancelAt` unless a later order changes that time.
     case start(Term, cancelAt: Instant)
     /// Cancel the work at this time instead of the time that was ordered before.
@@ -17,7 +17,7 @@ package enum LeaseOrder: Hashable, Sendable {
 /// The work may run only while the peer holds the lease, which is the time during which no other
 /// peer can act as leader. The work is therefore always scheduled to be cancelled shortly before
 /// the lease ends, and each renewal of the lease moves that time further out.
-struct LeaderWork: Hashable, Sendable {
+struct LeaderWorkController: Hashable, Sendable {
     private enum Phase: Hashable {
         case idle
         case waiting
@@ -40,15 +40,15 @@ struct LeaderWork: Hashable, Sendable {
     /// The minimum time for which the current lease must allow the work to run.
     ///
     /// With less time left, the work does not start until the lease is renewed.
-    private static let leastRun = Duration.milliseconds(40)
+    private static let minimumRunTime = Duration.milliseconds(40)
 
     /// How much the lease must have grown before the cancellation is rescheduled.
     ///
     /// The lease of a peer without other members grows continuously, which would otherwise cause a
     /// new order in every step.
-    private static let leastExtension = Duration.milliseconds(10)
+    private static let minimumExtension = Duration.milliseconds(10)
 
-    var state: Work {
+    var state: WorkState {
         switch phase {
         case .idle, .waiting: .ended
         case .running, .cancelled: .running
@@ -57,7 +57,7 @@ struct LeaderWork: Hashable, Sendable {
     }
 
     /// Returns whether the work has started and has not been cancelled.
-    func runs(at now: Instant) -> Bool {
+    func isRunning(at now: Instant) -> Bool {
         if case .running(_, let cancelAt) = phase { now < cancelAt } else { false }
     }
 
@@ -69,14 +69,14 @@ struct LeaderWork: Hashable, Sendable {
         }
     }
 
-    mutating func wait() { phase = .waiting }
+    mutating func markWaiting() { phase = .waiting }
 
-    mutating func end() { phase = .idle }
+    mutating func markEnded() { phase = .idle }
 
     /// Brings the work in line with the lease, and returns the order to start it, cancel it or
     /// postpone its cancellation, if one is needed.
-    mutating func follow(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout ServerStep)
-        -> LeaseOrder?
+    mutating func update(_ node: RaftNode, isWanted: Bool, mayStart: Bool, _ turn: inout ServerStep)
+        -> LeaderWorkOrder?
     {
         let now = turn.now
         lastStartCheck = now
@@ -84,7 +84,9 @@ struct LeaderWork: Hashable, Sendable {
         let limit = node.lease(at: now).map { now + $0 - notice }
         switch phase {
         case .waiting:
-            guard isWanted, mayStart, let limit, limit >= now + Self.leastRun else { return nil }
+            guard isWanted, mayStart, let limit, limit >= now + Self.minimumRunTime else {
+                return nil
+            }
             phase = .running(node.durable.term, cancelAt: limit)
             return .start(node.durable.term, cancelAt: limit)
         case .running(let term, let cancelAt):
@@ -92,12 +94,12 @@ struct LeaderWork: Hashable, Sendable {
                 phase = .cancelled(giveUpAt: now + Self.cancellationTimeout)
                 return .cancel(at: now)
             }
-            guard let limit, limit >= cancelAt + Self.leastExtension else { return nil }
+            guard let limit, limit >= cancelAt + Self.minimumExtension else { return nil }
             phase = .running(term, cancelAt: limit)
             return .cancel(at: limit)
         case .cancelled(let giveUpAt) where now >= giveUpAt:
             phase = .stuck
-            turn.log(.workLingers)
+            turn.log(.workIgnoresCancellation)
         case .idle, .cancelled, .stuck: break
         }
         return nil

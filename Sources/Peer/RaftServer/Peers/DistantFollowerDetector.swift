@@ -5,17 +5,17 @@ internal import RaftWire
 ///
 /// A late reply counts only if its request was sent after the previous late reply arrived. A single
 /// stall therefore counts once, however many replies it delays.
-struct Distances: Hashable, Sendable {
-    private struct Distance: Hashable {
+struct DistantFollowerDetector: Hashable, Sendable {
+    private struct FollowerLatency: Hashable {
         /// How many more late replies it takes until the follower counts as distant.
         ///
         /// Each late reply subtracts one, and a timely reply resets the number.
-        var credit = 1
-        var counted = Instant.zero
+        var lateRepliesLeft = 1
+        var lastLateReplyTime = Instant.zero
         var roundTrip = Duration.zero
     }
 
-    private var followers: [NodeID: Distance] = [:]
+    private var followers: [NodeID: FollowerLatency] = [:]
 
     /// Measures the round trip of a follower's AppendEntries reply, even if the reply is too old
     /// for the Raft node to use.
@@ -25,12 +25,14 @@ struct Distances: Hashable, Sendable {
         guard case .appendEntriesReply(let reply) = message, reply.term == node.durable.term,
             case let sent = node.instant(of: sequence), sent <= now
         else { return }
-        let old = followers[peer] ?? Distance()
+        let old = followers[peer] ?? FollowerLatency()
         let roundTrip = now - sent - reply.held
         if node.timing.fits(roundTrip: roundTrip) {
-            followers[peer] = Distance(credit: RaftNode.lateRoundsBeforeWarning)
-        } else if sent >= old.counted {
-            followers[peer] = Distance(credit: old.credit - 1, counted: now, roundTrip: roundTrip)
+            followers[peer] = FollowerLatency(lateRepliesLeft: RaftNode.lateRoundsBeforeWarning)
+        } else if sent >= old.lastLateReplyTime {
+            followers[peer] = FollowerLatency(
+                lateRepliesLeft: old.lateRepliesLeft - 1, lastLateReplyTime: now,
+                roundTrip: roundTrip)
         }
     }
 
@@ -40,8 +42,11 @@ struct Distances: Hashable, Sendable {
     /// Followers that have stopped replying are left out.
     func add(to report: inout StateReport, _ node: RaftNode, at now: Instant) {
         report.distant = node.others.filter {
-            guard node.isLeader, let last = followers[$0], last.credit <= 0 else { return false }
-            return now < last.counted + last.roundTrip + node.timing.electionTimeout.upperBound
+            guard node.isLeader, let last = followers[$0], last.lateRepliesLeft <= 0 else {
+                return false
+            }
+            return now < last.lastLateReplyTime + last.roundTrip
+                + node.timing.electionTimeout.upperBound
         }
         report.fittingTimeout = report.distant.compactMap { followers[$0]?.roundTrip }.max()
             .flatMap { node.timing.electionTimeout(forRoundTrip: $0)?.lowerBound }
