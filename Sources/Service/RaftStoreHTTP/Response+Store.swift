@@ -59,7 +59,8 @@ extension Response {
         guard let entry = store.entries[key] else {
             var problem = StoreProblem.missing(key)
             if let other = read.withSpaces.flatMap({ StoreKey($0) }), store.entries[other] != nil {
-                problem.message += ", but it has \("\(other)".quoted): \(SocketListing.plusAdvice)"
+                problem.message +=
+                    ", but it has \("\(other)".quoted): \(SocketListingRequest.plusSignHint)"
             }
             self.init(problem)
             return

@@ -63,7 +63,7 @@ package struct StoreService: Sendable {
 
     /// The key listings whose clients have disconnected since the last call of
     /// ``takeRequests(at:isFromCommand:)``.
-    private var withdrawn: [SocketListing] = []
+    private var withdrawn: [SocketListingRequest] = []
 
     /// How long a request waits for a result from the leader before it fails.
     static let leaderTimeout = Duration.seconds(10)
@@ -287,10 +287,10 @@ package struct StoreService: Sendable {
                 return nil
             }
             lastTicket += 1
-            let listing = SocketListing(
+            let listing = SocketListingRequest(
                 .keys(withPrefix: prefix, hasValues: withValues), in: term ?? .zero,
                 ticket: lastTicket,
-                withSpaces: read.withSpaces)
+                prefixWithSpaces: read.withSpaces)
             requests[number] = .listing(listing)
             return .list(listing)
         }

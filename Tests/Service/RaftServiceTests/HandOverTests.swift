@@ -147,7 +147,7 @@ struct HandOverTests {
         for _ in 1...3 {
             let end = CommandEnd(.status(1), because: .itself)
             rig.take(.guardReport(.ended(rig.server.node.durable.term, end)))
-            spans.append(rig.server.unpreferred(at: rig.now))
+            spans.append(rig.server.remainingPreemptionDelay(at: rig.now))
             rig.heartbeat(from: 2, term: rig.server.node.durable.term.number + 1)
             guard case .appendEntriesReply(let reply)? = rig.sent.last?.message else {
                 Issue.record("\(rig.sent)")

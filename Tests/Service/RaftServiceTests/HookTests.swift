@@ -17,9 +17,11 @@ struct HookTests {
                 LeaderChangeEvent(
                     term: Term(5), leader: NodeID(2), address: "10.0.0.2:7001", reason: "timeout")
             ])
-        let variables = rig.notices[0].variables.map { "\($0.name)=\($0.value)" }
+        let environmentVariables = rig.notices[0].environmentVariables.map {
+            "\($0.name)=\($0.value)"
+        }
         #expect(
-            variables == [
+            environmentVariables == [
                 "RAFT_TERM=5", "RAFT_LEADER=2", "RAFT_LEADER_ADDRESS=10.0.0.2:7001",
                 "RAFT_REASON=timeout",
             ])

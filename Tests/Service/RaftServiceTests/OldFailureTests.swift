@@ -95,6 +95,6 @@ import Testing
         follow(2, seconds: 61)
         takeOver(from: 2)
         rig.take(.guardReport(.cannotStart(term, errno: 2)))
-        #expect(rig.server.unpreferred(at: rig.now) == .seconds(40))
+        #expect(rig.server.remainingPreemptionDelay(at: rig.now) == .seconds(40))
     }
 }

@@ -71,7 +71,7 @@ import Testing
         #expect(rig.orders.last == .stop(by: rig.now + .seconds(900)))
         rig.leadOn(for: .seconds(15))
         #expect(rig.server.peer.workState == .running)
-        #expect(rig.server.commandUntil > rig.now)
+        #expect(rig.server.serviceLeaseEnd > rig.now)
         #expect(rig.steer(.pause(true))?.reason == "it is stopping or handing over")
     }
 }

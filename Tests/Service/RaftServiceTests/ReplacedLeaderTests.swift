@@ -44,7 +44,7 @@ struct ReplacedLeaderTests {
     mutating func laterTerm() {
         let digest = rig.server.peer.settings.digest
         rig.hear(.probe(Probe(term: Term(6))), from: 3, configuration: digest)
-        #expect(rig.orders.last == .stop(by: rig.server.commandUntil))
+        #expect(rig.orders.last == .stop(by: rig.server.serviceLeaseEnd))
         #expect(count(.releaseAddress) == 0)
         hearSuccessor()
         #expect(rig.orders.suffix(2) == [.releaseAddress, .stop(by: rig.now + .milliseconds(500))])
@@ -63,7 +63,7 @@ struct ReplacedLeaderTests {
     mutating func replacedAtEndOfLease() {
         rig.run(for: .milliseconds(2_600))
         hearSuccessor()
-        #expect(rig.orders.last == .stop(by: rig.server.commandUntil))
+        #expect(rig.orders.last == .stop(by: rig.server.serviceLeaseEnd))
         #expect(count(.releaseAddress) == 0)
     }
 

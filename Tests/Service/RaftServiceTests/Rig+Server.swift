@@ -35,7 +35,7 @@ extension Rig {
         }
     }
 
-    var metrics: PrometheusText { server.prometheus(at: now) }
+    var metrics: PrometheusText { server.metrics(at: now) }
     var wills: [LastWill] { work.wills }
     var orders: [GuardOrder] { work.orders }
     var notices: [LeaderChangeEvent] { work.notices }
@@ -53,7 +53,7 @@ extension Rig {
     }
 
     /// Starts a guard.
-    mutating func prepareWork() { if server.run == nil { take(.guardReport(.ready)) } }
+    mutating func prepareWork() { if server.runNumber == nil { take(.guardReport(.ready)) } }
 }
 
 extension KeyedRig {

@@ -147,7 +147,7 @@ struct StandbyTests {
         rig.askToLead()
         rig.lead()
         #expect(rig.take(ended(3)).exitStatus == nil)
-        #expect(rig.server.run == nil)
+        #expect(rig.server.runNumber == nil)
     }
 
     @Test("a standby that never asks is reported once")
@@ -196,6 +196,6 @@ extension Rig {
     fileprivate var answer: LeadResponse { server.leadResponse(at: now) }
 
     fileprivate mutating func askToLead(_ isAsking: Bool = true) {
-        take(.asksToLead(isAsking, run: server.run ?? 0))
+        take(.asksToLead(isAsking, run: server.runNumber ?? 0))
     }
 }

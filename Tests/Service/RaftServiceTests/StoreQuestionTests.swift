@@ -117,8 +117,8 @@ struct StoreQuestionTests {
         var leader = peer()
         let question = StoreRequest.keys(withPrefix: "", hasValues: false)
         let empty = answer(.keys(StoreListing(revision: .zero, elements: [])))
-        func socket(_ ticket: UInt64, in term: UInt64 = 5) -> SocketListing {
-            SocketListing(question, in: Term(term), ticket: ticket, withSpaces: nil)
+        func socket(_ ticket: UInt64, in term: UInt64 = 5) -> SocketListingRequest {
+            SocketListingRequest(question, in: Term(term), ticket: ticket, prefixWithSpaces: nil)
         }
         func finish() throws {
             try #require(leader.jobs.count == 1, "one list at a time")
@@ -272,10 +272,10 @@ struct StoreQuestionTests {
     func room() {
         var leader = peer()
         let long = put([UInt8](repeating: 0, count: 1_000))
-        for number in 1...UInt64(StoreDatagramHandler.count) {
+        for number in 1...UInt64(StoreDatagramHandler.maximumRequests) {
             #expect(ask(.position, &leader, number) == answer(.position(.zero)))
         }
-        for number in 1...UInt64(StoreDatagramHandler.count) {
+        for number in 1...UInt64(StoreDatagramHandler.maximumRequests) {
             #expect(ask(long, &leader, 1_000 + number) == .incomplete)
         }
         #expect(ask(.position, &leader, 2_000) == .busy)

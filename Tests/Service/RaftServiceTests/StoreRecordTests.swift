@@ -47,7 +47,7 @@ struct StoreRecordTests {
         leader.take(.command(try put("a", in: Term(5)), ticket: 3))
         leader.heartbeat(from: 2, term: 9)
         leader.take(.command(try put("a", in: Term(5)), ticket: 4))
-        let lines = leader.server.prometheus(at: leader.now).lines
+        let lines = leader.server.metrics(at: leader.now).lines
         let counts = lines.filter { $0.hasPrefix("raft_store_changes_total{") }
             .compactMap { $0.split(separator: " ").last }
         #expect(counts == ["1", "0", "0", "1", "1", "1"])
@@ -57,23 +57,25 @@ struct StoreRecordTests {
 
     @Test("a change that finds the store full is logged, but only once a minute")
     func full() throws {
-        var alarm = StoreAlarm()
+        var alarm = StoreHealthMonitor()
         func answers(_ outcome: StoreOutcome) -> [ClientResponse] {
             [ClientResponse(ticket: 1, outcome: .applied(.zero, response: outcome.encoded))]
         }
         let turns: [(StoreOutcome, Int)] = [
             (.done(.zero), 0), (.full, 1), (.full, 60), (.full, 61),
         ]
-        let logged = turns.map { alarm.isFull(by: answers($0), at: .zero + .seconds($1)) }
+        let logged = turns.map {
+            alarm.shouldLogFullStore(given: answers($0), at: .zero + .seconds($1))
+        }
         #expect(logged == [false, true, false, true])
     }
 
     @Test("a leader says once that no majority saves its entries, and says when that is over")
     func stalled() throws {
         var leader = leader()
-        var alarm = StoreAlarm()
+        var alarm = StoreHealthMonitor()
         func watch(at seconds: Int) -> String? {
-            alarm.watch(leader.server.node, at: .zero + .seconds(seconds))?.event
+            alarm.checkCommitProgress(leader.server.node, at: .zero + .seconds(seconds))?.event
         }
         #expect([0, 10].map(watch) == [nil, nil])
         leader.take(.command(try put("a", in: Term(5)), ticket: 1))

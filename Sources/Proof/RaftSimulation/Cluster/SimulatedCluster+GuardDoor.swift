@@ -110,6 +110,6 @@ extension SimulatedCluster {
     mutating func leave(_ index: Int) {
         peers[index].process = .leaving
         guard settings.hasGuards else { return restart(index) }
-        supervise(.shutDown(leaseUntil: peers[index].server.commandUntil), at: index)
+        supervise(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)
     }
 }

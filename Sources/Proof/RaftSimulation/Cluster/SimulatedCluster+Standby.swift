@@ -120,7 +120,7 @@ extension SimulatedCluster {
         let isDeposed = socket.service.term.map {
             !server.node.isLeader || server.node.durable.term != $0
         }
-        let isOver = server.run != socket.run
+        let isOver = server.runNumber != socket.run
         peers[index].standbySocket?.service.respondToLeadRequests(
             with: isOver ? .fenced : server.leadResponse(at: time), at: time)
         readLeadResponse(ofStandbyOf: index)

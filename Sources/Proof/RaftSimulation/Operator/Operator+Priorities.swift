@@ -48,7 +48,7 @@ extension Operator {
     /// whose service has failed is preferred again.
     private var yieldTimeout: Int64 {
         let delays = peers.indices.map {
-            peers[$0].server.unpreferred(at: cluster.clock($0)).microseconds
+            peers[$0].server.remainingPreemptionDelay(at: cluster.clock($0)).microseconds
         }
         return Self.baseYieldTimeout + (delays.max() ?? 0)
     }

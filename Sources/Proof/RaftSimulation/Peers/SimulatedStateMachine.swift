@@ -7,7 +7,7 @@ typealias SimulatedServer = ServiceServer<SimulatedStateMachine>
 
 /// The state machine of a simulated peer, which is either the key-value store of `raftd` or a
 /// ledger that accepts any command.
-enum SimulatedStateMachine: StoreKeeper {
+enum SimulatedStateMachine: StoreProvider {
     case ledger(Ledger)
     case store(Store)
 

@@ -24,7 +24,7 @@ struct LeaderChangeHook: ~Copyable {
     mutating func run(_ notice: LeaderChangeEvent) -> ServiceInput? {
         guard let command else { return .hookEnded }
         var environment = environment
-        for variable in notice.variables { environment[variable.name] = variable.value }
+        for variable in notice.environmentVariables { environment[variable.name] = variable.value }
         var launch = LaunchConfiguration.shell(command, environment: environment)
         launch.dropsNetworkRights = dropsNetworkRights
         do throws(SystemError) {

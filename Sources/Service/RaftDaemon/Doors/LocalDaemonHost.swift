@@ -33,11 +33,11 @@ extension DaemonHost where Self: ~Copyable {
             let last = try runLoop(&loop, using: &generator)
             // The server has already waited for the service, and has logged any process that
             // survived.
-            _ = stopGuard(leaseEnd: loop.server.commandUntil)
+            _ = stopGuard(leaseEnd: loop.server.serviceLeaseEnd)
             return last.exitStatus ?? 0
         } catch {
             var server = loop.server
-            for input in stopGuard(leaseEnd: server.commandUntil) {
+            for input in stopGuard(leaseEnd: server.serviceLeaseEnd) {
                 write(server.handle([input], at: now, using: &generator).log)
             }
             throw error

@@ -48,7 +48,7 @@ package struct HeldResources {
         addresses?.release()
         guard let units else { return }
         let killTime = Instant.now + (units.wereAbandoned ? .zero : grace)
-        ServiceManager.notify(ServiceNotification.needs(grace).text)
+        ServiceManager.notify(ServiceNotification.extendTimeout(grace).text)
         units.spareContainersOfEarlierRun()
         var keeper = UnitController()
         var events = keeper.stop().flatMap(units.perform)

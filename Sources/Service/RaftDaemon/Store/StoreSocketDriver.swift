@@ -177,7 +177,7 @@ struct StoreSocketDriver {
         var isRunOver = false
         switch scope {
         case .leadership(let socketTerm): term = socketTerm
-        case .standby(let run): isRunOver = run != server.run
+        case .standby(let runNumber): isRunOver = runNumber != server.runNumber
         }
         let isDeposed = term.map {
             !server.peer.node.isLeader || server.peer.node.durable.term != $0

@@ -10,7 +10,7 @@ struct CommandRun: Hashable, Sendable {
     /// it one.
     var term: Term
     /// When `raftd` ordered the guard process to start this run.
-    let ordered: Instant
+    let startOrderTime: Instant
     /// Whether the guard process has confirmed that the service runs under the lease.
     ///
     /// Only then may a standby learn its term.
@@ -23,7 +23,7 @@ struct CommandRun: Hashable, Sendable {
     /// Only its first request is logged.
     var hasRequestedLead = false
     /// Whether the log already warns that the standby is taking a long time to ask to lead.
-    var isCalledSlow = false
+    var hasLoggedSlowWarmUp = false
     /// Whether the health check has failed so often in a row that the guard process is stopping the
     /// service.
     var hasFailedCheck = false
@@ -31,7 +31,7 @@ struct CommandRun: Hashable, Sendable {
     var hasPassedCheck = false
     /// Whether the health check has passed since systemd last restarted a unit, and since
     /// `raftctl pause` last began or ended.
-    var isChecked = false
+    var hasCurrentCheckPass = false
     /// The end of the lease that was last sent to the guard process.
     var leaseUntil: Instant
     /// Whether this peer has learned that another leader replaced it, and so no longer trusts
@@ -43,13 +43,13 @@ struct CommandRun: Hashable, Sendable {
     /// The id of a process of the service that a signal such as `SIGSTOP` has suspended.
     ///
     /// It is `nil` if no process is suspended.
-    var stopped: UInt32?
+    var suspendedProcess: UInt32?
     /// The reason why the latest health check failed.
     ///
     /// It is `nil` unless the check is currently failing.
     var checkFailure: String?
     private var isCleaningUp = false
-    private var end = End.open
+    private var stopState = StopState.noDeadline
 
     /// How far a run of the service has progressed.
     enum Stage: Hashable {
@@ -59,9 +59,9 @@ struct CommandRun: Hashable, Sendable {
     }
 
     /// Whether `raftd` is waiting for a run to end, and whether that wait has timed out.
-    private enum End: Hashable {
+    private enum StopState: Hashable {
         /// `raftd` has set no deadline for the end of the run.
-        case open
+        case noDeadline
         /// The run must have ended by this time, unless its processes cannot be killed.
         case due(Instant)
         /// The service's processes cannot be killed.
@@ -72,7 +72,7 @@ struct CommandRun: Hashable, Sendable {
 
     init(in term: Term, at now: Instant, leaseUntil: Instant) {
         self.term = term
-        ordered = now
+        startOrderTime = now
         self.leaseUntil = leaseUntil
     }
 
@@ -83,7 +83,7 @@ struct CommandRun: Hashable, Sendable {
     var isStandby: Bool { term == .zero }
 
     /// A number that identifies this run among all runs on this machine.
-    var number: UInt64 { ordered.microseconds }
+    var number: UInt64 { startOrderTime.microseconds }
 
     /// The state of this run as it is reported to clients.
     var state: CommandReport.State {
@@ -98,39 +98,44 @@ struct CommandRun: Hashable, Sendable {
     /// The time by which the run must have ended.
     ///
     /// It is `nil` if `raftd` is not waiting for the end.
-    var limit: Instant? { if case .due(let limit) = end { limit } else { nil } }
+    var endDeadline: Instant? {
+        if case .due(let endDeadline) = stopState { endDeadline } else { nil }
+    }
 
     /// Whether the service was killed, but some of its processes have not exited in time.
-    var isStuck: Bool { if case .overdue = end { true } else { false } }
+    var isStuck: Bool { if case .overdue = stopState { true } else { false } }
 
     /// A description for the operator of what keeps the service from working or from ending.
     ///
     /// It is `nil` if no problem is known.
     var problem: String? {
-        if case .overdue(let reason) = end { return "it was killed, but \(Self.remainder(reason))" }
-        if let stopped {
-            return "process \(stopped) is stopped by a signal: kill -CONT \(stopped) lets it go on"
+        if case .overdue(let reason) = stopState {
+            return "it was killed, but \(Self.describeLeftovers(reason))"
+        }
+        if let suspendedProcess {
+            return
+                "process \(suspendedProcess) is stopped by a signal: kill -CONT \(suspendedProcess) lets it go on"
         }
         return checkFailure
     }
 
     /// Returns the phrase which says that a part of a killed service still exists, followed by the
     /// reason unless that is empty.
-    static func remainder(_ reason: String) -> String {
+    static func describeLeftovers(_ reason: String) -> String {
         "something of it is still there" + (reason.isEmpty ? "" : ": \(reason)")
     }
 
     /// Records that systemd is starting or restarting a unit, so that the service has to pass its
     /// health check again.
-    mutating func awaitStart() {
+    mutating func markActivating() {
         process = nil
         checkFailure = nil
-        isChecked = false
+        hasCurrentCheckPass = false
     }
 
     /// Records that the service has ended, and that its clean-up is running or its remaining units
     /// are stopping.
-    mutating func cleanUp() {
+    mutating func markCleaningUp() {
         process = nil
         isCleaningUp = true
     }
@@ -138,11 +143,11 @@ struct CommandRun: Hashable, Sendable {
     /// Sets the deadline by which the run must have ended, unless an earlier deadline is already
     /// set or the run is stuck.
     mutating func expectEnd(by instant: Instant) {
-        if !isStuck { end = .due(min(instant, limit ?? instant)) }
+        if !isStuck { stopState = .due(min(instant, endDeadline ?? instant)) }
     }
 
     /// Stops waiting for the end of the run, because its processes cannot be killed.
-    mutating func giveUp(because reason: String) { end = .overdue(reason) }
+    mutating func markStuck(because reason: String) { stopState = .overdue(reason) }
 }
 
 /// The reason why the service could not be started.

@@ -16,14 +16,14 @@ struct FailedCleanup: Hashable, Sendable {
     /// A description of how the last attempt failed, such as `took too long`.
     var problem: String
 
-    private var attempt: Attempt
+    private var retryState: RetryState
     private var backoff = WorkFailureTracker.backoffRange.lowerBound
 
     /// The last trigger for which an attempt was made, or `nil` if there has been no trigger yet.
-    private var tried: Occasion?
+    private var lastTrigger: RetryTrigger?
 
     /// The state of the next or the current attempt to repeat the clean-up.
-    private enum Attempt: Hashable {
+    private enum RetryState: Hashable {
         case due(Instant)
         case running(limit: Instant)
         /// The attempt was killed, but some of its processes have not exited.
@@ -31,65 +31,69 @@ struct FailedCleanup: Hashable, Sendable {
     }
 
     /// An event that causes one immediate attempt at the clean-up, regardless of the backoff.
-    enum Occasion: Hashable {
+    enum RetryTrigger: Hashable {
         /// The service is about to start in this term.
-        case leading(Term)
+        case serviceStart(Term)
         /// `raftd` is about to exit.
-        case leaving
+        case exit
     }
 
     init(after term: Term, _ problem: String, at now: Instant) {
         self.term = term
         self.problem = problem
-        attempt = .due(now + backoff)
+        retryState = .due(now + backoff)
     }
 
-    var isStuck: Bool { attempt == .stuck }
+    var isStuck: Bool { retryState == .stuck }
 
     /// Whether an attempt has been ordered and may still have running processes.
-    var isUnderWay: Bool { if case .due = attempt { false } else { true } }
+    var isUnderWay: Bool { if case .due = retryState { false } else { true } }
 
     /// The time at which the next attempt is due, or by which the running attempt must have ended.
     ///
     /// It is `nil` if the attempt is stuck, or if the last attempt before `raftd` exits has been
     /// made.
     var deadline: Instant? {
-        switch attempt {
-        case .due(let instant): tried == .leaving ? nil : instant
+        switch retryState {
+        case .due(let instant): lastTrigger == .exit ? nil : instant
         case .running(let limit): limit
         case .stuck: nil
         }
     }
 
     /// Returns whether an attempt was made for this trigger, and has ended.
-    func hasTried(on trigger: Occasion) -> Bool { tried == trigger && !isUnderWay }
+    func hasFinishedAttempt(for trigger: RetryTrigger) -> Bool {
+        lastTrigger == trigger && !isUnderWay
+    }
 
     /// Begins an attempt if the backoff is over or the trigger is new, and returns whether the
     /// caller must order the clean-up.
     ///
     /// If an attempt is already running, it counts as the attempt for the trigger.
-    mutating func begin(on trigger: Occasion?, lasting longest: Duration, at now: Instant) -> Bool {
-        let isNewTrigger = trigger != nil && trigger != tried
-        tried = trigger ?? tried
+    mutating func beginAttemptIfDue(
+        on trigger: RetryTrigger?, timeout longest: Duration, at now: Instant
+    ) -> Bool {
+        let isNewTrigger = trigger != nil && trigger != lastTrigger
+        lastTrigger = trigger ?? lastTrigger
         guard !isUnderWay else { return false }
         let isBackoffOver = deadline.map { now >= $0 } ?? false
         guard isNewTrigger || isBackoffOver else { return false }
-        attempt = .running(limit: now + longest)
+        retryState = .running(limit: now + longest)
         return true
     }
 
     /// Records that the running attempt has ended, and schedules the next attempt with twice the
     /// backoff.
-    mutating func end(at now: Instant) {
+    mutating func endAttempt(at now: Instant) {
         guard isUnderWay else { return }
         backoff = min(backoff * 2, WorkFailureTracker.backoffRange.upperBound)
-        attempt = .due(now + backoff)
+        retryState = .due(now + backoff)
     }
 
     /// Marks the running attempt as stuck if it is overdue, and returns whether this call did so.
-    mutating func giveUpWaiting(at now: Instant) -> Bool {
-        guard case .running(let limit) = attempt, now >= limit else { return false }
-        attempt = .stuck
+    mutating func markStuckIfOverdue(at now: Instant) -> Bool {
+        guard case .running(let limit) = retryState, now >= limit else { return false }
+        retryState = .stuck
         return true
     }
 }
@@ -100,23 +104,23 @@ extension LeaderCommand {
     /// failed clean-up.
     ///
     /// It is always false once repeated signals have made `raftd` exit without waiting.
-    var canRepeatCleanup: Bool {
+    var canRetryCleanup: Bool {
         let isFree = run.map { $0.isStandby && $0.state == .running } ?? true
-        return isFree && guarding == .ready && departure != .hurried
+        return isFree && guardState == .ready && exitUrgency != .hurried
     }
 
     /// Whether `raftd` must wait before it exits, because its standby is still running or the last
     /// attempt at a failed clean-up has not finished.
     var delaysExit: Bool {
         if let run, run.isStandby, !run.isStuck { return true }
-        guard let failedCleanup, canRepeatCleanup else { return false }
-        return !failedCleanup.isStuck && !failedCleanup.hasTried(on: .leaving)
+        guard let failedCleanup, canRetryCleanup else { return false }
+        return !failedCleanup.isStuck && !failedCleanup.hasFinishedAttempt(for: .exit)
     }
 
     /// Records a failed clean-up, and schedules a retry unless one is already scheduled.
     ///
     /// A problem is logged only when it changes, because the retries may go on for days.
-    mutating func failCleanup(_ problem: String, _ turn: inout ServiceStep) {
+    mutating func recordCleanupFailure(_ problem: String, _ turn: inout ServiceStep) {
         if problem != failedCleanup?.problem { turn.log(.cleanupFailed(problem)) }
         failedCleanup =
             failedCleanup ?? FailedCleanup(after: run?.term ?? .zero, problem, at: turn.now)
@@ -124,8 +128,8 @@ extension LeaderCommand {
     }
 
     /// Records the end of a retry of the clean-up, and forgets the failure if the retry succeeded.
-    mutating func endRepeat(hasSucceeded: Bool, _ turn: inout ServiceStep) {
-        failedCleanup?.end(at: turn.now)
+    mutating func finishCleanupRetry(hasSucceeded: Bool, _ turn: inout ServiceStep) {
+        failedCleanup?.endAttempt(at: turn.now)
         if hasSucceeded, failedCleanup.take() != nil { turn.log(.cleanupSucceeded) }
     }
 
@@ -133,11 +137,13 @@ extension LeaderCommand {
     ///
     /// `term` is the term in which this peer wants to start the service, or `nil` if it does not
     /// want to.
-    mutating func repeatCleanup(before term: Term?, _ turn: inout ServiceStep) {
-        guard canRepeatCleanup, var failed = failedCleanup else { return }
-        let trigger: FailedCleanup.Occasion? =
-            departure == nil ? term.map { .leading($0) } : .leaving
-        if failed.begin(on: trigger, lasting: settings.plan.longestTimeAfterKill, at: turn.now) {
+    mutating func retryCleanupIfDue(before term: Term?, _ turn: inout ServiceStep) {
+        guard canRetryCleanup, var failed = failedCleanup else { return }
+        let trigger: FailedCleanup.RetryTrigger? =
+            exitUrgency == nil ? term.map { .serviceStart($0) } : .exit
+        if failed.beginAttemptIfDue(
+            on: trigger, timeout: settings.plan.longestTimeAfterKill, at: turn.now)
+        {
             turn.actions.guardOrders.append(.cleanUp(after: failed.term))
         }
         failedCleanup = failed

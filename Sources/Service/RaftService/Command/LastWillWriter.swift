@@ -24,44 +24,46 @@ internal import RaftServer
 ///    for the full lease.
 struct LastWillWriter: Hashable, Sendable {
     /// The inputs from which the current last will was made.
-    private var written = Subject()
+    private var writtenInputs = Inputs()
     /// The longest round trip to a successor in `term`, rounded up to a multiple of
     /// `roundTripIncrement`.
-    private var roundTrip = LastWillWriter.step
+    private var roundTrip = LastWillWriter.roundTripIncrement
     private var term = Term.zero
 
     /// All the values that the last will depends on.
     ///
     /// A new last will is written whenever one of them changes.
-    private struct Subject: Hashable {
+    private struct Inputs: Hashable {
         /// The leader's term, or `nil` if the last will is empty.
         var term: Term?
         var successors: [NodeID] = []
         /// The time from which neither an earlier leader nor a client relies on a lease.
-        var freeFrom = Instant.zero
+        var leaseFreeFrom = Instant.zero
         var roundTrip = Duration.zero
         var addresses: [SocketAddress?] = []
         var signatures: [SigningBasis?] = []
     }
 
-    private static let step = Duration.milliseconds(20)
+    private static let roundTripIncrement = Duration.milliseconds(20)
 
     /// The longest useful delay for a message of the last will.
     ///
     /// By then, the followers have long since noticed the leader's death by themselves.
-    private static let latest = Duration.milliseconds(500)
+    private static let maximumDelay = Duration.milliseconds(500)
 
     /// Records a round trip, and returns the longest round trip of this term, rounded up to a
     /// multiple of 20 ms.
     ///
     /// The value grows in coarse increments, because every change causes a new last will to be
     /// written.
-    private mutating func longestRoundTrip(after sample: Duration, in term: Term) -> Duration {
+    private mutating func updateLongestRoundTrip(with sample: Duration, in term: Term) -> Duration {
         if term != self.term {
             self.term = term
-            roundTrip = Self.step
+            roundTrip = Self.roundTripIncrement
         }
-        while roundTrip < sample, roundTrip < Self.latest { roundTrip += Self.step }
+        while roundTrip < sample, roundTrip < Self.maximumDelay {
+            roundTrip += Self.roundTripIncrement
+        }
         return roundTrip
     }
 
@@ -69,17 +71,17 @@ struct LastWillWriter: Hashable, Sendable {
     ///
     /// The last will is empty if this peer does not lead.
     mutating func update<Machine>(for peer: inout RaftServer<Machine>, _ turn: inout ServiceStep) {
-        guard peer.node.isLeader || written.term != nil else { return }
-        let inputs = subject(of: peer, peer.node, at: turn.now)
-        guard inputs != written else { return }
-        written = inputs
+        guard peer.node.isLeader || writtenInputs.term != nil else { return }
+        let inputs = currentInputs(of: peer, peer.node, at: turn.now)
+        guard inputs != writtenInputs else { return }
+        writtenInputs = inputs
         var messages: [LastWill.Message] = []
         for (successor, address) in zip(inputs.successors, inputs.addresses) {
             guard let address else { continue }
             messages.append(
                 LastWill.Message(
                     to: Array("\(address)".utf8), after: delays(of: successor, inputs),
-                    versions: versions(for: successor, inputs, by: &peer, at: turn.now)))
+                    versions: signVersions(for: successor, inputs, by: &peer, at: turn.now)))
         }
         turn.actions.guardOrders.append(.lastWill(LastWill(messages)))
     }
@@ -88,22 +90,22 @@ struct LastWillWriter: Hashable, Sendable {
     ///
     /// The node is passed as an argument, because a local constant would copy it in every iteration
     /// of the event loop.
-    private mutating func subject<Machine>(
+    private mutating func currentInputs<Machine>(
         of peer: RaftServer<Machine>, _ node: RaftNode, at now: Instant
-    ) -> Subject {
+    ) -> Inputs {
         guard node.isLeader, case let successors = node.successorsAfterDeath(at: now),
             !successors.isEmpty,
             let leaseFreeFrom = node.leaseFreeFrom
-        else { return Subject() }
+        else { return Inputs() }
         // If the followers probe the leader, they notice its death by themselves as soon as the
         // guard has closed the socket. A second order would only keep the socket open for longer,
         // and could split the votes.
         let recipients = Array(successors.prefix(node.timing.isProbing ? 1 : 2))
-        let roundTrip = recipients.compactMap { node.roundTrip(to: $0) }.max() ?? Self.latest
-        return Subject(
+        let roundTrip = recipients.compactMap { node.roundTrip(to: $0) }.max() ?? Self.maximumDelay
+        return Inputs(
             term: node.durable.term, successors: recipients,
-            freeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
-            roundTrip: longestRoundTrip(after: roundTrip, in: node.durable.term),
+            leaseFreeFrom: max(leaseFreeFrom, peer.reportedLeaseEnd),
+            roundTrip: updateLongestRoundTrip(with: roundTrip, in: node.durable.term),
             addresses: recipients.map { peer.endpoint(of: $0, at: now) },
             signatures: recipients.map { peer.signingBasis(with: $0) })
     }
@@ -115,12 +117,12 @@ struct LastWillWriter: Hashable, Sendable {
     /// The second-best successor gets its order only when the best one has either won the election
     /// or missed its order. If both started an election at the same time, they would split the
     /// votes.
-    private func delays(of successor: NodeID, _ inputs: Subject) -> [Duration] {
+    private func delays(of successor: NodeID, _ inputs: Inputs) -> [Duration] {
         guard successor != inputs.successors.first else {
             return [.zero, .milliseconds(5), .milliseconds(15)]
         }
         let start = max(inputs.roundTrip * 2, .milliseconds(100))
-        return start > Self.latest ? [] : [start, start + .milliseconds(10)]
+        return start > Self.maximumDelay ? [] : [start, start + .milliseconds(10)]
     }
 
     /// Signs and returns the versions of the order to take over, with the best version first.
@@ -128,11 +130,11 @@ struct LastWillWriter: Hashable, Sendable {
     /// The best version says that no lease is in use. It is valid only when every earlier lease has
     /// expired, and no client can still rely on this leader's lease. The guard process checks by
     /// itself whether the service has ended.
-    private func versions<Machine>(
-        for successor: NodeID, _ inputs: Subject, by peer: inout RaftServer<Machine>,
+    private func signVersions<Machine>(
+        for successor: NodeID, _ inputs: Inputs, by peer: inout RaftServer<Machine>,
         at now: Instant
     ) -> [LastWill.Version] {
-        let leaseLeft = inputs.freeFrom - now
+        let leaseLeft = inputs.leaseFreeFrom - now
         // The best version is signed last. A successor that has accepted one version rejects all
         // that were signed before it, so this order lets a better version follow a worse one.
         let unknown = peer.makeTakeoverOrder(to: successor, lease: nil, at: now)
@@ -142,7 +144,7 @@ struct LastWillWriter: Hashable, Sendable {
             ? peer.makeTakeoverOrder(to: successor, lease: leaseLeft, at: now) : nil)
             .map { LastWill.Version($0, requiresServiceEnd: true) }
         let free = peer.makeTakeoverOrder(to: successor, lease: .zero, at: now)
-            .map { LastWill.Version($0, validFrom: inputs.freeFrom, requiresServiceEnd: true) }
+            .map { LastWill.Version($0, validFrom: inputs.leaseFreeFrom, requiresServiceEnd: true) }
         return [free, running, unknown].compactMap(\.self)
     }
 }

@@ -41,7 +41,7 @@ extension LeaderCommand {
     mutating func updateAddressStatus(isHeld: Bool, _ turn: inout ServiceStep) {
         guard isHeld != holdsAddress else { return }
         holdsAddress = isHeld
-        if addressSeen != nil { addressSeen = turn.now }
+        if addressPresentSince != nil { addressPresentSince = turn.now }
         let addresses = settings.addresses.joined(separator: ", ")
         turn.log(isHeld ? .addressAdded(addresses) : .addressRemoved(addresses))
     }
@@ -50,7 +50,7 @@ extension LeaderCommand {
     func addAddresses(to report: inout CommandReport, at now: Instant) {
         guard settings.plan.holdsAddress else { return }
         report.addresses = CommandReport.summary(ofAddresses: settings.addresses)
-        let presentSince = addressSeen ?? now
+        let presentSince = addressPresentSince ?? now
         report.hasStrayAddress = !holdsAddress && now >= presentSince + Self.strayAddressDelay
         report.holdsAddresses = holdsAddress || report.hasStrayAddress
         guard let networkProblem else { return }
@@ -63,7 +63,7 @@ extension LeaderCommand {
         guard settings.plan.holdsAddress else { return }
         text.addGauge(
             "raft_floating_ip_held", "Whether this machine has the floating addresses.",
-            holdsAddress || addressSeen != nil ? "1" : "0")
+            holdsAddress || addressPresentSince != nil ? "1" : "0")
         text.addGauge(
             "raft_floating_ip_usable",
             "Whether this machine has the interface, the network and the carrier for them.",

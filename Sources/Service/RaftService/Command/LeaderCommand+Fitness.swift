@@ -11,7 +11,7 @@ extension LeaderCommand {
         /// The latest result of the check, or `nil` until the first check has finished.
         var result: HealthCheckResult?
         /// The last term in which the check passed.
-        var passedIn = Term.zero
+        var lastPassingTerm = Term.zero
     }
 
     /// Returns this peer's fitness, which tells the other peers how well the service would work
@@ -27,8 +27,9 @@ extension LeaderCommand {
     /// work, would never get its turn.
     func fitness<Machine>(on peer: RaftServer<Machine>, at now: Instant) -> Fitness {
         var fitness =
-            inability ?? Fitness(readiness(on: peer, at: now), failure: attempts.failures.last)
-        fitness.hasFailedLately = now < attempts.failures.unpreferredUntil
+            fitnessIfUnable
+            ?? Fitness(readiness(on: peer, at: now), failure: exitTracker.failures.last)
+        fitness.hasFailedLately = now < exitTracker.failures.unpreferredUntil
         // A peer that expects its start to fail never preempts the leader. It still leads as a last
         // resort, because the start may work after all.
         if startBlocker != nil, !settings.isStandby {
@@ -42,7 +43,7 @@ extension LeaderCommand {
     /// serve.
     ///
     /// It is `nil` if the peer knows of no such problem.
-    private var inability: Fitness? {
+    private var fitnessIfUnable: Fitness? {
         guard networkProblem == nil else { return .unable(.network) }
         guard work != .stuck else { return .unable(.stuck) }
         // A single failed check keeps a peer from getting the service, but is not enough to move a
@@ -50,7 +51,7 @@ extension LeaderCommand {
         guard let machineCheck, case .failing(let count, _, _) = machineCheck.result,
             run == nil || count >= failureLimit
         else { return nil }
-        return .unable(.check, since: machineCheck.passedIn)
+        return .unable(.check, since: machineCheck.lastPassingTerm)
     }
 
     /// How many health checks must fail in a row before the service is moved.
@@ -63,8 +64,10 @@ extension LeaderCommand {
     mutating func startOrStopMachineCheck<Machine>(
         on peer: RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
-        guard settings.checkScope == .all, guarding == .ready else { return }
-        if machineCheck?.result == .passing { machineCheck?.passedIn = peer.node.durable.term }
+        guard settings.checkScope == .all, guardState == .ready else { return }
+        if machineCheck?.result == .passing {
+            machineCheck?.lastPassingTerm = peer.node.durable.term
+        }
         let isWanted = !peer.isWitness || peer.node.isLeader
         guard isWanted != (machineCheck != nil) else { return }
         machineCheck = isWanted ? MachineCheck() : nil
@@ -74,7 +77,7 @@ extension LeaderCommand {
     /// Records and logs a result of the health check that runs under `--check-on all`.
     mutating func handleMachineCheckResult(_ result: HealthCheckResult, _ turn: inout ServiceStep) {
         machineCheck?.result = result
-        apply(result, at: turn.now)
+        applyCheckResult(result, at: turn.now)
         // The checked server may be down for days, and its failures must not fill the log.
         if case .failing(let count, _, _) = result, count > failureLimit { return }
         turn.log(.commandChecked(settings.name, result))
@@ -94,7 +97,7 @@ extension ServiceServer {
     /// its priority.
     ///
     /// The result is zero unless the service has recently failed here.
-    package func unpreferred(at now: Instant) -> Duration {
-        max(.zero, (command?.attempts.failures.unpreferredUntil ?? .zero) - now)
+    package func remainingPreemptionDelay(at now: Instant) -> Duration {
+        max(.zero, (command?.exitTracker.failures.unpreferredUntil ?? .zero) - now)
     }
 }

@@ -12,7 +12,8 @@ extension LeaderCommand {
     /// the grace period lasts its full time whenever the service has failed on this peer or on a
     /// follower.
     mutating func updateGracePolicy(_ node: RaftNode, _ turn: inout ServiceStep) {
-        guard settings.plan.check != nil, settings.checkScope == .leader, guarding == .ready else {
+        guard settings.plan.check != nil, settings.checkScope == .leader, guardState == .ready
+        else {
             return
         }
         // With `--on-exit exit`, a failing peer hands over and exits, so it can no longer report
@@ -20,7 +21,7 @@ extension LeaderCommand {
         let mayHaveMissedFailure =
             settings.exitPolicy == .exit && node.isLeader && node.cause == .leadershipTransfer
         let keepsGrace =
-            attempts.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
+            exitTracker.failures.last != nil || node.hasFailingFollower || mayHaveMissedFailure
         guard keepsGrace != doesGuardKeepGrace else { return }
         doesGuardKeepGrace = keepsGrace
         turn.actions.guardOrders.append(.keepGrace(keepsGrace))

@@ -9,45 +9,48 @@ extension LeaderCommand {
     ///
     /// Returns `nil` if the peer does not have to react.
     mutating func handleGuardReport(_ report: GuardReport, _ turn: inout ServiceStep)
-        -> CommandAttempts
+        -> CommandExitTracker
         .Consequence?
     {
-        withdrawLease(after: report)
+        undoPromotionIfTooLate(after: report)
         switch report {
         case .ready:
-            if case .impossible = guarding { attempts.failures.cancelBackoff() }
-            if case .cannotStart(.unguarded) = phase { enter(.idle, at: turn.now) }
-            guarding = .ready
-            return finishLost(&turn)
+            if case .cannotStart = guardState { exitTracker.failures.cancelBackoff() }
+            if case .cannotStart(.unguarded) = phase { enterPhase(.idle, at: turn.now) }
+            guardState = .ready
+            return finishRunAfterGuardExit(&turn)
         case .activating(run?.term):
-            if run?.isStopping == false { enter(.starting, at: turn.now) }
-            run?.awaitStart()
-        case .crashed(run?.term, let end): if let run { attempts.countCrash(end, in: run, &turn) }
+            if run?.isStopping == false { enterRunStage(.starting, at: turn.now) }
+            run?.markActivating()
+        case .crashed(run?.term, let end):
+            if let run { exitTracker.countCrash(end, in: run, &turn) }
         case .address(let isHeld): updateAddressStatus(isHeld: isHeld, &turn)
         case .started(run?.term, let process): handleServiceStarted(process, &turn)
         case .cannotStart(run?.term, let number, let reason):
-            return fail(.refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
-        case .cleaning(run?.term), .deactivating: run?.cleanUp()
+            return handleStartFailure(
+                .refused(errno: number, because: reason), in: run?.term ?? .zero, &turn)
+        case .cleaning(run?.term), .deactivating: run?.markCleaningUp()
         case .ended(run?.term, let end):
             // While the peer is paused, a stopped unit or a failed check must not move the service.
             // The guard may have begun to stop the service just before the pause.
             let isExcusedByPause = settings.plan.service == .units || end.reason == .check
             let staysOnThisPeer = isPaused && isExcusedByPause
-            return finish(end, staysOnThisPeer ? .restart : settings.exitPolicy, &turn)
-        case .lingers(run?.term, let reason): giveUp(because: reason, &turn)
+            return finishRun(end, staysOnThisPeer ? .restart : settings.exitPolicy, &turn)
+        case .lingers(run?.term, let reason): markStuck(because: reason, &turn)
         case .suspended(let process): updateSuspendedProcess(process, &turn)
         // These reports belong to a run other than the current one.
         case .started, .cannotStart, .cleaning, .ended, .lingers, .activating, .crashed: break
         case .cannotEnd(let process, let number):
             let reason = number == 1 ? "it has other rights than raftd" : "system error \(number)"
-            survivor = "process \(process) cannot be ended: \(reason)"
+            unkillableProcess = "process \(process) cannot be ended: \(reason)"
             turn.log(.commandCannotEnd(settings.name, process, reason))
         case .checked where isPaused: break
         case .checked(let result) where settings.checkScope == .all:
             handleMachineCheckResult(result, &turn)
-        case .checked(let result): check(result, &turn)
-        case .cleanupFailed(let failure): failCleanup(LogLine.text(failure), &turn)
-        case .cleanupRetryEnded(let hasSucceeded): endRepeat(hasSucceeded: hasSucceeded, &turn)
+        case .checked(let result): handleCheckResult(result, &turn)
+        case .cleanupFailed(let failure): recordCleanupFailure(LogLine.describe(failure), &turn)
+        case .cleanupRetryEnded(let hasSucceeded):
+            finishCleanupRetry(hasSucceeded: hasSucceeded, &turn)
         }
         return nil
     }
@@ -56,29 +59,34 @@ extension LeaderCommand {
     ///
     /// If a clean-up is configured, the run counts as ended only when the next guard is ready,
     /// because that guard runs the clean-up first.
-    mutating func loseGuard(_ turn: inout ServiceStep) -> CommandAttempts.Consequence? {
-        guarding = .awaited
+    mutating func handleGuardExit(_ turn: inout ServiceStep) -> CommandExitTracker.Consequence? {
+        guardState = .starting
         machineCheck = nil
         isGuardPaused = false
         doesGuardKeepGrace = false
-        failedCleanup?.end(at: turn.now)
+        failedCleanup?.endAttempt(at: turn.now)
         turn.log(.guardLost(running: run == nil ? nil : settings.name))
         updateAddressStatus(isHeld: false, &turn)
-        guard settings.plan.hasCleanup, run?.isStandby != true else { return finishLost(&turn) }
+        guard settings.plan.hasCleanup, run?.isStandby != true else {
+            return finishRunAfterGuardExit(&turn)
+        }
         let limit = turn.now + settings.plan.longestTimeAfterKill
-        run?.cleanUp()
+        run?.markCleaningUp()
         run?.expectEnd(by: limit)
         return nil
     }
 
     /// Records that no new guard process can be started, and ends the current run without waiting
     /// for its clean-up.
-    mutating func failGuard(_ reason: String, _ turn: inout ServiceStep) -> CommandAttempts
+    mutating func handleGuardStartFailure(_ reason: String, _ turn: inout ServiceStep)
+        -> CommandExitTracker
         .Consequence?
     {
-        guarding = .impossible(.unguarded(reason))
-        if settings.plan.hasCleanup, run != nil { failCleanup("has no guard to start it", &turn) }
-        return finishLost(&turn)
+        guardState = .cannotStart(.unguarded(reason))
+        if settings.plan.hasCleanup, run != nil {
+            recordCleanupFailure("has no guard to start it", &turn)
+        }
+        return finishRunAfterGuardExit(&turn)
     }
 
     /// Records and logs the state of the socket through which the service reaches the store.
@@ -93,8 +101,10 @@ extension LeaderCommand {
     /// Ends the current run, if there is one, after its guard process has died.
     ///
     /// The service is not at fault, so it is restarted regardless of the exit policy.
-    private mutating func finishLost(_ turn: inout ServiceStep) -> CommandAttempts.Consequence? {
-        finish(CommandEnd(.signal(9), because: .itself), .restart, &turn)
+    private mutating func finishRunAfterGuardExit(_ turn: inout ServiceStep) -> CommandExitTracker
+        .Consequence?
+    {
+        finishRun(CommandEnd(.signal(9), because: .itself), .restart, &turn)
     }
 
     /// Handles the guard's report that the service is running.
@@ -104,9 +114,9 @@ extension LeaderCommand {
         guard let run else { return }
         switch run.stage {
         case .starting:
-            enter(.running(isFailingCheck: false), at: turn.now)
-            survivor = nil
-            if let result = machineCheck?.result { apply(result, at: turn.now) }
+            enterRunStage(.running(isFailingCheck: false), at: turn.now)
+            unkillableProcess = nil
+            if let result = machineCheck?.result { applyCheckResult(result, at: turn.now) }
         case .running:
             // A unit may replace its main process, as nginx does in an upgrade.
             self.run?.process = process == 0 ? nil : process
@@ -127,8 +137,8 @@ extension LeaderCommand {
     ///
     /// `process` is `nil` if no process is suspended any longer.
     private mutating func updateSuspendedProcess(_ process: UInt32?, _ turn: inout ServiceStep) {
-        guard let run, run.stopped != process else { return }
-        self.run?.stopped = process
+        guard let run, run.suspendedProcess != process else { return }
+        self.run?.suspendedProcess = process
         turn.log(
             process.map { .commandStopped(settings.name, $0) } ?? .commandResumed(settings.name))
     }
@@ -137,9 +147,10 @@ extension LeaderCommand {
     ///
     /// When the failures reach the limit, the guard process stops the service by itself, so this
     /// method only marks the run.
-    private mutating func check(_ result: HealthCheckResult, _ turn: inout ServiceStep) {
+    private mutating func handleCheckResult(_ result: HealthCheckResult, _ turn: inout ServiceStep)
+    {
         guard case .running = run?.stage else { return }
-        apply(result, at: turn.now)
+        applyCheckResult(result, at: turn.now)
         if case .failing(let count, _, _) = result, count == settings.plan.check?.failures {
             run?.hasFailedCheck = true
         }
@@ -149,37 +160,39 @@ extension LeaderCommand {
     /// Marks the running service as healthy or failing, according to the result of a health check.
     ///
     /// Does nothing if the service is not running.
-    mutating func apply(_ result: HealthCheckResult, at now: Instant) {
+    mutating func applyCheckResult(_ result: HealthCheckResult, at now: Instant) {
         guard case .running(let wasFailing) = run?.stage else { return }
         let isFailing = result != .passing
-        if isFailing != wasFailing { enter(.running(isFailingCheck: isFailing), at: now) }
+        if isFailing != wasFailing { enterRunStage(.running(isFailingCheck: isFailing), at: now) }
         run?.checkFailure = result.failure
         guard !isFailing else { return }
         run?.hasPassedCheck = true
-        run?.isChecked = true
+        run?.hasCurrentCheckPass = true
     }
 
     /// Ends the current run, if any, because the service could not be started, and returns what the
     /// peer should do next.
-    mutating func fail(_ failure: StartFailure, in term: Term, _ turn: inout ServiceStep)
-        -> CommandAttempts
+    mutating func handleStartFailure(
+        _ failure: StartFailure, in term: Term, _ turn: inout ServiceStep
+    )
+        -> CommandExitTracker
         .Consequence?
     {
         let wasStopping = run?.isStopping == true
-        enter(wasStopping ? .idle : .cannotStart(failure), at: turn.now)
-        return attempts.fail(failure, in: term, wasStopping: wasStopping, &turn)
+        enterPhase(wasStopping ? .idle : .cannotStart(failure), at: turn.now)
+        return exitTracker.recordStartFailure(failure, in: term, wasStopping: wasStopping, &turn)
     }
 
     /// Ends the current run, and returns what the peer should do next under the given exit policy.
     ///
     /// A standby that ends is always restarted.
-    private mutating func finish(
+    private mutating func finishRun(
         _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy, _ turn: inout ServiceStep
-    ) -> CommandAttempts.Consequence? {
+    ) -> CommandExitTracker.Consequence? {
         guard let run else { return nil }
-        if isLapse(end, at: turn.now) { interruptions.add(run) }
-        let next = attempts.finish(run, end, run.isStandby ? .restart : policy, &turn)
-        enter(next == nil ? .idle : .backingOff, at: turn.now)
+        if isLeaseInterruption(end, at: turn.now) { interruptions.record(run) }
+        let next = exitTracker.recordEnd(run, end, run.isStandby ? .restart : policy, &turn)
+        enterPhase(next == nil ? .idle : .backingOff, at: turn.now)
         return next
     }
 
@@ -189,14 +202,14 @@ extension LeaderCommand {
     /// Usually the guard process reports that reason itself. But after the machine was frozen,
     /// `raftd` may stop or kill the service before the guard wakes up, so such an end counts too if
     /// it comes at the end of the lease.
-    func isLapse(_ end: CommandEnd, at now: Instant) -> Bool {
+    func isLeaseInterruption(_ end: CommandEnd, at now: Instant) -> Bool {
         guard let run, !run.isStandby else { return false }
         let hadStarted = run.isLeaseConfirmed || end.exit != nil
         guard hadStarted else { return false }
         if end.reason == .lease { return true }
         let wasKilled = end.reason == .itself && end.exit == .signal(9)
         let wasEndedByDaemon = end.reason == .ordered || wasKilled
-        let stopTime = run.isStopping ? since : now
+        let stopTime = run.isStopping ? phaseStartTime : now
         return wasEndedByDaemon && stopTime >= run.leaseUntil - settings.plan.noticeBeforeEnd
     }
 }

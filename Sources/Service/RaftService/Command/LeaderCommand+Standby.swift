@@ -20,42 +20,43 @@ package enum LeadResponse: Hashable, Sendable {
 // to lead with `POST /lead`, and gets the response when its peer holds the lease.
 extension LeaderCommand {
     /// How long a standby may run without asking to lead before a warning is logged.
-    static let longWarming = Duration.seconds(60)
+    static let slowWarmUpThreshold = Duration.seconds(60)
 
     /// Starts or stops the standby (the service running without a lease), or promotes it when this
     /// peer holds the lease.
     ///
     /// Returns `false`, and does nothing, if `--standby` is off or the service already has a lease.
     /// The caller must then call `followLease` instead.
-    mutating func standBy<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceStep) -> Bool
+    mutating func manageStandby<Machine>(on peer: RaftServer<Machine>, _ turn: inout ServiceStep)
+        -> Bool
     {
         guard settings.isStandby, run?.isStandby != false else { return false }
         lastStartCheck = turn.now
         let node = peer.node
         let isWanted = !peer.isStopping && !peer.isWitness && !peer.isDismissed
         if let run, !run.isStopping {
-            if !isWanted { stop(&turn) } else if peer.wantsWork { lead(run, node, &turn) }
+            if !isWanted { stop(&turn) } else if peer.wantsWork { promoteStandby(run, node, &turn) }
             warnIfWarmUpIsSlow(&turn)
         } else if run == nil, isWanted {
             startStandby(&turn)
         }
         let isLeading = peer.wantsWork && node.isLeader && run?.hasPendingLeadRequest == true
-        repeatCleanup(before: isLeading ? node.durable.term : nil, &turn)
+        retryCleanupIfDue(before: isLeading ? node.durable.term : nil, &turn)
         return true
     }
 
     /// Orders the guard process to start the service without a lease, unless a backoff or a
     /// clean-up is still in progress.
     private mutating func startStandby(_ turn: inout ServiceStep) {
-        guard turn.now >= attempts.failures.backoffEnd, failedCleanup?.isUnderWay != true else {
+        guard turn.now >= exitTracker.failures.backoffEnd, failedCleanup?.isUnderWay != true else {
             return
         }
-        switch guarding {
-        case .awaited: break
-        case .impossible(let failure): _ = fail(failure, in: .zero, &turn)
+        switch guardState {
+        case .starting: break
+        case .cannotStart(let failure): _ = handleStartFailure(failure, in: .zero, &turn)
         case .ready:
             let run = CommandRun(in: .zero, at: turn.now, leaseUntil: .zero)
-            enter(.ordered(run), at: turn.now)
+            enterPhase(.ordered(run), at: turn.now)
             turn.actions.guardOrders.append(.standBy(run: run.number))
         }
     }
@@ -64,25 +65,27 @@ extension LeaderCommand {
     /// long enough lease.
     ///
     /// The standby gets its response only after the guard has confirmed the lease.
-    private mutating func lead(_ run: CommandRun, _ node: RaftNode, _ turn: inout ServiceStep) {
+    private mutating func promoteStandby(
+        _ run: CommandRun, _ node: RaftNode, _ turn: inout ServiceStep
+    ) {
         let term = node.durable.term
-        guard run.isWaiting, let lease = leaseForStart(of: node, at: turn.now),
-            failedCleanup?.hasTried(on: .leading(term)) != false
+        guard run.isReadyToLead, let lease = leaseForStart(of: node, at: turn.now),
+            failedCleanup?.hasFinishedAttempt(for: .serviceStart(term)) != false
         else { return }
         self.run?.term = term
         self.run?.leaseUntil = turn.now + lease
-        enter(.starting, at: turn.now)
+        enterRunStage(.starting, at: turn.now)
         turn.actions.guardOrders.append(.lead(term, leaseUntil: turn.now + lease))
     }
 
     /// Logs a warning, once per run, if the standby has not asked to lead within
     /// `slowWarmUpThreshold`.
     private mutating func warnIfWarmUpIsSlow(_ turn: inout ServiceStep) {
-        guard let run, !run.hasRequestedLead, !run.isCalledSlow,
-            turn.now >= run.ordered + Self.longWarming
+        guard let run, !run.hasRequestedLead, !run.hasLoggedSlowWarmUp,
+            turn.now >= run.startOrderTime + Self.slowWarmUpThreshold
         else { return }
-        self.run?.isCalledSlow = true
-        turn.log(.standbySlow(settings.name, Self.longWarming))
+        self.run?.hasLoggedSlowWarmUp = true
+        turn.log(.standbySlow(settings.name, Self.slowWarmUpThreshold))
     }
 
     /// Records whether the standby with this run number has a request to lead that is waiting for
@@ -97,18 +100,18 @@ extension LeaderCommand {
             return
         }
         self.run?.hasPendingLeadRequest = isPending
-        enter(run.stage, at: turn.now)
+        enterRunStage(run.stage, at: turn.now)
         // A standby may ask and withdraw in a tight loop, so only its first request is logged.
         guard isPending, !run.hasRequestedLead else { return }
         self.run?.hasRequestedLead = true
-        turn.log(.standbyReady(settings.name, after: turn.now - run.ordered))
+        turn.log(.standbyReady(settings.name, after: turn.now - run.startOrderTime))
     }
 
     /// Turns the run back into a standby if the report shows that it ended before the guard process
     /// read the order to promote it.
     ///
     /// Such a report carries term zero, and would otherwise not match the run.
-    mutating func withdrawLease(after report: GuardReport) {
+    mutating func undoPromotionIfTooLate(after report: GuardReport) {
         guard run?.isLeaseConfirmed == false else { return }
         switch report {
         case .ended(.zero, _), .lingers(.zero, _): run?.term = .zero
@@ -132,7 +135,7 @@ extension LeaderCommand {
         }
         guard settings.isStandby else { return .cold }
         guard let run, !peer.avoidsLeadership(at: now) else { return .warming }
-        let isReady = run.isStandby ? run.isWaiting : run.state != .stopping
+        let isReady = run.isStandby ? run.isReadyToLead : run.state != .stopping
         return isReady ? .ready : .warming
     }
 
@@ -150,12 +153,12 @@ extension LeaderCommand {
         }
         report.standby = fitness(on: peer, at: now).readiness == .ready ? .ready : .warming
         if run == nil, phase != .idle {
-            report.nextTry = max(.zero, attempts.failures.backoffEnd - now)
+            report.nextTry = max(.zero, exitTracker.failures.backoffEnd - now)
         }
         switch phase {
-        case .backingOff where !attempts.wasStandby: return report
+        case .backingOff where !exitTracker.wasLastRunStandby: return report
         case .backingOff:
-            let status = attempts.lastStatus.map { " with status \($0)" } ?? ""
+            let status = exitTracker.lastStatus.map { " with status \($0)" } ?? ""
             report.reason = report.reason ?? "the standby exited\(status)"
         case .cannotStart(let failure): report.reason = "the standby cannot start: \(failure)"
         case .idle, .ordered: break
@@ -171,21 +174,23 @@ extension LeaderCommand {
             "state", CommandReport.Standby.allCases, standby)
         text.addCounter(
             "raft_standby_exits_total", "How often the command ended by itself before its answer.",
-            attempts.standbyExits)
+            exitTracker.standbyExits)
     }
 }
 
 extension CommandRun {
     /// Whether the standby has asked to lead, and is running normally so that it could start
     /// working at once.
-    fileprivate var isWaiting: Bool { hasPendingLeadRequest && state == .running && stopped == nil }
+    fileprivate var isReadyToLead: Bool {
+        hasPendingLeadRequest && state == .running && suspendedProcess == nil
+    }
 }
 
 extension ServiceServer {
     /// The number of the service's current run, which is used as the name of a standby's socket.
     ///
     /// It is `nil` if the service is not running.
-    package var run: UInt64? { command?.run?.number }
+    package var runNumber: UInt64? { command?.run?.number }
 
     /// Returns the response that the service gets if it asks to lead at this time.
     package func leadResponse(at now: Instant) -> LeadResponse {

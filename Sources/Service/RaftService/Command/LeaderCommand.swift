@@ -44,10 +44,10 @@ struct LeaderCommand: Hashable, Sendable {
     let settings: CommandSettings
     var phase = Phase.idle
     /// When the current phase began, or when the current run entered its stage.
-    private(set) var since: Instant
-    var guarding = Guarding.awaited
-    var attempts: CommandAttempts
-    var interruptions = Interruptions()
+    private(set) var phaseStartTime: Instant
+    var guardState = GuardState.starting
+    var exitTracker: CommandExitTracker
+    var interruptions = LeaseInterruptions()
     /// When this peer last checked whether to start the service.
     ///
     /// `deadline(of:)` ignores start times up to this one, or the event loop would spin.
@@ -55,13 +55,13 @@ struct LeaderCommand: Hashable, Sendable {
     /// A description of a process from an earlier run that could not be killed.
     ///
     /// It is `nil` if there was no such process, or if another run has started since.
-    var survivor: String?
+    var unkillableProcess: String?
     /// The failed clean-up that has to be retried.
     ///
     /// It becomes `nil` when a retry succeeds or the service starts again under a lease.
     var failedCleanup: FailedCleanup?
     /// How urgently `raftd` is exiting, or `nil` if it is not exiting.
-    var departure: Departure?
+    var exitUrgency: ExitUrgency?
     /// The reason why the socket through which the service reaches the store cannot be created.
     ///
     /// It is `nil` if the socket works.
@@ -82,7 +82,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// process last added or removed them, whichever is later.
     ///
     /// It is `nil` if the kernel has none of the addresses.
-    var addressSeen: Instant?
+    var addressPresentSince: Instant?
     /// The peers from which this leader has not heard for an election timeout.
     ///
     /// The list is empty unless this peer leads and holds the floating addresses.
@@ -101,18 +101,18 @@ struct LeaderCommand: Hashable, Sendable {
 
     /// How long the service must be able to run without a renewal of the lease, for a start to be
     /// worthwhile.
-    private static let leastRun = Duration.milliseconds(40)
+    private static let minimumRunTime = Duration.milliseconds(40)
 
     /// The smallest extension of the lease that is sent to the guard process.
     ///
     /// In a cluster with a single peer, the lease grows continuously, so every step would otherwise
     /// send an order.
-    private static let leastExtension = Duration.milliseconds(10)
+    private static let minimumLeaseExtension = Duration.milliseconds(10)
 
     /// The minimum time between two resignations because the store's socket is missing.
     ///
     /// If the socket is missing on every peer, the service must not keep moving from peer to peer.
-    private static let socketResignation = Duration.seconds(600)
+    private static let socketResignationInterval = Duration.seconds(600)
 
     /// Whether the service is running on this peer and, if it is not, the reason why.
     enum Phase: Hashable {
@@ -125,22 +125,22 @@ struct LeaderCommand: Hashable, Sendable {
     }
 
     /// Whether a guard process is available to run the service.
-    enum Guarding: Hashable {
+    enum GuardState: Hashable {
         /// The guard process has not yet reported that it is ready.
-        case awaited
+        case starting
         case ready
-        case impossible(StartFailure)
+        case cannotStart(StartFailure)
     }
 
     /// Whether an exiting `raftd` waits for the retry of a failed clean-up (`orderly`) or skips it
     /// (`hurried`).
-    enum Departure: Hashable { case orderly, hurried }
+    enum ExitUrgency: Hashable { case orderly, hurried }
 
     init(_ settings: CommandSettings, at now: Instant) {
         self.settings = settings
-        since = now
+        phaseStartTime = now
         lastStartCheck = now
-        attempts = CommandAttempts(settings)
+        exitTracker = CommandExitTracker(settings)
     }
 
     /// The run of the service that was ordered and has not ended, or `nil` if there is none.
@@ -169,14 +169,14 @@ struct LeaderCommand: Hashable, Sendable {
         return isStuck ? .stuck : .ended
     }
 
-    mutating func enter(_ next: Phase, at now: Instant) {
+    mutating func enterPhase(_ next: Phase, at now: Instant) {
         phase = next
-        since = now
+        phaseStartTime = now
     }
 
-    mutating func enter(_ stage: CommandRun.Stage, at now: Instant) {
+    mutating func enterRunStage(_ stage: CommandRun.Stage, at now: Instant) {
         run?.stage = stage
-        since = now
+        phaseStartTime = now
     }
 
     /// Returns the next time at which the service may start, a run must have ended, or a failed
@@ -184,9 +184,9 @@ struct LeaderCommand: Hashable, Sendable {
     ///
     /// Returns `nil` if nothing is scheduled.
     func deadline(of node: RaftNode) -> Instant? {
-        if let run, !canRepeatCleanup { return run.limit }
-        let cleanup = canRepeatCleanup ? failedCleanup?.deadline : nil
-        guard guarding != .awaited, let start = earliestStart(of: node), start > lastStartCheck
+        if let run, !canRetryCleanup { return run.endDeadline }
+        let cleanup = canRetryCleanup ? failedCleanup?.deadline : nil
+        guard guardState != .starting, let start = earliestStart(of: node), start > lastStartCheck
         else {
             return cleanup
         }
@@ -199,8 +199,8 @@ struct LeaderCommand: Hashable, Sendable {
     /// Returns `nil` if this peer does not lead. The exception is the start of a standby, which
     /// needs no lease and so waits only for the backoff.
     private func earliestStart(of node: RaftNode) -> Instant? {
-        guard !settings.isStandby || run != nil else { return attempts.failures.backoffEnd }
-        return node.leaseFreeFrom.map { max(attempts.failures.backoffEnd, $0) }
+        guard !settings.isStandby || run != nil else { return exitTracker.failures.backoffEnd }
+        return node.leaseFreeFrom.map { max(exitTracker.failures.backoffEnd, $0) }
     }
 
     /// Returns the time that is left of the lease, if that is enough for the service to start its
@@ -209,7 +209,7 @@ struct LeaderCommand: Hashable, Sendable {
     /// Returns `nil` if the lease is too short or this peer has none.
     func leaseForStart(of node: RaftNode, at now: Instant) -> Duration? {
         node.lease(at: now).flatMap {
-            $0 >= settings.plan.noticeBeforeEnd + Self.leastRun ? $0 : nil
+            $0 >= settings.plan.noticeBeforeEnd + Self.minimumRunTime ? $0 : nil
         }
     }
 }
@@ -221,22 +221,22 @@ extension LeaderCommand {
     ///
     /// The service starts only if `isWanted` is true. The result says what the peer should do if
     /// the service cannot be started, and is `nil` otherwise.
-    mutating func follow(
-        _ node: RaftNode, isWanted: Bool, _ turn: inout ServiceStep
-    ) -> CommandAttempts.Consequence? {
+    mutating func followLease(
+        of node: RaftNode, isWanted: Bool, _ turn: inout ServiceStep
+    ) -> CommandExitTracker.Consequence? {
         lastStartCheck = turn.now
         guard let run else {
-            let consequence = isWanted ? start(node, &turn) : nil
-            repeatCleanup(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
+            let consequence = isWanted ? startIfPossible(node, &turn) : nil
+            retryCleanupIfDue(before: isWanted && node.isLeader ? node.durable.term : nil, &turn)
             return consequence
         }
         if run.state == .running {
-            attempts.clearFailureIfHealthy(run, runningFor: turn.now - since)
+            exitTracker.clearFailureIfHealthy(run, runningFor: turn.now - phaseStartTime)
         }
         if !node.isLeader || node.durable.term != run.term {
             if !run.isStopping { stop(by: run.leaseUntil, &turn) }
         } else if let lease = node.lease(at: turn.now), !run.isStuck,
-            turn.now + lease >= run.leaseUntil + Self.leastExtension,
+            turn.now + lease >= run.leaseUntil + Self.minimumLeaseExtension,
             // Any later, the guard has already asked the service to stop, and ignores extensions.
             turn.now < run.leaseUntil - settings.plan.noticeBeforeEnd
         {
@@ -256,21 +256,23 @@ extension LeaderCommand {
     ///
     /// If no guard can be started, the start fails, and the result says what the peer should do.
     /// The result is `nil` otherwise.
-    private mutating func start(
+    private mutating func startIfPossible(
         _ node: RaftNode, _ turn: inout ServiceStep
-    ) -> CommandAttempts.Consequence? {
-        guard turn.now >= attempts.failures.backoffEnd,
+    ) -> CommandExitTracker.Consequence? {
+        guard turn.now >= exitTracker.failures.backoffEnd,
             let lease = leaseForStart(of: node, at: turn.now)
         else { return nil }
-        switch guarding {
-        case .awaited: return nil
-        case .impossible(let failure): return fail(failure, in: node.durable.term, &turn)
+        switch guardState {
+        case .starting: return nil
+        case .cannotStart(let failure):
+            return handleStartFailure(failure, in: node.durable.term, &turn)
         case .ready:
-            guard failedCleanup?.hasTried(on: .leading(node.durable.term)) != false else {
+            guard failedCleanup?.hasFinishedAttempt(for: .serviceStart(node.durable.term)) != false
+            else {
                 return nil
             }
             let run = CommandRun(in: node.durable.term, at: turn.now, leaseUntil: turn.now + lease)
-            enter(.ordered(run), at: turn.now)
+            enterPhase(.ordered(run), at: turn.now)
             turn.actions.guardOrders.append(.start(run.term, leaseUntil: run.leaseUntil))
             return nil
         }
@@ -286,7 +288,7 @@ extension LeaderCommand {
     /// `limit`.
     mutating func stop(by limit: Instant, _ turn: inout ServiceStep) {
         guard let run else { return }
-        if !run.isStopping { enter(.stopping, at: turn.now) }
+        if !run.isStopping { enterRunStage(.stopping, at: turn.now) }
         let end = max(turn.now, limit) + settings.plan.longestTimeAfterKill
         self.run?.expectEnd(by: end)
         turn.actions.guardOrders.append(.stop(by: limit))
@@ -294,15 +296,17 @@ extension LeaderCommand {
 
     /// Tells the guard process when `raftctl pause` begins or ends, and discards the earlier
     /// results of the health check.
-    mutating func pause(_ isPaused: Bool, _ turn: inout ServiceStep) {
+    mutating func setPaused(_ isPaused: Bool, _ turn: inout ServiceStep) {
         if isPaused != self.isPaused {
             self.isPaused = isPaused
-            if run?.state == .failingCheck { enter(.running(isFailingCheck: false), at: turn.now) }
+            if run?.state == .failingCheck {
+                enterRunStage(.running(isFailingCheck: false), at: turn.now)
+            }
             run?.checkFailure = nil
-            run?.isChecked = false
+            run?.hasCurrentCheckPass = false
             machineCheck?.result = nil
         }
-        guard guarding == .ready, isPaused != isGuardPaused else { return }
+        guard guardState == .ready, isPaused != isGuardPaused else { return }
         isGuardPaused = isPaused
         turn.actions.guardOrders.append(.pause(isPaused))
     }
@@ -311,34 +315,36 @@ extension LeaderCommand {
     ///
     /// Returns `nil` if the socket works, if no service runs under a lease, or if this peer has
     /// recently resigned for the same reason.
-    mutating func resignWithoutSocket(_ turn: inout ServiceStep) -> CommandAttempts.Consequence? {
+    mutating func resignIfSocketIsMissing(_ turn: inout ServiceStep) -> CommandExitTracker
+        .Consequence?
+    {
         guard socketProblem != nil, let run, !run.isStandby, turn.now >= nextSocketResignation
         else {
             return nil
         }
-        nextSocketResignation = turn.now + Self.socketResignation
+        nextSocketResignation = turn.now + Self.socketResignationInterval
         stop(&turn)
-        attempts.failures.recordFailure(
+        exitTracker.failures.recordFailure(
             .init(.run, in: run.term), unpreferredUntil: nextSocketResignation)
         return .resign
     }
 
     /// Marks the run or the retry of the clean-up as stuck if it has not ended by its deadline.
-    mutating func giveUpWaiting(_ turn: inout ServiceStep) {
-        if let limit = run?.limit, turn.now >= limit {
-            giveUp(
+    mutating func markStuckIfOverdue(_ turn: inout ServiceStep) {
+        if let endDeadline = run?.endDeadline, turn.now >= endDeadline {
+            markStuck(
                 because: settings.plan.service == .units ? "systemd has not stopped it yet" : "",
                 &turn)
         }
-        if failedCleanup?.giveUpWaiting(at: turn.now) == true {
+        if failedCleanup?.markStuckIfOverdue(at: turn.now) == true {
             turn.log(.commandLingers("the clean-up", ""))
         }
     }
 
     /// Marks the run as stuck and logs that, so that a hand-over no longer waits for it.
-    mutating func giveUp(because reason: String, _ turn: inout ServiceStep) {
+    mutating func markStuck(because reason: String, _ turn: inout ServiceStep) {
         guard !isStuck else { return }
-        run?.giveUp(because: reason)
+        run?.markStuck(because: reason)
         turn.log(.commandLingers(settings.name, reason))
     }
 }
@@ -350,16 +356,16 @@ extension LeaderCommand {
     func report(of node: RaftNode, isWanted: Bool, at now: Instant) -> CommandReport {
         let nextTry = isWanted ? earliestStart(of: node).map { max(.zero, $0 - now) } : nil
         var report = CommandReport(
-            state: .idle, since: now - since, exits: attempts.exits,
-            lastStatus: attempts.lastStatus.map { UInt64($0) }, reason: survivor)
+            state: .idle, since: now - phaseStartTime, exits: exitTracker.exits,
+            lastStatus: exitTracker.lastStatus.map { UInt64($0) }, reason: unkillableProcess)
         report.cleanup = failedCleanup?.problem
-        report.failedCheck = attempts.hasFailedCheck
-        interruptions.add(to: &report, node.timing, at: now)
+        report.failedCheck = exitTracker.hasFailedCheck
+        interruptions.addSummary(to: &report, node.timing, at: now)
         report.mayEscape = settings.mayEscape
         report.unit = settings.unit
         switch phase {
         case .idle:
-            guard case .impossible(let failure) = guarding else { break }
+            guard case .cannotStart(let failure) = guardState else { break }
             report.state = .cannotStart
             report.reason = "\(failure)"
         case .ordered(let run):
@@ -367,14 +373,15 @@ extension LeaderCommand {
             report.process = run.process.map { UInt64($0) }
             if isPaused, run.state == .starting { report.state = .idle }
             report.reason =
-                run.problem ?? survivor ?? socketProblem.map { "it has no socket: \($0)" }
-            report.isUnchecked = settings.plan.check != nil && !run.isStandby && !run.isChecked
-            let uptime = attempts.uptime(of: run, at: now)
-            report.failures = attempts.failures.consecutiveFailures(currentRun: uptime, at: now)
+                run.problem ?? unkillableProcess ?? socketProblem.map { "it has no socket: \($0)" }
+            report.isUnchecked =
+                settings.plan.check != nil && !run.isStandby && !run.hasCurrentCheckPass
+            let uptime = exitTracker.uptime(of: run, at: now)
+            report.failures = exitTracker.failures.consecutiveFailures(currentRun: uptime, at: now)
         case .backingOff:
             report.state = .backingOff
             report.nextTry = nextTry
-            report.reason = survivor ?? attempts.advice
+            report.reason = unkillableProcess ?? exitTracker.advice
         case .cannotStart(let failure):
             report.state = .cannotStart
             report.nextTry = nextTry
@@ -399,7 +406,7 @@ extension LeaderCommand {
         text.addCounter(
             "raft_command_exits_total",
             "How often the service ended by itself, not counting a standby before its answer.",
-            report.exits - attempts.standbyExits)
+            report.exits - exitTracker.standbyExits)
         text.addCounter(
             "raft_command_interruptions_total",
             "How often a lapsed lease has ended the service on this peer.", interruptions.total)
@@ -412,7 +419,7 @@ extension LeaderCommand {
             (report.nextTry ?? .zero).inSeconds)
         text.addGauge(
             "raft_command_stopped", "Whether a signal has stopped the guarded command (SIGSTOP).",
-            run?.stopped == nil ? "0" : "1")
+            run?.suspendedProcess == nil ? "0" : "1")
         text.addGauge(
             "raft_cleanup_failed", "Whether the clean-up has failed, and is being repeated.",
             report.cleanup == nil ? "0" : "1")

@@ -65,7 +65,7 @@ extension LogLine {
         LogLine(
             .error, "commandLingers",
             [.text("command", name)] + (reason.isEmpty ? [] : [.detail(reason)]),
-            "\(name) was killed, but \(CommandRun.remainder(reason)); hands over, and starts nothing "
+            "\(name) was killed, but \(CommandRun.describeLeftovers(reason)); hands over, and starts nothing "
                 + "here until that is gone")
     }
 
@@ -81,7 +81,7 @@ extension LogLine {
     }
 
     static func commandEnded(
-        _ settings: CommandSettings, _ end: CommandEnd, then next: CommandAttempts.Consequence?
+        _ settings: CommandSettings, _ end: CommandEnd, then next: CommandExitTracker.Consequence?
     ) -> LogLine {
         let consequence =
             switch next {
@@ -114,14 +114,14 @@ extension LogLine {
                 .warning, "commandUnhealthy",
                 [.text("command", name), .number("failures", UInt64(count))]
                     + (output.isEmpty ? [] : [.text("output", output)]),
-                "the check of \(name) \(text(failure)), \(describe(failures: count))"
+                "the check of \(name) \(describe(failure)), \(describe(failures: count))"
                     + (output.isEmpty ? "" : ": \(output)"))
         }
     }
 
     /// Returns the phrase for the log that says how a health check or a clean-up failed, such as
     /// `took too long`.
-    static func text(_ failure: TaskFailure) -> String {
+    static func describe(_ failure: TaskFailure) -> String {
         switch failure {
         case .ended(let end): "\(end)"
         case .tookTooLong: "took too long"
@@ -184,7 +184,7 @@ extension HealthCheckResult {
     /// It is `nil` if the check passed.
     var failure: String? {
         guard case .failing(_, let failure, let output) = self else { return nil }
-        return LogLine.text(failure) + (output.isEmpty ? "" : ": \(output.prefix(80))")
+        return LogLine.describe(failure) + (output.isEmpty ? "" : ": \(output.prefix(80))")
     }
 }
 

@@ -48,7 +48,7 @@ extension LeaderCommand {
 
     /// Stores the findings of a new inspection, and logs when a reason that blocks the service's
     /// start appears or disappears.
-    mutating func update(_ new: ServiceInspection, _ turn: inout ServiceStep) {
+    mutating func updateInspection(_ new: ServiceInspection, _ turn: inout ServiceStep) {
         let hasChanged = new.startBlocker != inspection.startBlocker
         inspection = new
         guard hasChanged else { return }
@@ -59,8 +59,8 @@ extension LeaderCommand {
         // The blocker was the cause of the failed start, so this peer is fit to run the service
         // again.
         if case .cannotStart(.refused) = phase {
-            enter(.idle, at: turn.now)
-            attempts.failures.last = nil
+            enterPhase(.idle, at: turn.now)
+            exitTracker.failures.last = nil
         }
     }
 

@@ -66,14 +66,15 @@ package enum ServiceNotification: Hashable, Sendable {
     case stopping
     /// Asks systemd to extend the start or stop timeout of `raftd`, which has to wait this long for
     /// the service's units.
-    case needs(Duration)
+    case extendTimeout(Duration)
 
     /// The message in the format of `sd_notify`.
     package var text: String {
         switch self {
         case .ready: "READY=1"
         case .status(let status): "STATUS=\(status)"
-        case .needs(let duration): "EXTEND_TIMEOUT_USEC=\((duration + .seconds(50)).microseconds)"
+        case .extendTimeout(let duration):
+            "EXTEND_TIMEOUT_USEC=\((duration + .seconds(50)).microseconds)"
         // `STOPPING=1` disarms systemd's watchdog until the next keep-alive. The watchdog is still
         // needed, because a unit may still be running.
         case .stopping: "STOPPING=1\nWATCHDOG=1"

@@ -37,10 +37,10 @@ package enum ServiceInput: Hashable, Sendable {
     /// A client of the store's socket, whose read has already been allowed, wants a key listing.
     ///
     /// The result appears in ``ServiceActions/listings``.
-    case list(SocketListing)
+    case list(SocketListingRequest)
 
     /// A client of the store's socket has disconnected, and no longer needs its key listing.
-    case withdrawn(SocketListing)
+    case withdrawn(SocketListingRequest)
 
     /// The running ``ListingJob`` has finished, and has produced this encoded key listing.
     case listed([UInt8])

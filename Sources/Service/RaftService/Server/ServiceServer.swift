@@ -24,7 +24,7 @@ internal import RaftWire
 /// The peer knows nothing about the other parts. They follow its lease, and `syncPeerAndCommand`
 /// tells the peer whether the service is still running, so that a hand-over waits for the service
 /// to end.
-package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
+package struct ServiceServer<Machine: StoreProvider>: Server, Hashable {
     package var peer: RaftServer<Machine>
     /// The state of the user's service, or `nil` if this peer has no service configured.
     var command: LeaderCommand?
@@ -32,13 +32,13 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     private var lastWillWriter = LastWillWriter()
 
     /// The scheduler of the `--on-change` hook, or `nil` if no hook is configured.
-    var notifier: ChangeNotifier?
+    var notifier: LeaderChangeNotifier?
     /// The progress of the shutdown, or `nil` if `raftd` is not shutting down.
     var shutdown: Shutdown?
     var systemState = SystemState.running
 
     /// The time from which this peer may preempt the leader even if its machine is still booting.
-    private let bootLimit: Instant
+    private let bootDeadline: Instant
 
     /// Creates the server from the state that the peer saved before its last exit.
     ///
@@ -50,7 +50,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         machine: Machine? = nil, reaching family: SocketAddress.Family = .ipv4, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
-        bootLimit = now + SystemState.longestBoot
+        bootDeadline = now + SystemState.longestBoot
         var settings = settings
         settings.timing.leaseNotice = command?.plan.noticeBeforeEnd ?? .zero
         settings.hasCommand = command != nil
@@ -60,7 +60,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             reaching: family, at: now, using: &generator)
         self.command = command.map { LeaderCommand($0, at: now) }
         peer.fitness = fitness(at: now)
-        notifier = hasHook ? ChangeNotifier() : nil
+        notifier = hasHook ? LeaderChangeNotifier() : nil
     }
 
     package var node: RaftNode { peer.node }
@@ -74,7 +74,7 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     /// The time by which the service will certainly have ended, even if `raftd` dies.
     ///
     /// It is zero if the service is not running under a lease.
-    package var commandUntil: Instant { command?.run?.leaseUntil ?? .zero }
+    package var serviceLeaseEnd: Instant { command?.run?.leaseUntil ?? .zero }
 
     package static func input(_ input: ServerInput) -> ServiceInput { .peer(input) }
 
@@ -82,52 +82,53 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
         _ inputs: [ServiceInput], at now: Instant, using generator: inout some RandomNumberGenerator
     ) -> ServiceOutput {
         var step = ServiceStep(peer: peer.beginStep(at: now, using: &generator))
-        begin(with: inputs, &step)
+        beginStep(with: inputs, &step)
         peer.finishStep(&step.peer, using: &generator)
-        return end(&step)
+        return finishStep(&step)
     }
 
     /// Runs the first half of a step, which handles the inputs and then starts, extends or stops
     /// the service as needed.
     @_specialize(where Machine == Store)
-    private mutating func begin(with inputs: [ServiceInput], _ turn: inout ServiceStep) {
+    private mutating func beginStep(with inputs: [ServiceInput], _ turn: inout ServiceStep) {
         for input in inputs {
             handleInput(input, &turn)
-            align(&turn)
+            syncPeerAndCommand(&turn)
             turn.peer.inputIndex += 1
         }
         if let pending = command?.pendingNetworkProblem {
             handleInput(.networkChanged(problem: pending.problem), &turn)
         }
-        command?.interruptions.follow(peer.node, at: turn.now)
-        command?.attempts.failures.forgetIfOutdated(peer.node, at: turn.now)
-        command?.giveUpWaiting(&turn)
-        align(&turn)
+        command?.interruptions.measureOutageIfOver(peer.node, at: turn.now)
+        command?.exitTracker.failures.forgetIfOutdated(peer.node, at: turn.now)
+        command?.markStuckIfOverdue(&turn)
+        syncPeerAndCommand(&turn)
         if command?.socketProblem != nil, peer.wantsWork, peer.workState != .stuck, !peer.isPaused,
             peer.canHandOver(at: turn.now)
         {
-            accept(command?.resignWithoutSocket(&turn), &turn)
+            applyConsequence(command?.resignIfSocketIsMissing(&turn), &turn)
         }
         peer.planStep(&turn.peer)
         shutdown?.wait?.queryLeaderIfDue(of: &peer, &turn)
-        align(&turn)
+        syncPeerAndCommand(&turn)
         command?.startOrStopMachineCheck(on: peer, &turn)
         command?.announceIfPeerReturned(to: peer, &turn)
         command?.updateGracePolicy(peer.node, &turn)
-        if command?.standBy(on: peer, &turn) != true {
+        if command?.manageStandby(on: peer, &turn) != true {
             command?.abandonLeaseIfReplaced(on: &peer, &turn)
-            accept(command?.follow(peer.node, isWanted: peer.wantsWork, &turn), &turn)
+            applyConsequence(
+                command?.followLease(of: peer.node, isWanted: peer.wantsWork, &turn), &turn)
         }
-        align(&turn)
+        syncPeerAndCommand(&turn)
     }
 
     /// Runs the second half of a step, which advances the shutdown, replies to the store's clients
     /// and updates the last will.
     @_specialize(where Machine == Store)
-    private mutating func end(_ turn: inout ServiceStep) -> ServiceOutput {
-        align(&turn)
+    private mutating func finishStep(_ turn: inout ServiceStep) -> ServiceOutput {
+        syncPeerAndCommand(&turn)
         advanceShutdown(&turn)
-        storeHandler.serve(by: &peer, &turn)
+        storeHandler.deliverResults(from: &peer, &turn)
         if let action = notifier?.advance(at: turn.now) { turn.actions.hook.append(action) }
         lastWillWriter.update(for: &peer, &turn)
         return turn.peer.end(adding: turn.actions)
@@ -143,41 +144,43 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             if let query = peer.handle(input, &turn.peer) { handleQuery(query, &turn) }
         case .signal(let signal): handleSignal(signal, &turn)
         case .prepared(let commandProblem, let cleanupProblem):
-            command?.update(ServiceInspection(startBlocker: commandProblem), &turn)
+            command?.updateInspection(ServiceInspection(startBlocker: commandProblem), &turn)
             guard let cleanupProblem else { return }
             if command == nil { turn.log(.cleanupFailed(cleanupProblem)) }
-            command?.failCleanup(cleanupProblem, &turn)
+            command?.recordCleanupFailure(cleanupProblem, &turn)
         case .command(let command, let ticket):
-            peer.propose(command, ticket: storeHandler.room.admit(.socket(ticket)), &turn.peer)
+            peer.propose(
+                command, ticket: storeHandler.waitingClients.addWriter(.socket(ticket)), &turn.peer)
         case .read(let ticket):
-            peer.read(ticket: storeHandler.room.admitReader(.socket(ticket)), &turn.peer)
+            peer.read(ticket: storeHandler.waitingClients.addReader(.socket(ticket)), &turn.peer)
         case .readStale(let ticket):
             turn.actions.responses.append(
                 ClientResponse(ticket: ticket, outcome: peer.hasCaughtUp ? .readable : .busy))
         case .asksToLead(let isAsking, let run):
             command?.updateLeadRequest(isPending: isAsking, run: run, &turn)
-        case .list(let request): storeHandler.room.queue(.socket(request))
-        case .withdrawn(let request): storeHandler.room.withdraw(.socket(request))
-        case .listed(let listing): storeHandler.finish(listing, by: &peer, &turn)
+        case .list(let request): storeHandler.waitingClients.enqueueListing(.socket(request))
+        case .withdrawn(let request): storeHandler.waitingClients.cancelListing(.socket(request))
+        case .listed(let listing): storeHandler.deliverListing(listing, from: &peer, &turn)
         case .guardReport(let report):
-            remember(report, at: turn.now)
-            accept(command?.handleGuardReport(report, &turn), &turn)
+            recordInHistory(report, at: turn.now)
+            applyConsequence(command?.handleGuardReport(report, &turn), &turn)
         case .guardGone:
-            rememberEnd(.failed, at: turn.now)
+            recordEndInHistory(.failed, at: turn.now)
             if command == nil { turn.log(.guardLost(running: nil)) }
-            accept(command?.loseGuard(&turn), &turn)
+            applyConsequence(command?.handleGuardExit(&turn), &turn)
         case .guardFailed(let reason):
             turn.log(.guardFailed(reason))
-            accept(command?.failGuard(reason, &turn), &turn)
+            applyConsequence(command?.handleGuardStartFailure(reason, &turn), &turn)
         case .socketFailed(let reason): command?.updateSocketStatus(problem: reason, &turn)
         case .socketRestored: command?.updateSocketStatus(problem: nil, &turn)
         case .networkChanged(let problem): command?.updateNetworkStatus(problem: problem, &turn)
-        case .addressChanged(let isPresent): command?.addressSeen = isPresent ? turn.now : nil
-        case .inspected(let inspection): command?.update(inspection, &turn)
+        case .addressChanged(let isPresent):
+            command?.addressPresentSince = isPresent ? turn.now : nil
+        case .inspected(let inspection): command?.updateInspection(inspection, &turn)
         case .systemStateChanged(let state): systemState = state
-        case .hookEnded: notifier?.end()
+        case .hookEnded: notifier?.markHookEnded()
         case .hookFailed(let reason):
-            notifier?.end()
+            notifier?.markHookEnded()
             turn.log(.hookFailed(reason))
         }
     }
@@ -187,17 +190,17 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
     /// This stops the service if the peer is about to hand over, and tells the peer whether the
     /// service is still running and how fit this machine is to lead. It also passes changes of
     /// leader on to systemd and to the `--on-change` hook.
-    private mutating func align(_ turn: inout ServiceStep) {
+    private mutating func syncPeerAndCommand(_ turn: inout ServiceStep) {
         if !peer.wantsWork, let run = command?.run, !run.isStopping, !run.isStandby {
             command?.stop(&turn)
         }
-        command?.pause(peer.isPaused, &turn)
+        command?.setPaused(peer.isPaused, &turn)
         peer.workState = command?.work ?? .ended
         peer.fitness = fitness(at: turn.now)
         guard !turn.peer.leaderChanges.isEmpty else { return }
         for change in turn.peer.leaderChanges {
-            turn.actions.notifications.append(.status(change.status(of: peer.node.id)))
-            notifier?.add(change)
+            turn.actions.notifications.append(.status(change.statusText(for: peer.node.id)))
+            notifier?.enqueue(change)
         }
         turn.peer.leaderChanges = []
     }
@@ -210,21 +213,21 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
             ?? (peer.lacksCommand ? .unable(.noService) : Fitness())
         // While the machine boots, the service may depend on a unit that is still starting. This
         // flag only prevents preemption, and leaders that run earlier releases respect it too.
-        if systemState == .starting, now < bootLimit { fitness.hasFailedLately = true }
+        if systemState == .starting, now < bootDeadline { fitness.hasFailedLately = true }
         return fitness
     }
 
     /// Makes the peer resign or exit if a failure of the service calls for that.
     ///
     /// Does nothing if the peer is already handing over or stopping.
-    private mutating func accept(
-        _ consequence: CommandAttempts.Consequence?, _ turn: inout ServiceStep
+    private mutating func applyConsequence(
+        _ consequence: CommandExitTracker.Consequence?, _ turn: inout ServiceStep
     ) {
         guard peer.wantsWork else { return }
         switch consequence {
         case nil, .restart: break
         case .resign: peer.resign()
-        case .exit(let status): leave(status: status, &turn)
+        case .exit(let status): beginShutdown(status: status, &turn)
         }
     }
 }
@@ -233,17 +236,19 @@ package struct ServiceServer<Machine: StoreKeeper>: Server, Hashable {
 extension ServiceServer {
     /// Records the start or the end of the service for `raftctl history`, if the guard's report
     /// describes one.
-    private mutating func remember(_ report: GuardReport, at now: Instant) {
+    private mutating func recordInHistory(_ report: GuardReport, at now: Instant) {
         if case .started(let term, _) = report, term != .zero {
             peer.recordWorkStarted(in: term, at: now)
         }
-        if case .cannotStart(command?.run?.term, _, _) = report { rememberEnd(.failed, at: now) }
+        if case .cannotStart(command?.run?.term, _, _) = report {
+            recordEndInHistory(.failed, at: now)
+        }
         guard case .ended(command?.run?.term, let end) = report else { return }
-        let isLeaseInterruption = command?.isLapse(end, at: now) == true
+        let isLeaseInterruption = command?.isLeaseInterruption(end, at: now) == true
         switch isLeaseInterruption ? .lease : end.reason {
-        case .itself, .check, .address: rememberEnd(.failed, at: now)
-        case .lease: rememberEnd(.lease, at: now)
-        case .ordered, .shutdown: rememberEnd(.stopped, at: now)
+        case .itself, .check, .address: recordEndInHistory(.failed, at: now)
+        case .lease: recordEndInHistory(.lease, at: now)
+        case .ordered, .shutdown: recordEndInHistory(.stopped, at: now)
         }
     }
 
@@ -251,7 +256,7 @@ extension ServiceServer {
     ///
     /// A peer that was frozen learns of the end late. No run outlives its lease, so the recorded
     /// time is never later than the end of the lease.
-    private mutating func rememberEnd(_ cause: ServiceGap.Cause, at now: Instant) {
+    private mutating func recordEndInHistory(_ cause: ServiceGap.Cause, at now: Instant) {
         guard let run = command?.run else { return }
         peer.recordWorkEnded(cause, in: run.term, at: min(now, run.leaseUntil))
     }
@@ -265,7 +270,7 @@ extension ServiceServer {
         case .state(let asksForLease, let client):
             peer.reply(state(at: turn.now), withLease: asksForLease, to: client, &turn.peer)
         case .metrics(let line, let client):
-            peer.reply(prometheus(at: turn.now), afterLine: line, to: client, &turn.peer)
+            peer.reply(metrics(at: turn.now), afterLine: line, to: client, &turn.peer)
         case .store(let datagram, let client):
             storeHandler.handleDatagram(datagram, from: client, on: &peer, &turn)
         }
@@ -281,7 +286,7 @@ extension ServiceServer {
     }
 
     /// Returns the metrics of the peer, its store and its service in the text format of Prometheus.
-    func prometheus(at now: Instant) -> PrometheusText {
+    func metrics(at now: Instant) -> PrometheusText {
         var text = peer.prometheusMetrics(at: now)
         storeHandler.addMetrics(of: peer.stateMachine?.store, to: &text)
         if let command {
@@ -297,7 +302,7 @@ extension ServiceServer {
 extension LeaderChangeEvent {
     /// Returns the status text for systemd that describes this change of leader from the viewpoint
     /// of the peer `id`.
-    fileprivate func status(of id: NodeID) -> String {
+    fileprivate func statusText(for id: NodeID) -> String {
         switch leader {
         case nil: "no leader in term \(term)"
         case id: "leads term \(term)"

@@ -13,11 +13,11 @@ struct ShutdownWait: Hashable, Sendable {
     private let limit: Instant
     private var term: Term
     /// The time until which the follower waits for the leader to begin stopping its service.
-    private var initialEnd: Instant
+    private var initialWaitEnd: Instant
     /// The time until which the leader's last report that it is stopping the service remains valid.
     ///
     /// It is `nil` until the first such report arrives.
-    private var reportEnd: Instant?
+    private var stopReportExpiry: Instant?
     private var nextQuery: Instant
 
     /// How long to wait for the leader to begin stopping its service, because the machines do not
@@ -45,11 +45,11 @@ struct ShutdownWait: Hashable, Sendable {
     init(in term: Term, longestStop: Duration?, at now: Instant) {
         self.term = term
         limit = now + min(longestStop ?? Self.longestStop, Self.longestStop) + Self.margin
-        initialEnd = now + Self.initialWait
+        initialWaitEnd = now + Self.initialWait
         nextQuery = now
     }
 
-    private var end: Instant { min(limit, max(initialEnd, reportEnd ?? .zero)) }
+    private var end: Instant { min(limit, max(initialWaitEnd, stopReportExpiry ?? .zero)) }
 
     var deadline: Instant { min(end, nextQuery) }
 
@@ -66,26 +66,28 @@ struct ShutdownWait: Hashable, Sendable {
     }
 
     /// Handles the leader's latest reply, and returns whether the follower must keep waiting.
-    mutating func advance<Machine>(on peer: inout RaftServer<Machine>, _ turn: inout ServiceStep)
+    mutating func updateFromLeaderReply<Machine>(
+        on peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+    )
         -> Bool
     {
         // A new leader may have started the service just before its own machine shuts down.
         if peer.node.leader != nil, peer.node.durable.term != term {
             term = peer.node.durable.term
-            initialEnd = turn.now + Self.initialWait
+            initialWaitEnd = turn.now + Self.initialWait
         }
         switch peer.takeLeaderServiceReply() {
         case nil: break
         case .absent?: return false
-        case .notStopping?: if reportEnd != nil { reportEnd = turn.now }
+        case .notStopping?: if stopReportExpiry != nil { stopReportExpiry = turn.now }
         case .stopping?:
-            if reportEnd == nil { turn.log(.shutdownDelayed) }
+            if stopReportExpiry == nil { turn.log(.shutdownDelayed) }
             // A few replies may get lost. After an election timeout of silence, the leader's lease
             // is over.
             let silence = peer.node.timing.electionTimeout.lowerBound
-            reportEnd = turn.now + silence + Self.queryInterval * 4
+            stopReportExpiry = turn.now + silence + Self.queryInterval * 4
             // This keeps systemd from killing `raftd` at the `TimeoutStopSec=` of its own unit.
-            turn.actions.notifications.append(.needs(silence))
+            turn.actions.notifications.append(.extendTimeout(silence))
         }
         return turn.now < end
     }

@@ -16,9 +16,9 @@ internal import RaftWire
 /// already applied.
 struct StoreDatagramHandler: Hashable, Sendable {
     /// The maximum number of requests that are tracked at the same time.
-    static let count = 256
+    static let maximumRequests = 256
     /// The maximum total size of all tracked requests and responses, in bytes.
-    static let mostBytes = 16 << 20
+    static let maximumBytes = 16 << 20
 
     /// How long a request is remembered after its last datagram.
     static let retention = Duration.seconds(5)
@@ -28,7 +28,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     fileprivate static let minimumRetention = Duration.seconds(1)
 
     /// What the caller must do after a datagram has been handled.
-    enum Step: Hashable {
+    enum Action: Hashable {
         /// Send this reply to the client.
         case reply(StoreReply)
         /// Execute this complete request, and hand in its result under this ticket.
@@ -64,7 +64,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     var deadline: Instant? { requests.first.map { $0.lastDatagramTime + Self.retention } }
 
     /// Forgets the requests whose clients have been silent for longer than `retention`.
-    mutating func forget(at now: Instant) {
+    mutating func removeExpiredRequests(at now: Instant) {
         while let deadline, deadline <= now { requests.removeFirst() }
     }
 
@@ -75,7 +75,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
     mutating func handleDatagram(
         _ datagram: StoreDatagram, from client: ReplyRecipient, unless refusal: StoreReply?,
         at now: Instant
-    ) -> Step {
+    ) -> Action {
         var request: TrackedRequest
         if let known = requests.firstIndex(where: { $0.number == datagram.number }) {
             request = requests.remove(at: known)
@@ -94,13 +94,13 @@ struct StoreDatagramHandler: Hashable, Sendable {
         }
         request.lastDatagramTime = now
         defer { requests.append(request) }
-        return advance(&request, by: datagram.part, from: client)
+        return applyDatagram(&request, by: datagram.part, from: client)
     }
 
     /// Adds a datagram's content to a tracked request, and returns what the caller must do next.
-    private mutating func advance(
+    private mutating func applyDatagram(
         _ request: inout TrackedRequest, by part: StoreDatagram.Part, from client: ReplyRecipient
-    ) -> Step {
+    ) -> Action {
         switch (request.state, part) {
         case (.incomplete(var pieces), .request(let piece)):
             pieces.add(piece)
@@ -108,7 +108,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
             guard let whole = pieces.whole else { return .reply(.incomplete) }
             guard let decoded = StoreRequest(whole) else {
                 request.state = .answered(StoreResponse.notUnderstood.encoded)
-                return advance(&request, by: part, from: client)
+                return applyDatagram(&request, by: part, from: client)
             }
             lastTicket += 1
             request.client = client
@@ -131,7 +131,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// Returns the request that is being executed under this ticket, or `nil` if it has been
     /// forgotten.
     func request(withTicket ticket: UInt64) -> StoreRequest? {
-        guard let index = index(of: ticket), case .executing(let request, _) = requests[index].state
+        guard let index = index(ofTicket: ticket),
+            case .executing(let request, _) = requests[index].state
         else { return nil }
         return request
     }
@@ -146,9 +147,9 @@ struct StoreDatagramHandler: Hashable, Sendable {
     ) -> (client: ReplyRecipient, report: StoreReply)? {
         // The outcome of a change fits into one piece, so its client always learns it.
         guard bytes.count <= Limits.pieceBytes || makeRoom(for: bytes.count, at: now) else {
-            return end(ticket, with: .busy)
+            return fail(ticket, with: .busy)
         }
-        guard let index = index(of: ticket) else { return nil }
+        guard let index = index(ofTicket: ticket) else { return nil }
         requests[index].state = .answered(bytes)
         return requests[index].client.map { ($0, .response(Piece(of: bytes, at: 0))) }
     }
@@ -157,10 +158,10 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// why.
     ///
     /// Returns `nil` if the request has been forgotten.
-    mutating func end(
+    mutating func fail(
         _ ticket: UInt64, with report: StoreReply
     ) -> (client: ReplyRecipient, report: StoreReply)? {
-        guard let index = index(of: ticket) else { return nil }
+        guard let index = index(ofTicket: ticket) else { return nil }
         let client = requests[index].client
         if report == .undecided {
             requests[index].state = .undecided
@@ -170,7 +171,7 @@ struct StoreDatagramHandler: Hashable, Sendable {
         return client.map { ($0, report) }
     }
 
-    private func index(of ticket: UInt64) -> Int? {
+    private func index(ofTicket ticket: UInt64) -> Int? {
         requests.firstIndex { if case .executing(_, ticket) = $0.state { true } else { false } }
     }
 
@@ -178,8 +179,8 @@ struct StoreDatagramHandler: Hashable, Sendable {
     /// that succeeded.
     private mutating func makeRoom(for bytes: Int, at now: Instant) -> Bool {
         var held = requests.reduce(bytes) { $0 + $1.bytes }
-        while requests.count >= Self.count || held > Self.mostBytes {
-            guard let index = requests.firstIndex(where: { $0.isExpendable(at: now) }) else {
+        while requests.count >= Self.maximumRequests || held > Self.maximumBytes {
+            guard let index = requests.firstIndex(where: { $0.isEvictable(at: now) }) else {
                 return false
             }
             held -= requests.remove(at: index).bytes
@@ -200,7 +201,7 @@ extension StoreDatagramHandler.TrackedRequest {
 
     /// Returns whether this request may be evicted, because its client has most likely received the
     /// whole response.
-    fileprivate func isExpendable(at now: Instant) -> Bool {
+    fileprivate func isEvictable(at now: Instant) -> Bool {
         switch state {
         case .incomplete, .executing: false
         case .answered(let answer):

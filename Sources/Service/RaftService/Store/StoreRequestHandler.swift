@@ -6,12 +6,12 @@ internal import RaftWire
 /// A state machine that may contain the key-value store.
 ///
 /// The simulator also runs a state machine that does not.
-package protocol StoreKeeper: StateMachine {
+package protocol StoreProvider: StateMachine {
     /// The key-value store, or `nil` if this state machine has none.
     var store: Store? { get }
 }
 
-extension Store: StoreKeeper {
+extension Store: StoreProvider {
     package var store: Store? { self }
 
     /// Returns the size and revision of the store and of the Raft log, for `raftctl state`.
@@ -36,15 +36,15 @@ extension Store: StoreKeeper {
 /// `ServiceServer` calls `deliverResults` at the end of every step. Listing the keys of a large
 /// store is slow, so that work goes to another thread as a `ListingJob`.
 struct StoreRequestHandler: Hashable, Sendable {
-    var room = WaitingRoom()
+    var waitingClients = WaitingClients()
     var datagramHandler = StoreDatagramHandler()
-    private var alarm = StoreAlarm()
+    private var healthMonitor = StoreHealthMonitor()
 
     var deadline: Instant? { datagramHandler.deadline }
 
     /// Handles a datagram from a client of the store, and either replies at once or passes the
     /// completed request to the Raft peer.
-    mutating func handleDatagram<Machine: StoreKeeper>(
+    mutating func handleDatagram<Machine: StoreProvider>(
         _ datagram: StoreDatagram, from client: ReplyRecipient, on peer: inout RaftServer<Machine>,
         _ turn: inout ServiceStep
     ) {
@@ -60,40 +60,44 @@ struct StoreRequestHandler: Hashable, Sendable {
         {
         case .reply(let report): peer.reply(report, to: client, &turn.peer)
         case .execute(.change(let request), let ticket):
-            peer.propose(request.encoded, ticket: room.admit(.datagram(ticket)), &turn.peer)
+            peer.propose(
+                request.encoded, ticket: waitingClients.addWriter(.datagram(ticket)), &turn.peer)
         // Even a request for the log position is a linearizable read. With an outdated position,
         // the store might reject the client's transaction as too old.
         case .execute(_, let ticket):
-            peer.read(ticket: room.admitReader(.datagram(ticket)), &turn.peer)
+            peer.read(ticket: waitingClients.addReader(.datagram(ticket)), &turn.peer)
         }
     }
 
     /// Delivers the results of this step's proposals and reads to their clients, and starts the
     /// next key listing.
-    mutating func serve<Machine: StoreKeeper>(
-        by peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+    mutating func deliverResults<Machine: StoreProvider>(
+        from peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
-        if alarm.isFull(by: turn.peer.responses, at: turn.now), let store = peer.stateMachine?.store
+        if healthMonitor.shouldLogFullStore(given: turn.peer.responses, at: turn.now),
+            let store = peer.stateMachine?.store
         {
             turn.log(.storeFull(keys: store.entries.count, bytes: store.size))
         }
-        if peer.stateMachine != nil { turn.log(alarm.watch(peer.node, at: turn.now)) }
-        datagramHandler.forget(at: turn.now)
+        if peer.stateMachine != nil {
+            turn.log(healthMonitor.checkCommitProgress(peer.node, at: turn.now))
+        }
+        datagramHandler.removeExpiredRequests(at: turn.now)
         for answer in turn.peer.responses {
-            switch room.call(answer) {
+            switch waitingClients.removeClient(waitingFor: answer) {
             case .socket(let ticket):
                 turn.actions.responses.append(
                     ClientResponse(ticket: ticket, outcome: answer.outcome))
             case .datagram(let ticket):
-                let reply = reply(
+                let reply = makeReply(
                     to: ticket, answer.outcome, peer.stateMachine?.store, at: turn.now)
                 if let reply { peer.reply(reply.report, to: reply.client, &turn.peer) }
             case nil: break
             }
         }
-        guard room.hasListingDue, let store = peer.stateMachine?.store else { return }
+        guard waitingClients.canBeginListing, let store = peer.stateMachine?.store else { return }
         let handler = datagramHandler
-        let listing = room.beginListing { listing in
+        let listing = waitingClients.beginListing { listing in
             switch listing {
             case .socket(let request) where request.isStale: true
             case .socket(let request): peer.node.isLeader && request.term == peer.node.durable.term
@@ -104,10 +108,10 @@ struct StoreRequestHandler: Hashable, Sendable {
     }
 
     /// Delivers a finished key listing to the client that requested it.
-    mutating func finish<Machine>(
-        _ listing: [UInt8], by peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
+    mutating func deliverListing<Machine>(
+        _ listing: [UInt8], from peer: inout RaftServer<Machine>, _ turn: inout ServiceStep
     ) {
-        switch room.endListing() {
+        switch waitingClients.endListing() {
         case .socket(let request):
             turn.actions.listings.append(FinishedListing(request: request, json: listing))
         case .datagram(let ticket, _):
@@ -122,7 +126,7 @@ struct StoreRequestHandler: Hashable, Sendable {
     ///
     /// Returns `nil` if the client has to wait for a key listing, or if its request has been
     /// forgotten.
-    private mutating func reply(
+    private mutating func makeReply(
         to ticket: UInt64, _ outcome: ClientResponse.Outcome, _ store: Store?, at now: Instant
     ) -> (client: ReplyRecipient, report: StoreReply)? {
         switch outcome {
@@ -131,26 +135,26 @@ struct StoreRequestHandler: Hashable, Sendable {
             return datagramHandler.complete(with: answer.encoded, ticket: ticket, at: now)
         case .readable:
             guard let request = datagramHandler.request(withTicket: ticket), let store else {
-                return datagramHandler.end(ticket, with: .noStore)
+                return datagramHandler.fail(ticket, with: .noStore)
             }
             guard case .keys = request else {
                 return datagramHandler.complete(
                     with: store.response(to: request).encoded, ticket: ticket, at: now)
             }
-            room.queue(.datagram(ticket: ticket, request))
+            waitingClients.enqueueListing(.datagram(ticket: ticket, request))
             return nil
         case .refused(.notLeader(let leader)):
-            return datagramHandler.end(ticket, with: .notLeader(leader))
+            return datagramHandler.fail(ticket, with: .notLeader(leader))
         case .refused(.transferUnderWay), .refused(.tooLong), .busy:
-            return datagramHandler.end(ticket, with: .busy)
-        case .unknown: return datagramHandler.end(ticket, with: .undecided)
+            return datagramHandler.fail(ticket, with: .busy)
+        case .unknown: return datagramHandler.fail(ticket, with: .undecided)
         }
     }
 
     func addMetrics(of store: Store?, to text: inout PrometheusText) {
         text.addLabeledCounter(
             "raft_store_changes_total", "Changes that clients of this leader wanted, by outcome.",
-            "outcome", room.outcomes)
+            "outcome", waitingClients.outcomes)
         text.addGauge("raft_store_keys", "Keys in the store.", "\(store?.entries.count ?? 0)")
         text.addGauge(
             "raft_store_bytes", "Size of the store, of at most \(StoreLimits.storeBytes).",

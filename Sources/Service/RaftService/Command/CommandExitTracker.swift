@@ -10,7 +10,7 @@ internal import RaftServer
 /// that doubles from 100 ms to 10 s, so that a broken service is not restarted in a tight loop.
 ///
 /// The counters and the last exit status appear in `raftctl state` and in the metrics.
-struct CommandAttempts: Hashable, Sendable {
+struct CommandExitTracker: Hashable, Sendable {
     private let settings: CommandSettings
 
     /// How often the service has exited or crashed without being asked to, or was stopped because
@@ -21,7 +21,7 @@ struct CommandAttempts: Hashable, Sendable {
     /// of time and had no lease yet.
     private(set) var standbyExits: UInt64 = 0
     /// Whether the last run was still a standby, without a lease, when it ended.
-    private(set) var wasStandby = false
+    private(set) var wasLastRunStandby = false
 
     /// The recent failures of the service on this peer, and the backoff before its next start.
     var failures = WorkFailureTracker()
@@ -44,12 +44,12 @@ struct CommandAttempts: Hashable, Sendable {
     ///
     /// The first late renewal in a term counts as an accident, and the service restarts at once. If
     /// the next run in that term ends in the same way, the restart is delayed.
-    private var lateTerm: Term?
+    private var lateRenewalTerm: Term?
 
     /// When systemd last restarted a crashed unit of the current run.
     ///
     /// It is `nil` if no unit has crashed during this run.
-    private var lastCrash: Instant?
+    private var lastCrashTime: Instant?
 
     /// The start failure that was logged last, which is kept so that retries do not log the same
     /// failure again.
@@ -71,20 +71,20 @@ struct CommandAttempts: Hashable, Sendable {
     ///
     /// Returns `nil` if the service may start again at once. That is the case if `raftd` ordered
     /// the stop, or if the lease was renewed too late for the first time.
-    mutating func finish(
+    mutating func recordEnd(
         _ run: CommandRun, _ end: CommandEnd, _ policy: CommandSettings.ExitPolicy,
         _ turn: inout ServiceStep
     ) -> Consequence? {
-        let length = turn.now - run.ordered
+        let length = turn.now - run.startOrderTime
         let isChecked = settings.plan.check == nil || run.hasPassedCheck || run.isStandby
         if isChecked { failures.resetIfHealthy(afterRunOf: uptime(of: run, at: turn.now)) }
-        lastCrash = nil
+        lastCrashTime = nil
         let exitsBefore = exits
         let next = run.isStopping ? nil : consequence(of: end, in: run.term, policy, at: turn.now)
         failures.recordRun(lasting: length, hasFailed: exits > exitsBefore)
-        wasStandby = run.isStandby
-        if wasStandby { standbyExits += exits - exitsBefore }
-        lateTerm = end.reason == .lease ? run.term : nil
+        wasLastRunStandby = run.isStandby
+        if wasLastRunStandby { standbyExits += exits - exitsBefore }
+        lateRenewalTerm = end.reason == .lease ? run.term : nil
         lastStatus = end.exit?.shellExitStatus
         hasFailedCheck = end.reason == .check
         advice =
@@ -100,7 +100,7 @@ struct CommandAttempts: Hashable, Sendable {
 
     /// Returns the time since the run was ordered, or since one of its units last crashed.
     func uptime(of run: CommandRun, at now: Instant) -> Duration {
-        now - (lastCrash ?? run.ordered)
+        now - (lastCrashTime ?? run.startOrderTime)
     }
 
     /// Counts the crash of a unit that systemd restarts by itself.
@@ -109,7 +109,7 @@ struct CommandAttempts: Hashable, Sendable {
     /// that "keeps failing".
     mutating func countCrash(_ end: CommandEnd, in run: CommandRun, _ turn: inout ServiceStep) {
         failures.countCrash(after: uptime(of: run, at: turn.now), at: turn.now)
-        lastCrash = turn.now
+        lastCrashTime = turn.now
         exits += 1
         lastStatus = end.exit?.shellExitStatus
         hasFailedCheck = false
@@ -125,11 +125,11 @@ struct CommandAttempts: Hashable, Sendable {
         case .itself, .check:
             exits += 1
             return beginBackoff(
-                policy, after: .init(.run, in: term), status: end.statusOfDaemon, at: now)
+                policy, after: .init(.run, in: term), status: end.daemonExitStatus, at: now)
         // The problem lies with the machine, so restarting the service here would not help.
         case .address, .shutdown:
             return beginBackoff(.resign, after: .init(.run, in: term), status: 0, at: now)
-        case .lease where lateTerm == term:
+        case .lease where lateRenewalTerm == term:
             // The problem lies with the network and not with the service, so the backoff does not
             // grow.
             failures.backoffEnd = now + WorkFailureTracker.backoffRange.lowerBound
@@ -142,7 +142,7 @@ struct CommandAttempts: Hashable, Sendable {
     ///
     /// A failed start is handled like an exit with status 127. Returns `nil` if `raftd` had already
     /// ordered the run to stop.
-    mutating func fail(
+    mutating func recordStartFailure(
         _ failure: StartFailure, in term: Term, wasStopping: Bool, _ turn: inout ServiceStep
     ) -> Consequence? {
         if failure != loggedFailure { turn.log(.commandCannotStart(settings.name, failure)) }
@@ -184,7 +184,7 @@ extension CommandEnd {
     ///
     /// A service that is stopped because of its health check may exit with status 0. The status is
     /// raised to 1 in that case, because a service manager would otherwise not restart `raftd`.
-    fileprivate var statusOfDaemon: UInt32 {
+    fileprivate var daemonExitStatus: UInt32 {
         let status = exit?.shellExitStatus ?? 1
         return reason == .check ? max(status, 1) : status
     }

@@ -3,7 +3,7 @@ package import RaftServer
 
 extension LeaderChangeEvent {
     /// The environment variables that describe this change of leader to the `--on-change` hook.
-    package var variables: [(name: String, value: String)] {
+    package var environmentVariables: [(name: String, value: String)] {
         [
             ("RAFT_TERM", "\(term)"), ("RAFT_LEADER", leader.map { "\($0)" } ?? ""),
             ("RAFT_LEADER_ADDRESS", address ?? ""), ("RAFT_REASON", reason),
@@ -20,15 +20,15 @@ extension LeaderChangeEvent {
 ///
 /// A hook that takes too long is killed. A hook never delays the peer, even if the kernel cannot
 /// end its process.
-struct ChangeNotifier: Hashable, Sendable {
+struct LeaderChangeNotifier: Hashable, Sendable {
     /// How long the hook may run before it is killed.
-    static let limit = Duration.seconds(10)
+    static let timeout = Duration.seconds(10)
     /// How long to wait for the hook's process to exit after it was killed.
     private static let exitTimeout = Duration.seconds(1)
 
     private var phase = Phase.idle
-    private var waiting: [LeaderChangeEvent] = []
-    private var hasGivenUp = false
+    private var pendingNotices: [LeaderChangeEvent] = []
+    private var isCancelled = false
 
     /// The state of the hook's process.
     private enum Phase: Hashable, Sendable {
@@ -53,29 +53,29 @@ struct ChangeNotifier: Hashable, Sendable {
 
     /// Whether all changes have been reported, or a stuck hook prevents any further reports.
     var isDone: Bool {
-        let hasReportedEverything = phase == .idle && waiting.isEmpty
+        let hasReportedEverything = phase == .idle && pendingNotices.isEmpty
         return hasReportedEverything || phase == .stuck
     }
 
     /// Queues a change of leader for the hook.
     ///
     /// If two changes are already queued, the new change replaces the second one.
-    mutating func add(_ notice: LeaderChangeEvent) {
-        guard !hasGivenUp else { return }
-        if waiting.count == 2 { waiting.removeLast() }
-        waiting.append(notice)
+    mutating func enqueue(_ notice: LeaderChangeEvent) {
+        guard !isCancelled else { return }
+        if pendingNotices.count == 2 { pendingNotices.removeLast() }
+        pendingNotices.append(notice)
     }
 
     /// Discards all queued and future changes of leader, and arranges for the running hook to be
     /// killed at once.
-    mutating func giveUp(at now: Instant) {
-        hasGivenUp = true
-        waiting = []
+    mutating func cancel(at now: Instant) {
+        isCancelled = true
+        pendingNotices = []
         if case .running = phase { phase = .running(killAt: now) }
     }
 
     /// Records that the hook has exited or could not be started, so that the next hook may run.
-    mutating func end() { phase = .idle }
+    mutating func markHookEnded() { phase = .idle }
 
     /// Starts the next hook or kills an overdue one, and returns the action that the host must
     /// carry out.
@@ -83,9 +83,9 @@ struct ChangeNotifier: Hashable, Sendable {
     /// Returns `nil` if the host has nothing to do.
     mutating func advance(at now: Instant) -> HookAction? {
         switch phase {
-        case .idle where !waiting.isEmpty:
-            phase = .running(killAt: now + Self.limit)
-            return .run(waiting.removeFirst())
+        case .idle where !pendingNotices.isEmpty:
+            phase = .running(killAt: now + Self.timeout)
+            return .run(pendingNotices.removeFirst())
         case .running(let killAt) where now >= killAt:
             phase = .killed(giveUpAt: now + Self.exitTimeout)
             return .kill

@@ -4,13 +4,13 @@ package import RaftStore
 
 /// A client's request for a list of the store's keys, which arrived through the Unix socket or in
 /// datagrams.
-enum Listing: Hashable, Sendable {
-    case socket(SocketListing)
+enum ListingRequest: Hashable, Sendable {
+    case socket(SocketListingRequest)
     case datagram(ticket: UInt64, StoreRequest)
 }
 
 /// A request for a list of the store's keys from a client of the Unix socket.
-package struct SocketListing: Hashable, Sendable {
+package struct SocketListingRequest: Hashable, Sendable {
     /// The term that the client's socket belongs to, or zero for the socket of a standby.
     let term: Term
     /// The number that identifies this request among those on the same socket.
@@ -21,7 +21,7 @@ package struct SocketListing: Hashable, Sendable {
     /// The prefix with each `+` replaced by a space, which the client may have meant.
     ///
     /// It is `nil` if the prefix contains no `+`.
-    let withSpaces: [UInt8]?
+    let prefixWithSpaces: [UInt8]?
 
     /// Whether the client is a standby (a service without a lease), which reads this peer's
     /// possibly outdated copy of the store.
@@ -29,13 +29,14 @@ package struct SocketListing: Hashable, Sendable {
 
     /// The hint for a client that seems to have encoded a space as `+`, as HTML forms, curl and
     /// Python do.
-    package static let plusAdvice = "+ is a plus here, so write a space as %20"
+    package static let plusSignHint = "+ is a plus here, so write a space as %20"
 
-    package init(_ request: StoreRequest, in term: Term, ticket: UInt64, withSpaces: [UInt8]?) {
+    package init(_ request: StoreRequest, in term: Term, ticket: UInt64, prefixWithSpaces: [UInt8]?)
+    {
         self.request = request
         self.term = term
         self.ticket = ticket
-        self.withSpaces = withSpaces
+        self.prefixWithSpaces = prefixWithSpaces
     }
 
     /// Returns the requested keys of the store as one line of JSON.
@@ -43,10 +44,11 @@ package struct SocketListing: Hashable, Sendable {
         guard case .keys(let listing) = store.response(to: request) else { return [] }
         var writer = JSONWriter()
         listing.write(to: &writer)
-        if let withSpaces, store.entries.keys.contains(where: { $0.bytes.starts(with: withSpaces) })
+        if let prefixWithSpaces,
+            store.entries.keys.contains(where: { $0.bytes.starts(with: prefixWithSpaces) })
         {
-            let other = String(decoding: withSpaces, as: UTF8.self).quoted
-            writer.write("other keys begin with \(other): \(Self.plusAdvice)", "hint")
+            let other = String(decoding: prefixWithSpaces, as: UTF8.self).quoted
+            writer.write("other keys begin with \(other): \(Self.plusSignHint)", "hint")
         }
         return writer.object + [UInt8(ascii: "\n")]
     }
@@ -55,7 +57,7 @@ package struct SocketListing: Hashable, Sendable {
 /// The work of listing a store's keys, which runs on another thread because it is slow for a large
 /// store.
 package struct ListingJob: Hashable, Sendable {
-    let listing: Listing
+    let listing: ListingRequest
     let store: Store
 
     /// Produces the listing in the client's format, and returns the input that delivers it to the
@@ -70,6 +72,6 @@ package struct ListingJob: Hashable, Sendable {
 
 /// A completed list of keys in JSON, together with the socket client's request for it.
 package struct FinishedListing: Hashable, Sendable {
-    package let request: SocketListing
+    package let request: SocketListingRequest
     package let json: [UInt8]
 }

@@ -6,7 +6,7 @@ internal import RaftStore
 ///
 /// Clients of the Unix socket and clients that send datagrams share one sequence of tickets, and
 /// are served in the order of their arrival.
-struct WaitingRoom: Hashable, Sendable {
+struct WaitingClients: Hashable, Sendable {
     /// Identifies a waiting client by the way in which its request arrived.
     enum Client: Hashable, Sendable {
         /// A client of the Unix socket, with the ticket that the socket gave to its request.
@@ -18,22 +18,22 @@ struct WaitingRoom: Hashable, Sendable {
 
     /// A read or a change that was passed to the Raft peer, and the client that waits for its
     /// result.
-    private struct Seat: Hashable {
+    private struct PendingOperation: Hashable {
         let client: Client
         let isChange: Bool
     }
 
     /// The operations that wait for a result, keyed by the tickets under which they were passed to
     /// the Raft peer.
-    private var seats: [UInt64: Seat] = [:]
+    private var operations: [UInt64: PendingOperation] = [:]
     private var lastTicket: UInt64 = 0
 
-    private var listings: [Listing] = []
+    private var queuedListings: [ListingRequest] = []
 
     /// The key listing that is being produced, or `nil` if there is none.
     ///
     /// Only one is produced at a time, because each holds a copy of the store.
-    private var served: Listing?
+    private var activeListing: ListingRequest?
 
     /// How many of the changes that clients sent to this peer ended with each outcome, for the
     /// metrics.
@@ -41,24 +41,26 @@ struct WaitingRoom: Hashable, Sendable {
 
     /// Registers a client that wants to change the store, and returns the ticket to use for the
     /// proposal.
-    mutating func admit(_ client: Client) -> UInt64 { seat(Seat(client: client, isChange: true)) }
-
-    /// Registers a client that wants to read the store, and returns the ticket to use for the read.
-    mutating func admitReader(_ client: Client) -> UInt64 {
-        seat(Seat(client: client, isChange: false))
+    mutating func addWriter(_ client: Client) -> UInt64 {
+        register(PendingOperation(client: client, isChange: true))
     }
 
-    private mutating func seat(_ operation: Seat) -> UInt64 {
+    /// Registers a client that wants to read the store, and returns the ticket to use for the read.
+    mutating func addReader(_ client: Client) -> UInt64 {
+        register(PendingOperation(client: client, isChange: false))
+    }
+
+    private mutating func register(_ operation: PendingOperation) -> UInt64 {
         lastTicket += 1
-        seats[lastTicket] = operation
+        operations[lastTicket] = operation
         return lastTicket
     }
 
     /// Removes and returns the client that is waiting for this answer from the Raft peer.
     ///
     /// Returns `nil` if no client has the answer's ticket.
-    mutating func call(_ answer: ClientResponse) -> Client? {
-        guard let operation = seats.removeValue(forKey: answer.ticket) else { return nil }
+    mutating func removeClient(waitingFor answer: ClientResponse) -> Client? {
+        guard let operation = operations.removeValue(forKey: answer.ticket) else { return nil }
         if operation.isChange { outcomes[ChangeOutcome(answer.outcome), default: 0] += 1 }
         return operation.client
     }
@@ -67,25 +69,27 @@ struct WaitingRoom: Hashable, Sendable {
     ///
     /// The listing is made from a later state of the store. That state is committed too, so the
     /// listing is still linearizable.
-    mutating func queue(_ listing: Listing) { listings.append(listing) }
+    mutating func enqueueListing(_ listing: ListingRequest) { queuedListings.append(listing) }
 
     /// Removes a queued request for a key listing, because its client has disconnected.
-    mutating func withdraw(_ listing: Listing) { listings.removeAll { $0 == listing } }
+    mutating func cancelListing(_ listing: ListingRequest) {
+        queuedListings.removeAll { $0 == listing }
+    }
 
     /// Whether a key listing is queued and no other listing is being produced.
-    var hasListingDue: Bool { !listings.isEmpty && served == nil }
+    var canBeginListing: Bool { !queuedListings.isEmpty && activeListing == nil }
 
     /// Makes the next queued key listing the active one and returns it, skipping those whose
     /// clients are no longer waiting.
-    mutating func beginListing(isAwaited: (Listing) -> Bool) -> Listing? {
-        while hasListingDue, case let next = listings.removeFirst() {
-            if isAwaited(next) { served = next }
+    mutating func beginListing(isAwaited: (ListingRequest) -> Bool) -> ListingRequest? {
+        while canBeginListing, case let next = queuedListings.removeFirst() {
+            if isAwaited(next) { activeListing = next }
         }
-        return served
+        return activeListing
     }
 
     /// Clears the active key listing, and returns its request.
-    mutating func endListing() -> Listing? { served.take() }
+    mutating func endListing() -> ListingRequest? { activeListing.take() }
 }
 
 /// The outcome of a change to the store, as a label for the metrics.

@@ -4,16 +4,16 @@ internal import RaftStore
 
 /// Detects when the store is full or cannot commit, so that the leader's log explains why clients
 /// fail although the cluster looks healthy.
-struct StoreAlarm: Hashable, Sendable {
+struct StoreHealthMonitor: Hashable, Sendable {
     /// The leader's current wait for entries to commit, or `nil` if no entry is waiting.
-    private var waiting: Wait?
+    private var waiting: CommitWait?
 
     /// The time before which a full store is not logged again.
     private var silentUntil = Instant.zero
 
     /// A period during which the leader has uncommitted entries and its commit index does not
     /// advance.
-    private struct Wait: Hashable {
+    private struct CommitWait: Hashable {
         let commitIndex: LogIndex
         let since: Instant
         var isLogged = false
@@ -30,19 +30,19 @@ struct StoreAlarm: Hashable, Sendable {
 
     /// Returns whether to log that the store is full, because one of these answers says so and the
     /// last such log line is old enough.
-    mutating func isFull(by answers: [ClientResponse], at now: Instant) -> Bool {
-        guard now >= silentUntil, answers.contains(where: \.isAboutFullStore) else { return false }
+    mutating func shouldLogFullStore(given answers: [ClientResponse], at now: Instant) -> Bool {
+        guard now >= silentUntil, answers.contains(where: \.reportsFullStore) else { return false }
         silentUntil = now + Self.fullStoreLogInterval
         return true
     }
 
     /// Checks the leader's commit index, and returns a log line if commits have just stalled or
     /// resumed.
-    mutating func watch(_ node: RaftNode, at now: Instant) -> LogLine? {
+    mutating func checkCommitProgress(_ node: RaftNode, at now: Instant) -> LogLine? {
         let isWaiting = node.isLeader && node.commitIndex < node.log.last.index
         guard isWaiting, let wait = waiting, wait.commitIndex == node.commitIndex else {
             let hasResumed = waiting?.isLogged == true && node.isLeader
-            waiting = isWaiting ? Wait(commitIndex: node.commitIndex, since: now) : nil
+            waiting = isWaiting ? CommitWait(commitIndex: node.commitIndex, since: now) : nil
             return hasResumed ? .storeResumed : nil
         }
         guard !wait.isLogged, now - wait.since >= Self.stallThreshold else { return nil }
@@ -52,7 +52,7 @@ struct StoreAlarm: Hashable, Sendable {
 }
 
 extension ClientResponse {
-    fileprivate var isAboutFullStore: Bool {
+    fileprivate var reportsFullStore: Bool {
         guard case .applied(_, let response) = outcome else { return false }
         return StoreOutcome(response) == .full
     }

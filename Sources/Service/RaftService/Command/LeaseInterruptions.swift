@@ -5,9 +5,9 @@ internal import RaftWire
 ///
 /// `raftctl` uses these records to suggest a longer election timeout, which would have kept the
 /// service running.
-struct Interruptions: Hashable, Sendable {
+struct LeaseInterruptions: Hashable, Sendable {
     /// One run of the service that was stopped because its lease expired.
-    private struct Lapse: Hashable {
+    private struct Interruption: Hashable {
         let term: Term
         let leaseUntil: Instant
         /// How long the peer was out of contact with a majority.
@@ -18,25 +18,25 @@ struct Interruptions: Hashable, Sendable {
 
     /// The number of interruptions since `raftd` started.
     private(set) var total: UInt64 = 0
-    private var lapses: [Lapse] = []
+    private var records: [Interruption] = []
 
     /// The maximum number of interruptions that are kept for reports to clients.
     private static let capacity = 1_000
 
     /// How long an interruption is included in reports to clients.
-    private static let memory = Duration.seconds(3_600)
+    private static let retention = Duration.seconds(3_600)
 
     /// Records that this run was stopped because its lease expired.
-    mutating func add(_ run: CommandRun) {
+    mutating func record(_ run: CommandRun) {
         total += 1
-        if lapses.count == Self.capacity { lapses.removeFirst() }
-        lapses.append(Lapse(term: run.term, leaseUntil: run.leaseUntil))
+        if records.count == Self.capacity { records.removeFirst() }
+        records.append(Interruption(term: run.term, leaseUntil: run.leaseUntil))
     }
 
     /// Measures how long the latest outage lasted, once this peer has its lease back or a later
     /// term has a leader.
-    mutating func follow(_ node: RaftNode, at now: Instant) {
-        guard let last = lapses.last, last.outage == nil, node.leader != nil else { return }
+    mutating func measureOutageIfOver(_ node: RaftNode, at now: Instant) {
+        guard let last = records.last, last.outage == nil, node.leader != nil else { return }
         if node.durable.term <= last.term {
             let leaseLeft = node.lease(at: now) ?? .zero
             guard leaseLeft > node.timing.leaseNotice else { return }
@@ -44,14 +44,14 @@ struct Interruptions: Hashable, Sendable {
         // The outage began no later than the heartbeat that followed the last renewal of the lease.
         let timeBeforeExpiry =
             node.timing.electionTimeout.lowerBound - node.timing.heartbeatInterval
-        lapses[lapses.count - 1].outage = now - (last.leaseUntil - timeBeforeExpiry)
+        records[records.count - 1].outage = now - (last.leaseUntil - timeBeforeExpiry)
     }
 
     /// Adds the number of recent interruptions to a report, along with an election timeout that
     /// would have survived the longest outage.
-    func add(to report: inout CommandReport, _ timing: Timing, at now: Instant) {
-        let recent = lapses.filter { now < $0.leaseUntil + Self.memory }
-        guard let longest = recent.map({ $0.outage ?? Self.memory }).max() else { return }
+    func addSummary(to report: inout CommandReport, _ timing: Timing, at now: Instant) {
+        let recent = records.filter { now < $0.leaseUntil + Self.retention }
+        guard let longest = recent.map({ $0.outage ?? Self.retention }).max() else { return }
         report.interruptions = UInt64(recent.count)
         report.sparingTimeout = timing.longerTimeout(surviving: longest)
     }
