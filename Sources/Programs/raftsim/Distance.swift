@@ -45,7 +45,7 @@ enum Distance {
         for trial in trials ?? [.kill, .silence, .firstStart] {
             for peers in sizes ?? [3, 5, 7] where trial.applies(toPeers: peers) {
                 for trip in roundTrips ?? [100, 1_000, 10_000, 20_000, 50_000, 100_000, 200_000] {
-                    let study = TrialStudy(
+                    let study = TrialMeasurements(
                         trial, peers: peers, roundTrip: trip, flush: flush, datagramCost: cost,
                         runs: runs)
                     say(line(of: study, trial, peers: peers, roundTrip: trip))
@@ -67,7 +67,7 @@ enum Distance {
 
     /// Formats one row of the table of results, with times in milliseconds.
     private static func line(
-        of study: TrialStudy, _ trial: Trial, peers: Int, roundTrip: Int64
+        of study: TrialMeasurements, _ trial: Trial, peers: Int, roundTrip: Int64
     ) -> String {
         let singleElectionPermille =
             study.elections.count { $0 <= 1 } * 1_000 / study.elections.count

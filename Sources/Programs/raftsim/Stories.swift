@@ -13,7 +13,9 @@ extension Options {
             try write(Page(playing: lesson.json).html, to: "\(directory)/\(lesson.name).html")
         }
         try write(startPage(of: lessons), to: "\(directory)/index.html")
-        let errors = lessons.flatMap { lesson in lesson.gaps.map { "\(lesson.name): \($0)" } }
+        let errors = lessons.flatMap { lesson in
+            lesson.unsupportedClaims.map { "\(lesson.name): \($0)" }
+        }
         for error in errors { StandardStream.error.write("raftsim: a lesson is wrong: \(error)\n") }
         return errors.isEmpty
     }

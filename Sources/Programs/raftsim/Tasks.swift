@@ -14,7 +14,7 @@ extension Options {
             try FileUtilities.write(Page(playing: recording.json).html, to: page)
         }
         if let picture, let recording = cluster.recording {
-            try FileUtilities.write(recording.picture, to: picture)
+            try FileUtilities.write(recording.svgImage, to: picture)
         }
         StandardStream.output.write(
             showsTrace

@@ -138,7 +138,7 @@ private final class Run {
         var faults: [Explorer.Fault] = wanted == first ? [] : [.goBack]
         for machine in world.running {
             let host = machine.host
-            for keepsWrite in machine.peer.written == nil ? [false] : [false, true] {
+            for keepsWrite in machine.peer.writeInProgress == nil ? [false] : [false, true] {
                 faults += [false, true].map {
                     .crash(host: host, keepsWrite: keepsWrite, isLong: $0)
                 }

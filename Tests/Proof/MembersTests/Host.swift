@@ -9,7 +9,7 @@ import RaftWire
 typealias File = [Int: Int]
 
 /// The file in which each of these ids is on the host of the same number.
-func file(_ ids: some Sequence<Int>) -> File { SimulatedFile(ids: ids).hosts }
+func file(_ ids: some Sequence<Int>) -> File { SimulatedClusterFile(ids: ids).hosts }
 
 extension NodeID {
     init(_ id: Int) { self.init(UInt64(id)) }
@@ -38,7 +38,7 @@ final class Host {
     }
 
     /// Its `cluster.json`; a change counts from the next reload or start on.
-    var file: SimulatedFile {
+    var file: SimulatedClusterFile {
         get { stage.cluster.peers[index].file }
         set { stage.cluster.peers[index].file = newValue }
     }

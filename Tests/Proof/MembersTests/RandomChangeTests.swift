@@ -17,23 +17,23 @@ struct RandomChangeTests {
     @Test("one seed replays 3 → 5 → 3 with drift, a guard, keys and linearizable clients")
     func replay() {
         let runs = (0..<2).map { _ in
-            var settings = Settings.changing(peers: 3, seed: 1)
+            var settings = Settings.withMembershipChanges(peers: 3, seed: 1)
             settings.hasKeys = true
             settings.keepsWholeTrace = true
             settings.mix[.drift] = 8
             settings.clientInterval = 20_000
             var run = MembersOperator(settings)
-            run.settle()
-            let three = run.wanted
+            run.healAndSettle()
+            let three = run.targetFile
             for file in [three.putting(4, on: 4).putting(5, on: 5), three] {
-                run.make(.ids, isRough: true) {
+                run.performChange(.ids, injectsFaults: true) {
                     $0.cluster.areClientsIdle = false
-                    $0.roll(file)
-                    $0.weather()
+                    $0.rollOut(file)
+                    $0.runUntilChangeEnds()
                 }
                 #expect(run.cluster.peers[0].disk.record?.ids.count == file.ids.count)
             }
-            run.cluster.checkOperations()
+            run.cluster.checkStoreHistory()
             return run.cluster
         }
         #expect(runs[0].violations == [])

@@ -24,7 +24,7 @@ final class Stage {
     /// Drops the datagrams from one host to another for which it is true.
     var drops: (_ from: Int, _ to: Int, [UInt8]) -> Bool = { _, _, _ in false }
 
-    private let keys: SimulatedFile.Keys
+    private let keys: SimulatedClusterFile.KeyPolicy
     private let usesNames: Bool
     private var agenda: [(time: TrueTime, run: () -> Void)] = []
 
@@ -38,7 +38,7 @@ final class Stage {
         settings.newcomers = 1
         settings.hasSkewedClocks = false
         settings.latency = 100...1_000
-        settings.flush = 1_500
+        settings.flushDuration = 1_500
         settings.leastLogBytes = 2_000
         settings.longestCommand = 900
         settings.hasGuards = true
@@ -82,17 +82,17 @@ final class Stage {
 
     /// Runs the next event.
     func step(until end: TrueTime = .never) {
-        while let opening = cluster.openings.popLast() {
-            if case .record(let index) = opening { onRecord(machines[index]) }
+        while let opening = cluster.faultOpportunities.popLast() {
+            if case .unsavedRecord(let index) = opening { onRecord(machines[index]) }
         }
-        let flights = cluster.departures
-        cluster.departures = []
+        let flights = cluster.pendingPackets
+        cluster.pendingPackets = []
         flights.forEach(dispatch)
         if agenda[0].time <= cluster.now { return agenda.removeFirst().run() }
         cluster.advance(orReach: min(end, agenda[0].time))
     }
 
-    private func dispatch(_ flight: Flight) {
+    private func dispatch(_ flight: InFlightPacket) {
         let sender = machines[flight.sender]
         let receiver = machines[flight.receiver]
         guard island.contains(sender.host) == island.contains(receiver.host),
@@ -135,8 +135,8 @@ final class Stage {
         return machines[index]
     }
 
-    private func whole(_ hosts: File) -> SimulatedFile {
-        var file = SimulatedFile(ids: [])
+    private func whole(_ hosts: File) -> SimulatedClusterFile {
+        var file = SimulatedClusterFile(ids: [])
         file.hosts = hosts
         file.keys = keys
         file.usesNames = usesNames
@@ -163,7 +163,7 @@ final class Stage {
     func crash(_ machine: Host) { cluster.powerOff(machine.index) }
 
     func crash(_ machine: Host, keepsWrite: Bool) {
-        if let change = cluster.peers[machine.index].written.take(), keepsWrite {
+        if let change = cluster.peers[machine.index].writeInProgress.take(), keepsWrite {
             cluster.peers[machine.index].disk.write(change)
         }
         crash(machine)

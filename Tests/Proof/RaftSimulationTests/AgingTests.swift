@@ -24,14 +24,14 @@ struct AgingTests {
         cluster.propose(1, at: leader.node.id.index)
         cluster.run(for: .seconds(1))
         let later = cluster.peers[leader.node.id.index]
-        #expect(later.disk.contradictions(of: later.node) == [])
+        #expect(later.disk.checkSavedState(of: later.node) == [])
         #expect(
-            leader.disk.contradictions(of: later.node) == [
+            leader.disk.checkSavedState(of: later.node) == [
                 "it believes that entry \(later.node.log.last.index) is saved, but it is not"
             ])
         leader.disk = SimulatedDisk()
         #expect(
-            leader.disk.contradictions(of: leader.node) == [
+            leader.disk.checkSavedState(of: leader.node) == [
                 "it believes that its term and its vote are saved, but they are not"
             ])
     }
@@ -46,7 +46,7 @@ struct AgingTests {
         for index in 0..<3 where index != leader {
             var file = run.cluster.file
             file.timing = Timing()
-            run.replaceFile(of: index, by: file)
+            run.restart(index, withFile: file)
             #expect(run.cluster.peers[index].disk.promiseDuration == .seconds(3))
             run.cluster.peers[index].disk.promiseDuration = duration
         }

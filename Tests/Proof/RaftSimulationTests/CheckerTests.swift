@@ -115,7 +115,7 @@ struct LeaseCheckerTests {
         var checker = LeaseChecker(peers: 2)
         let peers = [one.leader, other.leader]
         #expect(checker.checkCurrentLease(of: 0, peers, at: one.cluster.now) == [])
-        #expect(checker.isRunning(for: 0, at: one.cluster.now))
+        #expect(checker.hasLease(0, at: one.cluster.now))
         let text = checker.checkCurrentLease(of: 1, peers, at: other.cluster.now)
         #expect(text.first?.hasPrefix("its lease begins at ") == true)
         #expect(text.first?.contains(", but peer 1's ends at ") == true)
@@ -156,10 +156,10 @@ struct LeaseCheckerTests {
         #expect(checker.checkCurrentLease(of: 0, [leader], at: now) == [])
         checker.recordAdvertisedLease(.microseconds(200), of: 0, at: now)
         checker.recordLastWill(of: 0, in: Term(term.number - 1), at: now)
-        #expect(checker.isRunning(for: 0, at: now + 202), "it is of another term")
+        #expect(checker.hasLease(0, at: now + 202), "it is of another term")
         checker.recordLastWill(of: 0, in: term, at: now)
-        #expect(checker.isRunning(for: 0, at: now + 200))
-        #expect(!checker.isRunning(for: 0, at: now + 202))
+        #expect(checker.hasLease(0, at: now + 200))
+        #expect(!checker.hasLease(0, at: now + 202))
     }
 }
 
@@ -170,8 +170,8 @@ struct BeliefCheckerTests {
 
     private func flight(
         from sender: Int = 1, serial: Int, of senderIncarnation: Int = 0, to incarnation: Int = 0
-    ) -> Flight {
-        Flight(
+    ) -> InFlightPacket {
+        InFlightPacket(
             sender: sender, receiver: 0,
             input: .datagram(IncomingDatagram([], from: SimulatedAddresses.local)),
             envelope: Envelope(to: NodeID(1), sequence: 7, message: message), serial: serial,
@@ -184,7 +184,7 @@ struct BeliefCheckerTests {
 
     @Test("a peer may accept only messages that another peer really sent to it")
     func said() {
-        var checker = BeliefChecker(hasKeys: false)
+        var checker = AcceptedMessageChecker(hasKeys: false)
         #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
             checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [], "no keys")
@@ -209,7 +209,7 @@ struct BeliefCheckerTests {
 
     @Test("with keys, a peer must not accept replays, or messages to or from a past incarnation")
     func signed() {
-        var checker = BeliefChecker(hasKeys: true)
+        var checker = AcceptedMessageChecker(hasKeys: true)
         #expect(checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1)) == [])
         #expect(
             checker.checkReceived(events(), of: 0, in: 0, from: flight(serial: 1))

@@ -141,7 +141,7 @@ struct HealthCheckerTests {
             checker.checkStep(failure, [], at: instant(1_101))
                 == ["a check of its command takes 1101 ms without timing out"])
         checker = sound
-        checker.excuse()
+        checker.waiveTimeout()
         #expect(checker.checkStep(failure, [], at: instant(1_101)) == [])
     }
 }
@@ -167,7 +167,7 @@ struct HookCheckerTests {
 
     @Test("the first and last changes during a hook must be reported, even after a slow write")
     func order() {
-        var checker = HookChecker(isOn: true)
+        var checker = HookChecker(isEnabled: true)
         #expect(note(&checker, changeIn: 1, telling: 1) == [])
         // The disk still holds the first hook back.
         for term: UInt64 in 2...4 { #expect(note(&checker, changeIn: term) == []) }
@@ -183,7 +183,7 @@ struct HookCheckerTests {
 
     @Test("only one hook may run at a time, and only for a limited time")
     func oneAtATime() {
-        var checker = HookChecker(isOn: true)
+        var checker = HookChecker(isEnabled: true)
         #expect(checker.checkStart(at: .zero) == [])
         #expect(
             checker.checkStart(at: .zero) == ["its hook starts while another hook is running"])
@@ -192,7 +192,7 @@ struct HookCheckerTests {
 
     @Test("a change must be reported at once, and before the peer exits")
     func untold() {
-        var checker = HookChecker(isOn: true)
+        var checker = HookChecker(isEnabled: true)
         #expect(
             note(&checker, changeIn: 1) == [
                 "its hook is idle, but is not notified of a leader change"

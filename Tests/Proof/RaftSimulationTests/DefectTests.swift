@@ -16,8 +16,8 @@ struct DefectTests {
         for index in 0..<2 {
             run.cluster.peers[index].defect = .exits(afterMicroseconds: 12_000_000)
         }
-        run.startInPeace()
-        run.proveService(staysAt: 2)
-        #expect(run.isSound == (oldPeers == 0))
+        run.startWithoutFaults()
+        run.verifyService(staysAt: 2)
+        #expect(run.hasNoViolations == (oldPeers == 0))
     }
 }

@@ -14,23 +14,23 @@ struct DrainTests {
         settings.hasGuards = true
         settings.command = CommandSettings(name: "command", exitPolicy: .resign)
         var run = Operator(settings)
-        run.startInPeace()
-        let leader = try #require(run.holder)
+        run.startWithoutFaults()
+        let leader = try #require(run.serviceHost)
         let term = run.cluster.highestTerm
         for follower in 0..<3 where follower != leader {
             run.cluster.peers[follower].nextFlush = 1_000_000
         }
-        run.cluster.write(at: leader)
+        run.cluster.appendEntry(at: leader)
         run.cluster.run(for: .milliseconds(200))
 
         run.cluster.sendQuery(.drain, to: leader)
         run.cluster.run(for: .milliseconds(600))
         #expect(run.cluster.violations == [])
-        #expect(run.holder == leader)
+        #expect(run.serviceHost == leader)
         #expect(run.cluster.highestTerm == term)
 
         run.cluster.run(for: .seconds(15))
         #expect(run.cluster.violations == [])
-        #expect(try #require(run.holder) != leader)
+        #expect(try #require(run.serviceHost) != leader)
     }
 }

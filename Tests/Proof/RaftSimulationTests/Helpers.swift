@@ -30,7 +30,7 @@ func expect(
 /// A healthy cluster and its leader.
 func settled(seed: UInt64 = 1) throws -> (cluster: SimulatedCluster, leader: SimulatedPeer) {
     var cluster = SimulatedCluster(Settings(peers: 3, seed: seed))
-    cluster.settle()
+    cluster.reachSteadyState()
     return (cluster, try #require(cluster.peers.first { $0.isLeading }))
 }
 

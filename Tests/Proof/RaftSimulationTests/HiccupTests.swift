@@ -10,31 +10,32 @@ struct HiccupTests {
         settings.useResources()
         settings.storeClients = 0
         var run = Operator(settings)
-        run.startInPeace()
+        run.startWithoutFaults()
         return run
     }
 
     @Test("keeps its service through a hiccup", arguments: Hiccup.allCases)
     func survives(hiccup: Hiccup) {
         var run = started(seed: 0)
-        run.survive(hiccup)
+        run.verifyServiceSurvives(hiccup)
         #expect(run.cluster.violations == [])
     }
 
     @Test("waits for the lease only after silence", arguments: [Trial.kill, .transfer, .silence])
     func moves(trial: Trial) {
         var run = started(seed: 0)
-        run.proveMove(after: trial)
+        run.verifyServiceMoves(after: trial)
         #expect(run.cluster.violations == [])
         #expect(run.cluster.statistics[.won] == 2)
     }
 
     @Test(
         "lets a woken leader give up its command, its unit or its address in time",
-        arguments: UInt64(0)..<3, [nil, Waking.PlannedStop.shutdown])
-    func wakes(seed: UInt64, plannedStop: Waking.PlannedStop?) {
+        arguments: UInt64(0)..<3, [nil, FrozenLeaderScenario.PlannedStop.shutdown])
+    func wakes(seed: UInt64, plannedStop: FrozenLeaderScenario.PlannedStop?) {
         var run = started(seed: seed)
-        run.proveWaking(Waking(plannedStop: plannedStop, successorDelay: 1_000_000))
+        run.verifyWokenLeaderYields(
+            FrozenLeaderScenario(plannedStop: plannedStop, successorDelay: 1_000_000))
         #expect(run.cluster.violations == [])
         #expect(run.cluster.statistics[.won] == 2)
     }
@@ -45,8 +46,8 @@ struct HiccupTests {
     func noticesRestart(seed: UInt64) throws {
         var run = started(seed: seed)
         let leader = try #require(run.cluster.leader)
-        run.cluster.plan(after: 3_000_000) { $0.killGuard(of: leader) }
-        run.survive(.narrowPath)
+        run.cluster.schedule(after: 3_000_000) { $0.killGuard(of: leader) }
+        run.verifyServiceSurvives(.narrowPath)
         #expect(
             run.cluster.violations.map(\.text) == [
                 "a path that drops long datagrams for 9000 ms ends the service"

@@ -7,7 +7,7 @@ struct LeadershipTransferStories {
     @Test("30: a lost order to take over is resent")
     func lostOrder() {
         var cluster = threePeers()
-        cluster.next(.timeoutNow, from: 1, to: 2, .isLost)
+        cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLost)
         cluster.transfer(from: 1, to: 2)
         cluster.run(for: .milliseconds(100))
         expect(
@@ -27,7 +27,7 @@ struct LeadershipTransferStories {
     @Test("30: an order that arrives in a later term is ignored")
     func lateOrder() {
         var cluster = threePeers()
-        cluster.next(.timeoutNow, from: 1, to: 2, .isLate(by: .seconds(4)))
+        cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLate(by: .seconds(4)))
         cluster.transfer(from: 1, to: 2)
         cluster.run(for: .seconds(2))
         _ = cluster.story
@@ -40,7 +40,7 @@ struct LeadershipTransferStories {
     func heartbeatInBetween() {
         var cluster = threePeers()
         cluster.run(for: .milliseconds(52))
-        cluster.next(.timeoutNow, from: 1, to: 2, .isLate(by: .milliseconds(5)))
+        cluster.interceptNext(.timeoutNow, from: 1, to: 2, .isLate(by: .milliseconds(5)))
         cluster.transfer(from: 1, to: 2)
         cluster.run(for: .milliseconds(50))
         expect(
@@ -89,7 +89,7 @@ struct LeadershipTransferStories {
         cluster.kill(1)
         cluster.wipe(1)
         cluster.start(1)
-        for peer in [2, 3] { cluster.refuse(peer, at: 1) }
+        for peer in [2, 3] { cluster.reportRefusal(to: peer, by: 1) }
         cluster.run(for: .milliseconds(30))
         cluster.transfer(from: 2, to: 1)
         cluster.run(for: .seconds(1))

@@ -6,7 +6,7 @@ import Testing
 struct LessonTests {
     @Test("every statement in a lesson matches what happens in its run", arguments: Lesson.all)
     func isTrue(_ lesson: Lesson) {
-        #expect(lesson.gaps == [])
+        #expect(lesson.unsupportedClaims == [])
         #expect(lesson.passages.count >= 5)
         #expect(lesson.recordings.count <= 2)
     }
@@ -37,12 +37,15 @@ struct LessonTests {
         arguments: Lesson.all.prefix(2))
     func isPlain(_ lesson: Lesson) throws {
         let recording = try #require(lesson.recordings.first)
-        #expect(recording.events.allSatisfy { $0.state?.lease == nil && !$0.says(.preVoteStarted) })
+        #expect(
+            recording.events.allSatisfy {
+                $0.state?.lease == nil && !$0.hasObservation(.preVoteStarted)
+            })
         for (number, datagram) in recording.datagrams.enumerated() {
             #expect(!datagram.content.contains(/Probe|preVote":true/))
-            #expect(datagram.cause.map { recording.events[$0].time } == datagram.departure)
-            guard let reading = datagram.reading else { continue }
-            #expect(recording.events[reading].cause == .datagram(number))
+            #expect(datagram.sendingEvent.map { recording.events[$0].time } == datagram.departure)
+            guard let receivingEvent = datagram.receivingEvent else { continue }
+            #expect(recording.events[receivingEvent].cause == .datagram(number))
         }
     }
 
@@ -66,7 +69,8 @@ struct LessonTests {
     func drawsWhatIsTaught(_ topic: Lesson.Topic, _ word: String) throws {
         let passages = Lesson.all[0].passages
         let first = try #require(passages.firstIndex { $0.text.contains(word) })
-        #expect(passages.map { $0.untaught.contains(topic) } == passages.indices.map { $0 < first })
+        #expect(
+            passages.map { $0.hiddenTopics.contains(topic) } == passages.indices.map { $0 < first })
     }
 
     @Test("a lesson goes forward in time within each of its runs", arguments: Lesson.all)

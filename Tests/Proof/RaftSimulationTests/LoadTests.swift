@@ -6,7 +6,7 @@ import Testing
 @Suite("No load costs a lease that an idle cluster keeps")
 struct LoadTests {
     /// A processor that is about twenty times slower than a server's.
-    private static let slowProcessor = StepCost(step: 500, item: 40, kibibyte: 400)
+    private static let slowProcessor = StepCost(perStep: 500, perItem: 40, perKibibyte: 400)
 
     /// A cluster without faults, whose links, disks and processors are as slow as this seed draws.
     private func settings(seed: UInt64) -> Settings {
@@ -17,7 +17,7 @@ struct LoadTests {
             longestQueue: generator.pick([40_000, 2_000_000, 2_000_000]))
         let latency: Int64 = generator.pick([100, 5_000, 30_000])
         settings.latency = latency...latency + generator.pick([0, 2_000])
-        settings.flush = generator.pick([0, 2_000, 30_000])
+        settings.flushDuration = generator.pick([0, 2_000, 30_000])
         settings.datagramCost = generator.pick([0, 50])
         settings.hasKeys = generator.oneIn(3)
         settings.longestCommand = generator.pick([400, 65_536])
@@ -77,7 +77,7 @@ struct LoadTests {
         settings.longestCommand = 8_192
         settings.appliedBytesPerIteration = bytesPerTurn
         // Sizes are an eighth of the real ones, so the processor is slower by as much.
-        settings.stepCost = StepCost(step: 100, item: 10, kibibyte: 500)
+        settings.stepCost = StepCost(perStep: 100, perItem: 10, perKibibyte: 500)
         var cluster = SimulatedCluster(settings)
         cluster.run(for: .seconds(2))
         let first = try #require(cluster.agreedLeader).peer

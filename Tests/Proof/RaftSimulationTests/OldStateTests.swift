@@ -16,7 +16,7 @@ struct OldStateTests {
         settings.hasKeys = hasKeys
         settings.recordsMembers = !isFixed
         var run = Operator(settings)
-        run.cluster.settle()
+        run.cluster.reachSteadyState()
         return run
     }
 
@@ -27,7 +27,7 @@ struct OldStateTests {
         for seed in UInt64(0)..<3 {
             var run = settled(peers, seed: seed, isFixed: true)
             var generator = SeededGenerator(seed: seed)
-            run.proveOldFiles(&generator)
+            run.verifyOldClusterFileCannotLead(&generator)
             #expect(run.cluster.violations == [])
         }
     }
@@ -39,7 +39,7 @@ struct OldStateTests {
             run.cluster.peers[index].disk.memory = ClusterMemory()
         }
         var generator = SeededGenerator(seed: 1)
-        run.proveOldFiles(&generator)
+        run.verifyOldClusterFileCannotLead(&generator)
         #expect(
             run.cluster.violations.first?.text
                 == "its election in term 2 begins with 2 pre-votes, its own included")
@@ -52,7 +52,7 @@ struct OldStateTests {
         for seed in UInt64(0)..<3 {
             var run = settled(peers, seed: seed, isProbing: isProbing)
             var generator = SeededGenerator(seed: seed)
-            run.proveRollback(&generator)
+            run.verifyRollbackIsDetected(&generator)
             #expect(run.cluster.violations == [])
             #expect(run.cluster.peers.contains { $0.server.peer.isRolledBack })
         }
@@ -65,7 +65,7 @@ struct OldStateTests {
         for seed in UInt64(0)..<4 {
             var run = settled(3, seed: seed, isProbing: isProbing, hasKeys: true)
             var generator = SeededGenerator(seed: seed)
-            run.proveRollback(&generator)
+            run.verifyRollbackIsDetected(&generator)
             #expect(run.cluster.violations == [])
             #expect(run.cluster.peers.contains { $0.server.peer.isRolledBack })
         }

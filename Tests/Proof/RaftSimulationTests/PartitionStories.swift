@@ -151,7 +151,7 @@ struct PartitionStories {
         // The leader has measured the round trips and sent them in its second heartbeat.
         cluster.run(for: .milliseconds(150))
         cluster.kill(1)
-        for peer in 2...5 { cluster.refuse(peer, at: 1) }
+        for peer in 2...5 { cluster.reportRefusal(to: peer, by: 1) }
         cluster.run(for: .milliseconds(50))
         expect(
             &cluster,
@@ -178,8 +178,8 @@ struct PartitionStories {
     @Test("a forged refusal unseats nobody")
     func forgedRefusal() {
         var cluster = fivePeers()
-        cluster.refuse(2, at: 1)
-        cluster.refuse(3, at: 1)
+        cluster.reportRefusal(to: 2, by: 1)
+        cluster.reportRefusal(to: 3, by: 1)
         cluster.run(for: .seconds(1))
         expect(
             &cluster,
@@ -203,7 +203,7 @@ struct PartitionStories {
         // The leader's answers do not reach the distant follower in time.
         cluster.cut(from: 1, to: 2)
         cluster.run(for: .milliseconds(40))
-        for peer in [2, 3] { cluster.refuse(peer, at: 1) }
+        for peer in [2, 3] { cluster.reportRefusal(to: peer, by: 1) }
         cluster.run(for: .milliseconds(150))
         cluster.heal()
         cluster.run(for: .seconds(1))

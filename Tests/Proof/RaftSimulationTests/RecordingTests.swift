@@ -24,12 +24,12 @@ struct RecordingTests {
             Issue.record("a vote is an answer")
             return
         }
-        #expect(recording.datagrams[request].reading == voting)
+        #expect(recording.datagrams[request].receivingEvent == voting)
         #expect(recording.datagrams[request].sender == 0)
-        let election = try #require(recording.datagrams[request].cause)
+        let election = try #require(recording.datagrams[request].sendingEvent)
         #expect(
             recording.events[election].observations == [.electionStarted(Term(1), .firstStart)])
-        let answer = try #require(recording.datagrams.first { $0.cause == voting })
+        let answer = try #require(recording.datagrams.first { $0.sendingEvent == voting })
         #expect(answer.receiver == 0)
         #expect(
             answer.content.contains(#""rpc":"RequestVote","reply":{"term":1,"voteGranted":true"#))
@@ -38,7 +38,7 @@ struct RecordingTests {
     @Test("a loss on a cut link is distinguished from a random loss")
     func losses() throws {
         var scenario = ScriptedCluster(timeouts: [300, 400, 500])
-        scenario.next(.heartbeat, from: 1, to: 2, .isLost)
+        scenario.interceptNext(.heartbeat, from: 1, to: 2, .isLost)
         scenario.cut(from: 1, to: 3)
         scenario.run(for: .milliseconds(80))
         let lost = try recording(of: scenario).datagrams.filter { $0.arrival == nil }
@@ -57,9 +57,9 @@ struct RecordingTests {
         #expect(recording.events.contains { $0.peer == 1 && $0.cause == .world(.killed) })
         let refusal = try #require(
             recording.datagrams.firstIndex { $0.content == Recording.Datagram.refusal })
-        let reading = try #require(recording.datagrams[refusal].reading)
-        #expect(recording.events[reading].peer == 0)
-        #expect(recording.events[reading].cause == .datagram(refusal))
+        let receivingEvent = try #require(recording.datagrams[refusal].receivingEvent)
+        #expect(recording.events[receivingEvent].peer == 0)
+        #expect(recording.events[receivingEvent].cause == .datagram(refusal))
     }
 
     @Test("simulated peers are numbered from 1, as in cluster.json")

@@ -11,8 +11,8 @@ import Testing
 struct StoreClientTests {
     private let key = SimulatedClient.keys(of: 0)[0]
 
-    private func known(_ revision: UInt64, _ value: String) -> SimulatedClient.Known {
-        SimulatedClient.Known(revision: LogIndex(revision), value: value)
+    private func known(_ revision: UInt64, _ value: String) -> SimulatedClient.KeyState {
+        SimulatedClient.KeyState(revision: LogIndex(revision), value: value)
     }
 
     private func read(at start: Int64) -> SimulatedClient.Operation {
@@ -41,10 +41,10 @@ struct StoreClientTests {
         let found = checker.checkOutcome(
             .found(known(5, "7")), of: read(at: 3), at: .init(microseconds: 4))
         #expect(found == [])
-        #expect(checker.contradictions() == [])
+        #expect(checker.checkLinearizability() == [])
         _ = checker.checkOutcome(.found(.missing), of: read(at: 5), at: TrueTime(microseconds: 6))
         #expect(
-            checker.contradictions() == [
+            checker.checkLinearizability() == [
                 """
                 no order of these operations on the key a explains the answers (times in µs):
                     from 1 to 2: writes 7

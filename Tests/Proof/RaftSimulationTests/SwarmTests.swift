@@ -38,8 +38,8 @@ struct SwarmTests {
         simulation.settings.pace = 4
         simulation.settings.storeClients = 0
         let cluster = simulation.run()
-        #expect(cluster.settings.voteFlush > 800_000)
-        #expect(cluster.settings.severedShare > 0)
+        #expect(cluster.settings.extraVoteFlushDuration > 800_000)
+        #expect(cluster.settings.severedPercentage > 0)
         #expect(cluster.violations == [])
     }
 
@@ -120,10 +120,10 @@ struct SwarmTests {
             settings.hasGuards = true
             settings.command = CommandSettings(name: "command", exitPolicy: .restart)
             var cluster = SimulatedCluster(settings)
-            cluster.settle()
+            cluster.reachSteadyState()
             let leader = try #require(cluster.peers.firstIndex { $0.isLeading })
             #expect(cluster.peers[leader].command != nil)
-            let isStopped = cluster.stopGuard(of: leader, for: 10_000_000)
+            let isStopped = cluster.suspendGuard(of: leader, for: 10_000_000)
             #expect(isStopped)
             cluster.failDisk(of: leader)
             cluster.run(for: .seconds(5))

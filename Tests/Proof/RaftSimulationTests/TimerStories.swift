@@ -33,7 +33,7 @@ struct TimerStories {
         var cluster = ScriptedCluster(timeouts: [300, 300, 300], isProbing: false)
         cluster.run(for: .milliseconds(90))
         cluster.transfer(from: 1, to: 2)
-        cluster.next(.heartbeat, from: 2, to: 3, .isLost)
+        cluster.interceptNext(.heartbeat, from: 2, to: 3, .isLost)
         cluster.run(for: .milliseconds(3))
         cluster.powerOff(1)
         cluster.powerOff(2)
@@ -72,7 +72,7 @@ struct TimerStories {
     @Test("17: a resumed peer reads its queued datagrams before it checks its timers")
     func fullInbox() {
         var cluster = threePeers()
-        cluster.stop(3, for: .milliseconds(1_500))
+        cluster.suspend(3, for: .milliseconds(1_500))
         cluster.run(for: .seconds(3))
         expect(
             &cluster,

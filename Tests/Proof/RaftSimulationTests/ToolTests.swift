@@ -58,7 +58,7 @@ struct ToolTests {
         leaderless.settings.priorities = [0, 0, 0]
         for kind in [FaultKind.priority, .loss] { leaderless.settings.mix[kind] = 1 }
         let shrunk = leaderless.shrunk()
-        #expect(shrunk.settings.mix.kinds == [.priority])
+        #expect(shrunk.settings.mix.enabledKinds == [.priority])
         #expect(!shrunk.run().violations.isEmpty)
     }
 

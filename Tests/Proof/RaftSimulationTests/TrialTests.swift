@@ -3,8 +3,8 @@ import Testing
 
 @Suite("Trials measure the time without a leader", .long)
 struct TrialTests {
-    private func study(_ trial: Trial, peers: Int) -> TrialStudy {
-        TrialStudy(trial, peers: peers, roundTrip: 1_000, runs: 20)
+    private func study(_ trial: Trial, peers: Int) -> TrialMeasurements {
+        TrialMeasurements(trial, peers: peers, roundTrip: 1_000, runs: 20)
     }
 
     @Test("at low latency, a dead leader is replaced in one election", arguments: [3, 4, 5])
@@ -17,7 +17,7 @@ struct TrialTests {
     @Test(
         "slow disks do not cause split votes", arguments: [3, 7], [12_800, 25_600])
     func slowDisks(peers: Int, flush: Int64) {
-        let study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush, runs: 5)
+        let study = TrialMeasurements(.kill, peers: peers, roundTrip: 200, flush: flush, runs: 5)
         #expect(study.elections == Array(repeating: 1, count: 5))
     }
 
@@ -26,7 +26,7 @@ struct TrialTests {
         arguments: [3, 5], [0.3, 1, 2])
     func verySlowDisks(peers: Int, seconds: Double) {
         let flush = Int64(seconds * 1_000_000)
-        let study = TrialStudy(.kill, peers: peers, roundTrip: 200, flush: flush, runs: 5)
+        let study = TrialMeasurements(.kill, peers: peers, roundTrip: 200, flush: flush, runs: 5)
         #expect(study.failures == 0)
         #expect(study.quantile(1) < 2 * flush + 500_000)
     }
@@ -49,13 +49,14 @@ struct TrialTests {
     func quantiles() {
         let study = study(.silence, peers: 3)
         #expect(study.failures == 0)
-        #expect(study.quantile(1) == study.vacancies.max())
-        #expect(study.quantile(0.5) == study.vacancies.sorted()[9])
+        #expect(study.quantile(1) == study.leaderlessTimes.max())
+        #expect(study.quantile(0.5) == study.leaderlessTimes.sorted()[9])
     }
 
     @Test("if a successor dies, peers with slow disks replace it in one more election")
     func deadSuccessor() {
-        let study = TrialStudy(.higherTerm, peers: 4, roundTrip: 1_000, flush: 1_000_000, runs: 3)
+        let study = TrialMeasurements(
+            .higherTerm, peers: 4, roundTrip: 1_000, flush: 1_000_000, runs: 3)
         #expect(study.elections == [2, 2, 2])
     }
 }

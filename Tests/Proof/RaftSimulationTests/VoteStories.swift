@@ -68,7 +68,7 @@ struct VoteStories {
     func duplicatedVote() {
         var cluster = fivePeers()
         cluster.transfer(from: 1, to: 2)
-        cluster.next(.voteReply, from: 3, to: 2, .arrives(times: 3))
+        cluster.interceptNext(.voteReply, from: 3, to: 2, .arrives(times: 3))
         for silent in [1, 4, 5] { cluster.cut(from: silent, to: 2) }
         cluster.run(for: .microseconds(1_500))
         cluster.cut(from: 2, to: 1)
@@ -112,7 +112,7 @@ struct VoteStories {
     func repeatedRequest() {
         var cluster = threePeers()
         cluster.powerOff(1)
-        cluster.next(.voteReply, from: 3, to: 2, .isLost)
+        cluster.interceptNext(.voteReply, from: 3, to: 2, .isLost)
         cluster.run(for: .milliseconds(350))
         expect(
             &cluster,

@@ -7,7 +7,7 @@ import Testing
 private func network(_ kind: FaultKind? = nil, severed: Int = 0) -> SimulatedNetwork {
     var settings = Settings(peers: 5, seed: 1)
     settings.latency = 100...200
-    settings.severedShare = severed
+    settings.severedPercentage = severed
     if let kind { settings.mix[kind] = FaultMix.greatestStrength }
     return SimulatedNetwork(settings, generator: SeededGenerator(seed: 7))
 }
@@ -111,15 +111,16 @@ struct NetworkTests {
     func severed() {
         var network = network(severed: 100)
         network.heal()
-        let core = network.core
-        #expect(core.count == 3)
+        let connectedMajority = network.connectedMajority
+        #expect(connectedMajority.count == 3)
         for sender in 0..<5 {
             for receiver in 0..<5 where sender != receiver {
-                let isWithin = core.contains(sender) && core.contains(receiver)
+                let isWithin =
+                    connectedMajority.contains(sender) && connectedMajority.contains(receiver)
                 #expect(network[sender, receiver].isOpen(at: .zero) == isWithin)
             }
         }
-        network.joinSevered()
+        network.restoreSeveredLinks()
         #expect(network[0, 1].isOpen(at: .zero))
         #expect(network[4, 3].isOpen(at: .zero))
     }
@@ -133,7 +134,7 @@ struct MachineTests {
         let entry = LogEntry(term: Term(1), index: LogIndex(1), command: [1])
         let change = DurableChange(
             state: state, log: LogChange(start: LogIndex(1), entries: [entry]))
-        let disks = SimulatedDisk.Extent.allCases.map { extent in
+        let disks = SimulatedDisk.WriteExtent.allCases.map { extent in
             var disk = SimulatedDisk()
             disk.write(change, extent)
             return disk
@@ -148,7 +149,7 @@ struct MachineTests {
     @Test("a reply may be sent only once its state is on disk, but a vote request at any time")
     func saved() {
         var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
-        cluster.settle()
+        cluster.reachSteadyState()
         var peer = cluster.peers[0]
         let reply = Message.requestVoteReply(RequestVote.Reply(term: Term(1), isGranted: false))
         let request = Message.requestVote(
@@ -165,7 +166,7 @@ struct MachineTests {
     @Test("a clock stays continuous when its rate changes, and readings map back to true time")
     func drift() {
         var clock = SimulatedClock(reading: 1_000, partsPerMillion: 4_000)
-        clock.drift(to: -4_000, at: TrueTime(microseconds: 1_000_000))
+        clock.setDrift(to: -4_000, at: TrueTime(microseconds: 1_000_000))
         #expect(clock.instant(at: TrueTime(microseconds: 1_000_000)).microseconds == 1_005_000)
         let later = TrueTime(microseconds: 2_000_000)
         #expect(clock.instant(at: later).microseconds == 2_001_000)
@@ -183,10 +184,10 @@ struct MachineTests {
         var generator = SeededGenerator(seed: 3)
         let times = (0..<200).map { _ in generator.below(20) }
         for (number, time) in times.enumerated() {
-            queue.plan(number, at: TrueTime(microseconds: Int64(time)))
+            queue.schedule(number, at: TrueTime(microseconds: Int64(time)))
         }
         var order: [Int] = []
-        while let next = queue.next() { order.append(next.element) }
+        while let next = queue.popNext() { order.append(next.element) }
         #expect(order == times.indices.sorted { (times[$0], $0) < (times[$1], $1) })
     }
 }
@@ -197,7 +198,7 @@ struct ProcessTests {
     func refusals() {
         for isHostUp in [true, false] {
             var cluster = SimulatedCluster(Settings(peers: 3, seed: 1))
-            cluster.settle()
+            cluster.reachSteadyState()
             let leader = cluster.peers.firstIndex(where: \.isLeading) ?? 0
             cluster.crash((leader + 1) % 3, isHostUp ? .process : .host)
             cluster.run(for: .seconds(1))
@@ -221,7 +222,7 @@ struct ProcessTests {
     func undrained() {
         var settings = Settings(peers: 1, seed: 1)
         settings.hasStateMachine = false
-        settings.flush = 100_000
+        settings.flushDuration = 100_000
         var cluster = SimulatedCluster(settings)
         cluster.run(for: .milliseconds(1))
         cluster.sendQuery(.drain, to: 0)
@@ -242,7 +243,7 @@ struct ProcessTests {
         settings.mix[.priority] = 1
         settings.priorities = [0, 0, 0]
         var run = Operator(settings)
-        run.proveLiveness()
+        run.healMajorityAndVerifyLiveness()
         let text = run.cluster.violations.first?.text
         #expect(text?.contains(" are healed but have no stable leader with a lease ") == true)
     }

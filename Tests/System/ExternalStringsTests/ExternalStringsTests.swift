@@ -103,7 +103,7 @@ private let pinnedStrings: [Strings] = [
     Strings(ChangeOutcome.self, ["done", "conflict", "full", "fenced", "busy", "unknown"]),
     Strings(SystemState.self, ["starting", "running", "stopping"]),
     Strings(
-        ChangeKind.self,
+        MembershipChangeKind.self,
         [
             "ids", "disk", "machine", "move", "settings", "recovery", "volumes", "majority",
             "halves", "damage", "drained", "renumbering",

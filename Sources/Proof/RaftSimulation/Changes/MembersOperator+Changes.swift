@@ -4,24 +4,24 @@ internal import RaftWire
 // The membership changes that an operator makes on purpose.
 extension MembersOperator {
     /// Runs the scenario for this kind of membership change.
-    mutating func carryOut(_ kind: ChangeKind) {
+    mutating func runScenario(for kind: MembershipChangeKind) {
         switch kind {
         case .ids:
-            let file = nextIDs()
-            let grows = file.ids.contains { wanted.hosts[$0] == nil }
-            guard grows, file.hosts[id(of: leader)] != nil, beginsPlot() else {
+            let file = makeFileWithRandomIDs()
+            let grows = file.ids.contains { targetFile.hosts[$0] == nil }
+            guard grows, file.hosts[id(of: leader)] != nil, chooseFaultChain() else {
                 return changeIDs(to: file)
             }
             suspendLeaderInJointConsensus(towards: file)
         case .disk: replaceDisk()
         case .machine: replaceMachine()
-        case .move: move()
+        case .move: moveRandomMember()
         case .settings: growWithOtherSettings()
         case .majority: replaceMajority()
-        case .drained: shrinkToDrained()
-        case .renumbering: renumber()
+        case .drained: shrinkToDrainedPeer()
+        case .renumbering: installRenumberedFile()
         case .recovery: loseMajority()
-        case .volumes: missVolumes()
+        case .volumes: rebootWithMissingVolumes()
         case .halves: continueWithSuccessiveSurvivors()
         case .damage: damageLog()
         }
@@ -31,10 +31,10 @@ extension MembersOperator {
     /// restarted needlessly.
     ///
     /// If no fault is injected, a leader that remains a member must keep its service running.
-    mutating func changeIDs(to file: SimulatedFile) {
-        let old = wanted
+    mutating func changeIDs(to file: SimulatedClusterFile) {
+        let old = targetFile
         let leader = leader
-        let processNumber = cluster.peers[leader].command?.run
+        let processNumber = cluster.peers[leader].command?.processNumber
         // A fault from the previous change may still cost the leader its lease. That is ruled out
         // if the lease was just renewed and every member has heard from a leader since it started.
         let remainingLease = cluster.peers[leader].lease(at: now) ?? .zero
@@ -47,30 +47,34 @@ extension MembersOperator {
             cluster.peers[$0].disk.state.term > cluster.peers[leader].node.durable.term
         }
         let clusterCount = cluster.checker.clusters.count
-        roll(file)
-        weather()
+        rollOut(file)
+        runUntilChangeEnds()
         let id = id(of: leader)
         // A leader that either file makes a witness (priority 0) hands over the leadership.
         let staysLeader =
             file.hosts[id] != nil && file.priorities[id] != 0 && old.priorities[id] != 0
         let isSameCluster = cluster.checker.clusters.count == clusterCount
         let mustKeepRunning =
-            !isRough && isLeaseSecure && !bringsLaterTerm && staysLeader && isSameCluster
+            !injectsFaults && isLeaseSecure && !bringsLaterTerm && staysLeader && isSameCluster
             && !cluster.settings.isStandby
-        if isSound, mustKeepRunning, cluster.peers[leader].command?.run != processNumber {
+        if hasNoViolations, mustKeepRunning,
+            cluster.peers[leader].command?.processNumber != processNumber
+        {
             cluster.report("the command was restarted without a fault")
         }
         // Half of an even-sized cluster may continue by itself, so two files must not list
         // different halves. The change is therefore reverted only if it removed no id.
-        guard isRough, old.ids.allSatisfy(file.ids.contains), generator.oneIn(4) else { return }
-        goBack(to: old)
+        guard injectsFaults, old.ids.allSatisfy(file.ids.contains), generator.oneIn(4) else {
+            return
+        }
+        revert(to: old)
     }
 
     /// Abandons the current change, and rolls out this earlier cluster file again.
-    private mutating func goBack(to file: SimulatedFile) {
-        dropAgenda()
-        roll(file)
-        weather()
+    private mutating func revert(to file: SimulatedClusterFile) {
+        cancelScheduledActions()
+        rollOut(file)
+        runUntilChangeEnds()
     }
 
     /// The range from which peer ids are chosen.
@@ -82,15 +86,15 @@ extension MembersOperator {
     /// current member.
     ///
     /// An id that was removed earlier may return on its old machine.
-    private mutating func nextIDs() -> SimulatedFile {
-        var next = wanted
-        while next.hosts == wanted.hosts {
-            let kept = pick(wanted.ids)
+    private mutating func makeFileWithRandomIDs() -> SimulatedClusterFile {
+        var next = targetFile
+        while next.hosts == targetFile.hosts {
+            let kept = pick(targetFile.ids)
             // These are the probabilities, in tenths, that a member stays and that a new id joins.
             let (staying, joining) = pick([(7, 4), (8, 7), (2, 8)])
-            next = wanted.keeping([kept])
+            next = targetFile.keeping([kept])
             for id in idRange where id != kept {
-                let currentHost = wanted.hosts[id]
+                let currentHost = targetFile.hosts[id]
                 let tenths = currentHost == nil ? joining : staying
                 guard generator.below(10) < tenths else { continue }
                 if let currentHost {
@@ -106,24 +110,24 @@ extension MembersOperator {
     }
 
     private mutating func replaceDisk() {
-        if beginsPlot() { return outliveCampaign() }
+        if chooseFaultChain() { return replaceDiskDuringElection() }
         let victim = pick(members)
         cluster.powerOff(victim)
         cluster.replaceDisk(of: victim)
-        soon(0...300) { $0.cluster.start(victim) }
-        weather()
+        schedule(afterMilliseconds: 0...300) { $0.cluster.start(victim) }
+        runUntilChangeEnds()
     }
 
     private mutating func replaceMachine() {
         let old = pick(members)
-        if old != leader, beginsPlot() { return raceDuplicateCandidates(replacing: old) }
-        switch generator.below(isRough ? 4 : 2) {
+        if old != leader, chooseFaultChain() { return raceDuplicateCandidates(replacing: old) }
+        switch generator.below(injectsFaults ? 4 : 2) {
         case 0: cluster.powerOff(old)
         case 1: break
-        default: split(off: [old])
+        default: partition(isolating: [old])
         }
-        roll(replacing([old]))
-        weather()
+        rollOut(makeFile(replacing: [old]))
+        runUntilChangeEnds()
     }
 
     /// Returns a copy of the target cluster file in which new machines take over the ids of the
@@ -131,8 +135,8 @@ extension MembersOperator {
     ///
     /// If the file lists host names, this method usually points the existing names at the new
     /// machines instead of changing the file.
-    mutating func replacing(_ machines: [Int]) -> SimulatedFile {
-        var file = wanted
+    mutating func makeFile(replacing machines: [Int]) -> SimulatedClusterFile {
+        var file = targetFile
         let movesNames = file.usesNames && !generator.oneIn(4)
         for id in machines.map(id(of:)) {
             let host = newHost()
@@ -145,18 +149,18 @@ extension MembersOperator {
         return file
     }
 
-    private mutating func move() {
+    private mutating func moveRandomMember() {
         let index = pick(members)
         let host = newHost()
         cluster.powerOff(index)
         cluster.network.addresses.move(index, to: host)
         cluster.record(.custom(.move, "moves to \(cluster.network.addresses[index])"), at: index)
-        roll(wanted.usesNames ? wanted : wanted.putting(id(of: index), on: host))
-        weather()
+        rollOut(targetFile.usesNames ? targetFile : targetFile.putting(id(of: index), on: host))
+        runUntilChangeEnds()
     }
 
     private mutating func growWithOtherSettings() {
-        var file = wanted
+        var file = targetFile
         for id in idRange.filter({ file.hosts[$0] == nil }).prefix(generator.below(4)) {
             file.hosts[id] = newHost()
         }
@@ -164,10 +168,10 @@ extension MembersOperator {
             let other = Timing(electionTimeout: .milliseconds(400) ... .milliseconds(800))
             file.timing = file.timing == other ? cluster.settings.timing : other
         } else {
-            file.keys = pick(SimulatedFile.Keys.allCases.filter { $0 != file.keys })
+            file.keys = pick(SimulatedClusterFile.KeyPolicy.allCases.filter { $0 != file.keys })
         }
-        roll(file)
-        pass(1_000...2_000)
+        rollOut(file)
+        run(forMilliseconds: 1_000...2_000)
     }
 
     /// Replaces a majority of the members with new machines while the old machines are still
@@ -176,20 +180,20 @@ extension MembersOperator {
     /// Afterwards, the operator either completes the change, or powers off the new machines that
     /// have no membership record and returns to the old cluster file.
     private mutating func replaceMajority() {
-        let old = wanted
+        let old = targetFile
         let names = cluster.network.addresses.names
         let count = members.count / 2 + 1
         let replaced = shuffled(members).prefix(count + generator.below(members.count - count + 1))
         let isEveryone = replaced.count == members.count
-        let file = replacing(Array(replaced))
+        let file = makeFile(replacing: Array(replaced))
         if generator.oneIn(2) { for index in replaced { cluster.install(file, at: index) } }
-        roll(file)
+        rollOut(file)
         if let kept = members.first(where: { cluster.peers[$0].hasStarted }) {
-            soon(0...1_500) { $0.cluster.restart(kept) }
+            schedule(afterMilliseconds: 0...1_500) { $0.cluster.restart(kept) }
         }
-        weather()
+        runUntilChangeEnds()
         guard isEveryone || generator.oneIn(2) else { return }
-        dropAgenda()
+        cancelScheduledActions()
         for index in members where cluster.peers[index].disk.record == nil {
             cluster.powerOff(index)
         }
@@ -200,37 +204,37 @@ extension MembersOperator {
                 || members.allSatisfy({ cluster.peers[$0].disk.record?.requiresUnanimity != true })
         else { return }
         cluster.network.addresses.names.merge(names) { $1 }
-        roll(old)
+        rollOut(old)
     }
 
     /// Rolls out a cluster file that lists only a drained follower, which must not lead, and then
     /// restores the old file.
-    private mutating func shrinkToDrained() {
-        let old = wanted
+    private mutating func shrinkToDrainedPeer() {
+        let old = targetFile
         let leader = leader
         let successor = pick(members.filter { $0 != leader })
-        guard wanted.priorities[id(of: successor)] != 0 else { return }
+        guard targetFile.priorities[id(of: successor)] != 0 else { return }
         cluster.sendQuery(.drain, to: successor)
-        isRough = false
-        roll(old.keeping([id(of: successor)]))
-        pass(1_200...2_000)
-        goBack(to: old)
-        settle(undraining: false)
+        injectsFaults = false
+        rollOut(old.keeping([id(of: successor)]))
+        run(forMilliseconds: 1_200...2_000)
+        revert(to: old)
+        healAndSettle(undraining: false)
     }
 
     /// Gives every member a wrong cluster file in which the ids are shifted by one host, and checks
     /// that the service keeps running.
-    private mutating func renumber() {
-        let old = wanted
+    private mutating func installRenumberedFile() {
+        let old = targetFile
         let starts = cluster.statistics[.commands]
         var file = old
         file.hosts = Dictionary(
             uniqueKeysWithValues: zip(old.ids, old.ids.dropFirst().compactMap { old.hosts[$0] }))
-        isRough = false
+        injectsFaults = false
         let wasServing = members.contains(where: cluster.isServing)
         for index in shuffled(members) { cluster.install(file, at: index) }
-        pass(1_500...1_500)
-        if isSound, wasServing, !members.contains(where: cluster.isServing),
+        run(forMilliseconds: 1_500...1_500)
+        if hasNoViolations, wasServing, !members.contains(where: cluster.isServing),
             cluster.statistics[.commands] == starts
         {
             cluster.report("a file that renumbers the peers has ended the service")

@@ -10,36 +10,38 @@ extension MembersOperator {
     /// adopts that file within 30 s.
     ///
     /// Every 2.5 s without success, the operator applies the remedies that the manual describes.
-    mutating func settle(undraining: Bool = true) {
-        dropAgenda()
-        isRough = false
+    mutating func healAndSettle(undraining: Bool = true) {
+        cancelScheduledActions()
+        injectsFaults = false
         cluster.isFaulty = false
         cluster.network.heal()
         cluster.record(.custom(.healing, "is healed"))
         let members = members
-        for index in involved { heal(index, isMember: members.contains(index), undraining) }
+        for index in involvedMachines {
+            heal(index, isMember: members.contains(index), undraining: undraining)
+        }
         for _ in 0..<12 {
-            if pass(upTo: 2_500, until: { $0.cluster.hasSettled(on: $0.wanted) }) {
+            if run(withinMilliseconds: 2_500, until: { $0.cluster.hasSettled(on: $0.targetFile) }) {
                 cluster.checker.latestService = cluster.checker.service(of: members[0])
                 return
             }
-            guard isSound else { return }
-            intervene()
+            guard hasNoViolations else { return }
+            applyManualRemedies()
         }
-        cluster.report("the members do not settle on \(wanted)")
+        cluster.report("the members do not settle on \(targetFile)")
     }
 
     /// Ends the faults on a machine, and gives it the target cluster file unless another machine
     /// has taken over its id.
-    private mutating func heal(_ index: Int, isMember: Bool, _ isUndraining: Bool) {
+    private mutating func heal(_ index: Int, isMember: Bool, undraining isUndraining: Bool) {
         cluster.peers[index].crashPoint = nil
         cluster.resume(index)
         let peer = cluster.peers[index]
-        guard isMember || !wanted.lists(peer.id) else { return }
-        if wanted.needsRestart(after: peer.firstFile) || peer.server.peer.isStopping {
+        guard isMember || !targetFile.lists(peer.id) else { return }
+        if targetFile.needsRestart(after: peer.fileAtStart) || peer.server.peer.isStopping {
             cluster.crash(index, .process)
         }
-        cluster.install(wanted, at: index)
+        cluster.install(targetFile, at: index)
         if isMember || peer.disk.record != nil { cluster.start(index) }
         if isUndraining, peer.disk.isDrained { cluster.sendQuery(.undrain, to: index) }
     }
@@ -49,13 +51,13 @@ extension MembersOperator {
     /// The operator powers off the machines that were replaced, and wipes the members whose disks
     /// belong to an unrelated cluster. If a majority of the disks is really gone, the operator also
     /// requests a recovery.
-    private mutating func intervene() {
+    private mutating func applyManualRemedies() {
         let members = members
         let checker = cluster.checker
         for index in cluster.peers.indices
         where !members.contains(index) && cluster.peers[index].isUp {
-            let isReplaced = wanted.lists(cluster.peers[index].id)
-            if isReplaced || !involved.contains(index) { cluster.powerOff(index) }
+            let isReplaced = targetFile.lists(cluster.peers[index].id)
+            if isReplaced || !involvedMachines.contains(index) { cluster.powerOff(index) }
         }
         let diskClusters = members.map {
             checker.clusterIndex(ofDiskAt: $0, cluster.peers[$0].disk)
@@ -80,7 +82,7 @@ extension MembersOperator {
     /// Only records of the cluster at `clusterIndex` in `SimulationChecker.clusters` are
     /// considered.
     private func hasLostMajority(of clusterIndex: Int) -> Bool {
-        let running = involved.filter { cluster.peers[$0].isRunning }
+        let running = involvedMachines.filter { cluster.peers[$0].isRunning }
         let record = running.filter { cluster.checker.clusterIndex(of: $0) == clusterIndex }
             .compactMap { cluster.peers[$0].disk.record }.max { $0.version < $1.version }
         guard let record else { return false }
@@ -106,7 +108,7 @@ extension MembersOperator {
         guard !counted.isEmpty || !removed.isEmpty else { return }
         let index = pick(counted.isEmpty ? removed : counted)
         let gone = cluster.peers[index].disk.record?.members.filter {
-            $0.isVoting && !wanted.lists($0.id)
+            $0.isVoting && !targetFile.lists($0.id)
         }
         cluster.record(.custom(.members, "is asked to recover"), at: index)
         cluster.sendQuery(.recover(gone: gone?.map(\.id) ?? []), to: index)

@@ -12,35 +12,39 @@ extension MembersOperator {
     mutating func loseMajority() {
         let all = shuffled(members)
         let lost = Array(all.prefix((all.count + 1) / 2 + generator.below(all.count / 2)))
-        let old = wanted
+        let old = targetFile
         let isCutOff = generator.oneIn(2)
         var survivorsFile = old.keeping(all.dropFirst(lost.count).map(id(of:)))
         survivorsFile.priorities = [:]
-        involved.removeAll(where: lost.contains)
-        if isCutOff { split(off: lost) } else { for index in lost { cluster.powerOff(index) } }
-        pass(600...1_000)
-        roll(survivorsFile)
+        involvedMachines.removeAll(where: lost.contains)
+        if isCutOff {
+            partition(isolating: lost)
+        } else {
+            for index in lost { cluster.powerOff(index) }
+        }
+        run(forMilliseconds: 600...1_000)
+        rollOut(survivorsFile)
         for attempt in 0..<Int64(3) {
             let offset = 700 * attempt
-            soon(offset + 1_000...offset + 1_500) { $0.requestRecovery() }
+            schedule(afterMilliseconds: offset + 1_000...offset + 1_500) { $0.requestRecovery() }
         }
-        weather()
+        runUntilChangeEnds()
         if !cluster.hasSettled(on: survivorsFile) { for index in lost { cluster.powerOff(index) } }
-        settle()
+        healAndSettle()
         if generator.oneIn(2) {
             for index in lost { survivorsFile.hosts[id(of: index)] = newHost() }
             for index in lost { cluster.powerOff(index) }
-            want(survivorsFile)
-            settle()
+            setTargetFile(survivorsFile)
+            healAndSettle()
         }
         for index in lost { cluster.start(index) }
-        awaitYield(of: lost)
-        involved += lost
+        verifyLostMachinesYield(lost)
+        involvedMachines += lost
     }
 
     /// Checks that machines which missed a recovery stop leading their outdated cluster within 3 s
     /// of reaching a current member.
-    private mutating func awaitYield(of lost: [Int]) {
+    private mutating func verifyLostMachinesYield(_ lost: [Int]) {
         let members = members
         let checker = cluster.checker
         let ancestry = checker.ancestry(of: checker.clusterIndex(of: members[0]))
@@ -53,8 +57,10 @@ extension MembersOperator {
         func isInOutdatedCluster(_ index: Int, in this: MembersOperator) -> Bool {
             ancestry.dropFirst().contains(this.cluster.checker.clusterIndex(of: index))
         }
-        pass(upTo: 3_000) { this in !outdated.contains { isInOutdatedCluster($0, in: this) } }
-        if isSound,
+        run(withinMilliseconds: 3_000) { this in
+            !outdated.contains { isInOutdatedCluster($0, in: this) }
+        }
+        if hasNoViolations,
             let index = outdated.first(where: {
                 isInOutdatedCluster($0, in: self) && cluster.isServing($0)
             })
@@ -67,44 +73,44 @@ extension MembersOperator {
     /// volumes again.
     ///
     /// The machines that keep their volumes may have missed the last log entries.
-    mutating func missVolumes() {
+    mutating func rebootWithMissingVolumes() {
         let all = shuffled(members)
         let unmounted = Array(all.prefix(1 + generator.below(all.count - 1)))
         if generator.oneIn(2) {
             for index in all.dropFirst(unmounted.count) { cluster.powerOff(index) }
-            pass(500...1_000)
-            cluster.write(at: leader)
-            pass(20...20)
+            run(forMilliseconds: 500...1_000)
+            cluster.appendEntry(at: leader)
+            run(forMilliseconds: 20...20)
         }
         for index in all { cluster.powerOff(index) }
         for index in unmounted {
-            cluster.shelf.append(cluster.peers[index].disk)
+            cluster.removedDisks.append(cluster.peers[index].disk)
             cluster.replaceDisk(of: index)
         }
-        for index in all { soon(0...200) { $0.cluster.start(index) } }
-        pass(500...3_000)
+        for index in all { schedule(afterMilliseconds: 0...200) { $0.cluster.start(index) } }
+        run(forMilliseconds: 500...3_000)
         for index in unmounted {
             cluster.powerOff(index)
-            cluster.mount(cluster.shelf.removeFirst(), at: index)
-            soon(0...200) { $0.cluster.start(index) }
+            cluster.mount(cluster.removedDisks.removeFirst(), at: index)
+            schedule(afterMilliseconds: 0...200) { $0.cluster.start(index) }
         }
-        weather()
+        runUntilChangeEnds()
     }
 
     /// Lets one member continue alone after all others are lost, then loses that member too and
     /// continues with a different one.
     mutating func continueWithSuccessiveSurvivors() {
-        let old = wanted
+        let old = targetFile
         let all = shuffled(members)
         for index in all.dropFirst() { cluster.powerOff(index) }
         for survivor in all.prefix(2) {
             var file = old.keeping([id(of: survivor)])
             file.priorities = [:]
-            involved = [survivor]
-            want(file)
-            settle()
-            cluster.write(at: survivor)
-            pass(20...200)
+            involvedMachines = [survivor]
+            setTargetFile(file)
+            healAndSettle()
+            cluster.appendEntry(at: survivor)
+            run(forMilliseconds: 20...200)
             if survivor == all[0] { cluster.powerOff(survivor) }
         }
         formerHosts[id(of: all[0])] = nil
@@ -115,17 +121,17 @@ extension MembersOperator {
     ///
     /// In half of the cases, the member then gets a cluster file that lists only itself.
     mutating func damageLog() {
-        let old = wanted
+        let old = targetFile
         let victim = pick(members)
         cluster.powerOff(victim)
         cluster.damageLog(of: victim)
         cluster.start(victim)
         let lines = cluster.peers[victim].log.count
-        step(upTo: 2_000) {
+        runEventByEvent(withinMilliseconds: 2_000) {
             $0.cluster.peers[victim].log[lines...].contains { $0.event == "logReplaced" }
         }
         for index in members where index != victim { cluster.powerOff(index) }
         if generator.oneIn(2) { cluster.install(old.keeping([id(of: victim)]), at: victim) }
-        pass(500...2_000)
+        run(forMilliseconds: 500...2_000)
     }
 }

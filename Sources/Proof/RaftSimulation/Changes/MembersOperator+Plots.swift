@@ -11,9 +11,11 @@ extension MembersOperator {
     /// instead of independent faults.
     ///
     /// If the result is `true`, independent faults are switched off for the rest of the change.
-    mutating func beginsPlot() -> Bool {
-        guard isRough, has(.partition), members.count > 2, generator.oneIn(3) else { return false }
-        isRough = false
+    mutating func chooseFaultChain() -> Bool {
+        guard injectsFaults, isEnabled(.partition), members.count > 2, generator.oneIn(3) else {
+            return false
+        }
+        injectsFaults = false
         return true
     }
 
@@ -29,24 +31,24 @@ extension MembersOperator {
         let leader = leader
         let id = id(of: old)
         cluster.areClientsIdle = true
-        pass(100...200)
-        split(off: [old])
-        roll(replacing([old]))
-        let successor = cluster.findOrAddMachine(id, in: wanted)
+        run(forMilliseconds: 100...200)
+        partition(isolating: [old])
+        rollOut(makeFile(replacing: [old]))
+        let successor = cluster.findOrAddMachine(id, in: targetFile)
         let rest = members.filter { $0 != leader && $0 != successor }
-        for other in rest { cut(successor, other) }
+        for other in rest { cutLink(successor, other) }
         guard awaitRecord(.joint, among: [leader]) else { return }
-        cluster.network.mendAll()
-        split(off: [leader, successor])
+        cluster.network.endAllCuts()
+        partition(isolating: [leader, successor])
         for other in rest where !generator.oneIn(8) {
             cluster.handle(.event(.electionCooldown(for: .seconds(2))), at: other)
         }
-        pass(80...170)
-        transfer(from: leader, to: successor)
-        pass(300...900)
-        cluster.network.mendAll()
-        split(off: [old])
-        pass(500...1_000)
+        run(forMilliseconds: 80...170)
+        transferLeadership(from: leader, to: successor)
+        run(forMilliseconds: 300...900)
+        cluster.network.endAllCuts()
+        partition(isolating: [old])
+        run(forMilliseconds: 500...1_000)
     }
 
     /// Makes the loser of an election ask for the vote of a peer whose disk has been replaced since
@@ -59,51 +61,53 @@ extension MembersOperator {
     ///
     /// The loser has restarted while its link to the victim was cut. It has therefore never seen
     /// the victim's old disk, and cannot notice the replacement by itself.
-    mutating func outliveCampaign() {
+    mutating func replaceDiskDuringElection() {
         let leader = leader
         let others = shuffled(members.filter { $0 != leader })
         let loser = others[0]
         let victim = others[others.count - 1]
-        cut(loser, victim)
+        cutLink(loser, victim)
         cluster.crash(loser, .process)
         cluster.start(loser)
-        pass(400...600)
+        run(forMilliseconds: 400...600)
         let term = cluster.peers[loser].node.durable.term
-        transfer(from: leader, to: loser)
-        step(upTo: 300) { $0.cluster.peers[loser].node.durable.term > term }
-        split(off: Array(others.prefix((members.count - 1) / 2)))
-        pass(100...300)
-        cluster.network.mendAll()
-        split(off: [loser])
+        transferLeadership(from: leader, to: loser)
+        runEventByEvent(withinMilliseconds: 300) {
+            $0.cluster.peers[loser].node.durable.term > term
+        }
+        partition(isolating: Array(others.prefix((members.count - 1) / 2)))
+        run(forMilliseconds: 100...300)
+        cluster.network.endAllCuts()
+        partition(isolating: [loser])
         cluster.powerOff(victim)
         cluster.replaceDisk(of: victim)
         cluster.start(victim)
-        pass(500...900)
+        run(forMilliseconds: 500...900)
         for other in others.dropFirst() where other == victim || generator.oneIn(2) {
-            mend(loser, other)
-            pass(100...600)
+            restoreLink(loser, other)
+            run(forMilliseconds: 100...600)
         }
     }
 
     /// Suspends a leader whose joint membership record has reached only the new members, and
     /// resumes it after the other peers have completed the change.
-    mutating func suspendLeaderInJointConsensus(towards file: SimulatedFile) {
+    mutating func suspendLeaderInJointConsensus(towards file: SimulatedClusterFile) {
         let leader = leader
         let old = members
-        roll(file)
+        rollOut(file)
         guard awaitRecord(.joint, among: [leader]) else { return }
-        split(off: [leader] + members.filter { !old.contains($0) })
-        cluster.write(at: leader)
-        pass(10...150)
+        partition(isolating: [leader] + members.filter { !old.contains($0) })
+        cluster.appendEntry(at: leader)
+        run(forMilliseconds: 10...150)
         suspendDaemon(leader)
-        pass(300...900)
-        cluster.network.mendAll()
-        split(off: [leader])
+        run(forMilliseconds: 300...900)
+        cluster.network.endAllCuts()
+        partition(isolating: [leader])
         let version = cluster.recordInUse(at: leader)?.version.number ?? 0
         let others = members.filter { $0 != leader }
         guard awaitRecord(.settled, after: version, among: others) else { return }
-        cluster.network.mendAll()
-        pass(10...50)
+        cluster.network.endAllCuts()
+        run(forMilliseconds: 10...50)
         cluster.resume(leader)
     }
 
@@ -115,9 +119,9 @@ extension MembersOperator {
     private mutating func awaitRecord(
         _ phase: MembershipRecord.Phase, after number: UInt64 = 0, among machines: [Int]
     ) -> Bool {
-        step(upTo: 4_000) { this in
-            this.cluster.openings.contains { opening in
-                guard case .record(let index) = opening, machines.contains(index),
+        runEventByEvent(withinMilliseconds: 4_000) { this in
+            this.cluster.faultOpportunities.contains { opening in
+                guard case .unsavedRecord(let index) = opening, machines.contains(index),
                     let record = this.cluster.peers[index].server.peer.node.record
                 else { return false }
                 return record.phase == phase && record.version.number > number

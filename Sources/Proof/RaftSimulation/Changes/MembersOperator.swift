@@ -24,42 +24,42 @@ struct MembersOperator: Sendable {
     var cluster: SimulatedCluster
 
     /// The indices of the machines that take part in the current membership change.
-    var involved: [Int] = []
+    var involvedMachines: [Int] = []
 
     /// The indices of the machines that are no longer members, but may start again with their old
     /// cluster files and disks.
-    var retired: [Int] = []
+    var retiredMachines: [Int] = []
 
     /// The host on which each removed peer last ran, by peer id.
     var formerHosts: [Int: Int] = [:]
 
     /// Whether random faults are injected during the current membership change.
-    var isRough = false
+    var injectsFaults = false
 
     /// The number of faults that may still be injected at critical moments of the current change.
-    var ambushes = 0
+    var remainingTargetedFaults = 0
 
     /// The earliest time at which the current faults may be healed.
-    var roughUntil = TrueTime.zero
+    var earliestHealingTime = TrueTime.zero
 
-    private var agenda = EventQueue<Task>()
+    private var scheduledActions = EventQueue<ScheduledAction>()
     private var lastHost = 200
 
-    typealias Task = @Sendable (inout MembersOperator) -> Void
+    typealias ScheduledAction = @Sendable (inout MembersOperator) -> Void
 
     init(_ settings: Settings) {
         cluster = SimulatedCluster(settings)
         cluster.isFaulty = false
         cluster.network.isFaulty = false
-        cluster.keepsClients = true
+        cluster.runsClientsWithoutFaults = true
     }
 
     var now: TrueTime { cluster.now }
     /// The cluster file that the operator wants all machines to use.
-    var wanted: SimulatedFile { cluster.file }
+    var targetFile: SimulatedClusterFile { cluster.file }
     /// The indices of the machines that the target cluster file lists.
-    var members: [Int] { cluster.machines(of: wanted) }
-    var isSound: Bool { cluster.violations.isEmpty }
+    var members: [Int] { cluster.machines(of: targetFile) }
+    var hasNoViolations: Bool { cluster.violations.isEmpty }
 
     var generator: SeededGenerator {
         get { cluster.generators.faults }
@@ -69,7 +69,7 @@ struct MembersOperator: Sendable {
     /// The index of the involved machine that leads the highest term, or of the first member if no
     /// machine leads.
     var leader: Int {
-        involved.filter { cluster.peers[$0].isLeading }
+        involvedMachines.filter { cluster.peers[$0].isLeading }
             .max { cluster.peers[$0].disk.state.term < cluster.peers[$1].disk.state.term }
             ?? members[0]
     }
@@ -94,29 +94,33 @@ struct MembersOperator: Sendable {
     /// Schedules an action after a random number of milliseconds in this range.
     ///
     /// The action is cancelled if the membership change ends or is reverted first.
-    mutating func soon(_ range: ClosedRange<Int64>, _ action: @escaping Task) {
-        agenda.plan(
+    mutating func schedule(
+        afterMilliseconds range: ClosedRange<Int64>, _ action: @escaping ScheduledAction
+    ) {
+        scheduledActions.schedule(
             action,
             at: now + generator.number(in: range.lowerBound * 1_000...range.upperBound * 1_000))
     }
 
-    mutating func dropAgenda() { agenda = EventQueue() }
+    mutating func cancelScheduledActions() { scheduledActions = EventQueue() }
 
     /// Runs the cluster for a random number of milliseconds in this range.
-    mutating func pass(_ range: ClosedRange<Int64>) {
+    mutating func run(forMilliseconds range: ClosedRange<Int64>) {
         let end = now + generator.number(in: range) * 1_000
-        while isSound, now < end { step(until: end) }
+        while hasNoViolations, now < end { runNextEvent(dueBy: end) }
     }
 
     /// Runs the cluster until a condition holds, checking the condition every 40 ms.
     ///
     /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
-    mutating func pass(upTo limit: Int64, until isDone: (MembersOperator) -> Bool) -> Bool {
+    mutating func run(withinMilliseconds limit: Int64, until isDone: (MembersOperator) -> Bool)
+        -> Bool
+    {
         let end = now + limit * 1_000
-        while isSound, now < end {
+        while hasNoViolations, now < end {
             if isDone(self) { return true }
-            pass(40...40)
+            run(forMilliseconds: 40...40)
         }
         return false
     }
@@ -125,11 +129,13 @@ struct MembersOperator: Sendable {
     ///
     /// The result is `false` if a violation is found or `limit` milliseconds pass first.
     @discardableResult
-    mutating func step(upTo limit: Int64, until isDone: (MembersOperator) -> Bool) -> Bool {
+    mutating func runEventByEvent(
+        withinMilliseconds limit: Int64, until isDone: (MembersOperator) -> Bool
+    ) -> Bool {
         let end = now + limit * 1_000
-        while isSound, now < end {
+        while hasNoViolations, now < end {
             if isDone(self) { return true }
-            step(until: end)
+            runNextEvent(dueBy: end)
         }
         return false
     }
@@ -139,12 +145,14 @@ struct MembersOperator: Sendable {
     ///
     /// Before that, this method injects any faults that the previous event has triggered, and only
     /// then sends that event's datagrams, so that the faults affect them.
-    mutating func step(until end: TrueTime) {
-        while let opportunity = cluster.openings.popLast() { if isRough { aim(at: opportunity) } }
-        for packet in cluster.departures { cluster.dispatch(packet) }
-        cluster.departures.removeAll(keepingCapacity: true)
-        if let (_, action) = agenda.next(by: now) { return action(&self) }
-        cluster.advance(orReach: min(end, agenda.nextTime ?? end))
+    mutating func runNextEvent(dueBy end: TrueTime) {
+        while let opportunity = cluster.faultOpportunities.popLast() {
+            if injectsFaults { handleFaultOpportunity(opportunity) }
+        }
+        for packet in cluster.pendingPackets { cluster.dispatch(packet) }
+        cluster.pendingPackets.removeAll(keepingCapacity: true)
+        if let (_, action) = scheduledActions.popNext(dueBy: now) { return action(&self) }
+        cluster.advance(orReach: min(end, scheduledActions.nextTime ?? end))
     }
 
     // MARK: Changes
@@ -153,65 +161,70 @@ struct MembersOperator: Sendable {
     ///
     /// In a third of the runs, the operator then sets `"bootstrap": false` in the cluster file.
     mutating func bootstrapCluster() {
-        involved = members
-        settle()
+        involvedMachines = members
+        healAndSettle()
         guard generator.oneIn(3) else { return }
         cluster.file.mayBootstrap = false
-        settle()
+        healAndSettle()
     }
 
     mutating func makeRandomChange() {
-        let kinds = ChangeKind.allCases.filter { $0.demands.members <= wanted.hosts.count }
-        let kind = pick(kinds.flatMap { repeatElement($0, count: $0.demands.weight) })
-        make(kind, isRough: !generator.oneIn(4)) { $0.carryOut(kind) }
+        let kinds = MembershipChangeKind.allCases.filter {
+            $0.selectionRule.members <= targetFile.hosts.count
+        }
+        let kind = pick(kinds.flatMap { repeatElement($0, count: $0.selectionRule.weight) })
+        performChange(kind, injectsFaults: !generator.oneIn(4)) { $0.runScenario(for: kind) }
     }
 
     /// Runs one membership change, waits for the cluster to settle again, and counts the change in
     /// the statistics.
-    mutating func make(_ kind: ChangeKind, isRough: Bool, _ change: (inout MembersOperator) -> Void)
-    {
-        let text = "sees a change: \(kind.rawValue)" + (isRough ? ", among faults" : "")
+    mutating func performChange(
+        _ kind: MembershipChangeKind, injectsFaults: Bool, _ change: (inout MembersOperator) -> Void
+    ) {
+        let text = "sees a change: \(kind.rawValue)" + (injectsFaults ? ", among faults" : "")
         cluster.record(.custom(.members, text))
-        involved = members
-        self.isRough = isRough
-        ambushes = 1 + generator.below(3)
+        involvedMachines = members
+        self.injectsFaults = injectsFaults
+        remainingTargetedFaults = 1 + generator.below(3)
         // While clients keep writing, a machine that was cut off has an outdated log and cannot win
         // an election. Some changes therefore run without clients.
         cluster.areClientsIdle = generator.oneIn(3)
         change(&self)
         cluster.areClientsIdle = false
-        settle()
-        rest()
-        if isSound { cluster.statistics.changes[kind] += 1 }
+        healAndSettle()
+        verifyMembersStayUnchanged()
+        if hasNoViolations { cluster.statistics.changes[kind] += 1 }
     }
 
     /// Makes this cluster file the target, and delivers it to the members and to the removed
     /// machines after random delays.
     ///
     /// A machine whose id the file gives to another machine keeps its old file.
-    mutating func roll(_ file: SimulatedFile) {
-        let leavers = involved.filter { !file.lists(cluster.peers[$0].id) }
-        want(file)
+    mutating func rollOut(_ file: SimulatedClusterFile) {
+        let leavers = involvedMachines.filter { !file.lists(cluster.peers[$0].id) }
+        setTargetFile(file)
         let spread = pick([0, 100, 1_000] as [Int64])
-        for index in members + leavers { soon(0...spread) { $0.bring(file, to: index) } }
+        for index in members + leavers {
+            schedule(afterMilliseconds: 0...spread) { $0.deliverFile(file, to: index) }
+        }
     }
 
     /// Makes this cluster file the target, and creates the machines that it lists and that do not
     /// exist yet.
-    mutating func want(_ file: SimulatedFile) {
-        for (id, host) in wanted.hosts where file.hosts[id] == nil { formerHosts[id] = host }
+    mutating func setTargetFile(_ file: SimulatedClusterFile) {
+        for (id, host) in targetFile.hosts where file.hosts[id] == nil { formerHosts[id] = host }
         cluster.file = file
         for id in file.ids {
             let index = cluster.findOrAddMachine(id, in: file)
-            if !involved.contains(index) { involved.append(index) }
+            if !involvedMachines.contains(index) { involvedMachines.append(index) }
         }
     }
 
     /// Installs a cluster file on a machine, whose daemon either reloads the file or starts with
     /// it.
-    private mutating func bring(_ file: SimulatedFile, to index: Int) {
-        let needsRestart = file.needsRestart(after: cluster.peers[index].firstFile)
-        var restarts = isRough && generator.oneIn(6)
+    private mutating func deliverFile(_ file: SimulatedClusterFile, to index: Int) {
+        let needsRestart = file.needsRestart(after: cluster.peers[index].fileAtStart)
+        var restarts = injectsFaults && generator.oneIn(6)
         if !restarts, needsRestart { restarts = generator.oneIn(3) }
         if restarts { cluster.crash(index, .process) }
         cluster.install(file, at: index)
@@ -220,13 +233,14 @@ struct MembersOperator: Sendable {
 
     /// Starts and stops former members at random, and checks that this does not change the members
     /// of the cluster.
-    private mutating func rest() {
+    private mutating func verifyMembersStayUnchanged() {
         let members = members
-        retired = (retired + involved.filter { !retired.contains($0) }).filter {
-            !members.contains($0)
-        }
-        while retired.count > 3 { cluster.powerOff(retired.removeFirst()) }
-        for index in retired {
+        retiredMachines =
+            (retiredMachines + involvedMachines.filter { !retiredMachines.contains($0) }).filter {
+                !members.contains($0)
+            }
+        while retiredMachines.count > 3 { cluster.powerOff(retiredMachines.removeFirst()) }
+        for index in retiredMachines {
             if generator.oneIn(8), cluster.peers[index].disk.record != nil {
                 cluster.start(index)
             } else if !generator.oneIn(4) {
@@ -239,12 +253,13 @@ struct MembersOperator: Sendable {
         let hearsAll =
             node.vacancies.isEmpty
             && node.others.allSatisfy { node.isFollowerResponsive($0, at: now) }
-        pass(0...400)
-        guard isSound, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before else {
+        run(forMilliseconds: 0...400)
+        guard hasNoViolations, cluster.peers[members[0]].disk.record?.members.map(\.disk) != before
+        else {
             return
         }
         // After a reverted change, the leader may still replace a member that it has not heard from
         // yet.
-        if hearsAll { cluster.report("the members change by themselves") } else { settle() }
+        if hearsAll { cluster.report("the members change by themselves") } else { healAndSettle() }
     }
 }

@@ -11,10 +11,10 @@ struct ClientChecker: Sendable {
     private var states: [LogIndex: [UInt8]] = [:]
 
     /// The log index of each command, keyed by the command's first four bytes, which are unique.
-    private var places: [[UInt8]: LogIndex] = [:]
+    private var commandIndices: [[UInt8]: LogIndex] = [:]
 
     /// The log index of the latest command that any client knows to have been applied.
-    private var known: UInt64 = 0
+    private var highestObservedIndex: UInt64 = 0
 
     /// The value that `highestObservedIndex` had when each pending read began, keyed by the read's
     /// ticket.
@@ -27,7 +27,7 @@ struct ClientChecker: Sendable {
 
     /// Records the start of a read, which must reflect every command that clients have observed so
     /// far.
-    mutating func recordReadStart(_ ticket: UInt64) { pendingReads[ticket] = known }
+    mutating func recordReadStart(_ ticket: UInt64) { pendingReads[ticket] = highestObservedIndex }
 
     /// Checks the commands that a peer has applied, and its responses to clients, against
     /// everything seen before.
@@ -41,7 +41,7 @@ struct ClientChecker: Sendable {
                 violations.append("after entry \(index) its state differs from that of other peers")
             }
             let number = Array(command.command.prefix(4))
-            if let other = places.updateValue(index, forKey: number), other != index {
+            if let other = commandIndices.updateValue(index, forKey: number), other != index {
                 violations.append("it applies a command twice")
             }
         }
@@ -52,16 +52,16 @@ struct ClientChecker: Sendable {
         let requiredIndex = pendingReads.removeValue(forKey: answer.ticket) ?? 0
         switch answer.outcome {
         case .applied(let position, _):
-            known = max(known, position.index.number)
+            highestObservedIndex = max(highestObservedIndex, position.index.number)
             confirmed += 1
         case .readable:
-            guard ledger.last >= requiredIndex else {
+            guard ledger.lastIndex >= requiredIndex else {
                 return [
-                    "a client reads the state after entry \(ledger.last), and entry "
+                    "a client reads the state after entry \(ledger.lastIndex), and entry "
                         + "\(requiredIndex) was known to be applied when it asked"
                 ]
             }
-            known = max(known, ledger.last)
+            highestObservedIndex = max(highestObservedIndex, ledger.lastIndex)
         case .refused, .busy, .unknown: break
         }
         return []

@@ -14,19 +14,19 @@ struct CommandChecker: Sendable {
     private var leaseEnds: [Int: Instant] = [:]
 
     /// The peers that currently have the floating address.
-    private var addresses: Set<Int> = []
+    private var addressHolders: Set<Int> = []
 
     /// The peers whose systemd unit currently has processes.
-    private var units: Set<Int> = []
+    private var unitHolders: Set<Int> = []
 
     /// The peers whose daemon and guard process have both been dead or suspended at some point
     /// during the current lease.
     ///
     /// Nothing could stop their unit or remove their address in time, so those are not checked.
-    private var excused: Set<Int> = []
+    private var exemptPeers: Set<Int> = []
 
     /// The lease expiry that each peer has most recently promised to its guard process.
-    private var promised: [Int: Instant] = [:]
+    private var promisedLeaseEnds: [Int: Instant] = [:]
 
     /// The service that each peer has most recently led, which is service 0 if the peer has no
     /// entry.
@@ -40,16 +40,16 @@ struct CommandChecker: Sendable {
     private var tokens: [Int: LeaderIndexAndTerm] = [:]
 
     /// The time at which each peer learned that its command had ended without being asked to.
-    private var ownEnds: [Int: Instant] = [:]
+    private var unexpectedExitTimes: [Int: Instant] = [:]
 
     /// The peers that have asked their command to stop.
-    private var stopped: Set<Int> = []
+    private var stopRequested: Set<Int> = []
 
     /// The peers on which no cleanup has been attempted since their command last started.
-    private var uncleaned: Set<Int> = []
+    private var cleanupDue: Set<Int> = []
 
     /// The peers on which no cleanup has succeeded since their command last started.
-    var dirty: Set<Int> = []
+    var notCleanedUp: Set<Int> = []
 
     private let hasCleanup: Bool
 
@@ -81,16 +81,16 @@ struct CommandChecker: Sendable {
         case .standBy: return checkStartOrder(of: index, at: now)
         case .start(_, let leaseUntil), .lead(_, let leaseUntil):
             until = leaseUntil
-            promised[index] = until
-            if until > now { excused.remove(index) }
+            promisedLeaseEnds[index] = until
+            if until > now { exemptPeers.remove(index) }
             let violations = checkStartOrder(of: index, at: now)
             guard violations.isEmpty else { return violations }
         case .extend(let leaseUntil):
             until = leaseUntil
-            promised[index] = max(promised[index] ?? until, until)
+            promisedLeaseEnds[index] = max(promisedLeaseEnds[index] ?? until, until)
             leaseEnds[index] = leaseEnds[index].map { max($0, until) }
         case .stop:
-            stopped.insert(index)
+            stopRequested.insert(index)
             return []
         case .cleanUp, .lastWill, .quit, .checkMachine, .pause, .releaseAddress, .announceAddress,
             .keepGrace:
@@ -108,9 +108,11 @@ struct CommandChecker: Sendable {
     /// Records an order to start the command, and checks that the order does not follow an
     /// unexpected exit too soon.
     private mutating func checkStartOrder(of index: Int, at now: Instant) -> [String] {
-        stopped.remove(index)
+        stopRequested.remove(index)
         startOrders += 1
-        guard let end = ownEnds[index], now < end + Self.minimumRestartDelay else { return [] }
+        guard let end = unexpectedExitTimes[index], now < end + Self.minimumRestartDelay else {
+            return []
+        }
         return ["it starts its command again \((now - end).milliseconds) ms after its end"]
     }
 
@@ -119,35 +121,35 @@ struct CommandChecker: Sendable {
     mutating func recordReport(_ report: GuardReport, of index: Int, at now: Instant) -> Bool {
         guard case .ended(_, let end) = report else { return false }
         if end.reason == .lease { lateRenewals += 1 }
-        guard end.reason == .itself || end.reason == .check, !stopped.contains(index)
+        guard end.reason == .itself || end.reason == .check, !stopRequested.contains(index)
         else { return false }
-        ownEnds[index] = now
+        unexpectedExitTimes[index] = now
         return true
     }
 
     /// Records that a guard process has tried to start a cleanup, whether or not it succeeded.
-    mutating func recordCleanupAttempt(of index: Int) { uncleaned.remove(index) }
+    mutating func recordCleanupAttempt(of index: Int) { cleanupDue.remove(index) }
 
     /// Resets a peer's state when its daemon starts.
     ///
     /// A new daemon knows nothing of earlier commands, and runs the cleanup before it starts
     /// listening.
     mutating func recordDaemonStart(of index: Int) {
-        uncleaned.remove(index)
-        ownEnds[index] = nil
-        stopped.insert(index)
+        cleanupDue.remove(index)
+        unexpectedExitTimes[index] = nil
+        stopRequested.insert(index)
     }
 
     /// Checks that a command starts under a valid lease, with a current fencing token, after any
     /// due cleanup, and while no other command runs.
     mutating func checkStart(of index: Int, in term: Term, at now: Instant) -> [String] {
         var violations: [String] = []
-        if uncleaned.contains(index) {
+        if cleanupDue.contains(index) {
             violations.append("its command starts before anybody has cleaned up after the last one")
         }
         if hasCleanup {
-            uncleaned.insert(index)
-            dirty.insert(index)
+            cleanupDue.insert(index)
+            notCleanedUp.insert(index)
         }
         lateCleanups.remove(index)
         let service = services[index] ?? 0
@@ -161,7 +163,7 @@ struct CommandChecker: Sendable {
             }
         }
         tokens[service] = LeaderIndexAndTerm(peer: index, term: term)
-        let end = promised[index] ?? .zero
+        let end = promisedLeaseEnds[index] ?? .zero
         leaseEnds[index] = end
         if let other = leaseEnds.keys.filter({ $0 != index && sharesService($0, index) }).min() {
             violations.append("its command starts while peer \(NodeID(at: other))'s still runs")
@@ -191,8 +193,10 @@ struct CommandChecker: Sendable {
     /// Checks that a leader has stopped its service and released the floating address before it
     /// orders another peer to take over.
     func checkHandOver(_ index: Int) -> [String] {
-        if addresses.contains(index) { return ["it hands over while it has the floating address"] }
-        return leaseEnds[index] != nil || units.contains(index)
+        if addressHolders.contains(index) {
+            return ["it hands over while it has the floating address"]
+        }
+        return leaseEnds[index] != nil || unitHolders.contains(index)
             ? ["it hands over while its command runs"] : []
     }
 }
@@ -201,44 +205,49 @@ struct CommandChecker: Sendable {
 // machine holds the lease.
 extension CommandChecker {
     mutating func checkAddressHeld(of index: Int, at now: Instant) -> [String] {
-        if !excused.contains(index) { addresses.insert(index) }
-        return violations(of: "the floating address", among: addresses, by: index, at: now)
+        if !exemptPeers.contains(index) { addressHolders.insert(index) }
+        return checkExclusiveUse(
+            of: "the floating address", among: addressHolders, by: index, at: now)
     }
 
     mutating func checkUnitStart(of index: Int, at now: Instant) -> [String] {
-        if !excused.contains(index) { units.insert(index) }
-        return violations(of: "a running unit", among: units, by: index, at: now)
+        if !exemptPeers.contains(index) { unitHolders.insert(index) }
+        return checkExclusiveUse(of: "a running unit", among: unitHolders, by: index, at: now)
     }
 
     mutating func checkAddressRelease(of index: Int, at now: Instant) -> [String] {
-        addresses.remove(index) == nil ? [] : lateness(of: "the floating address", index, at: now)
+        addressHolders.remove(index) == nil
+            ? [] : checkLeaseOverrun(of: "the floating address", index, at: now)
     }
 
     mutating func checkUnitEnd(of index: Int, at now: Instant) -> [String] {
-        units.remove(index) == nil ? [] : lateness(of: "a running unit", index, at: now)
+        unitHolders.remove(index) == nil
+            ? [] : checkLeaseOverrun(of: "a running unit", index, at: now)
     }
 
     /// Stops checking a peer's floating address and unit until its next lease, because neither its
     /// daemon nor its guard process can release them.
     ///
     /// The result contains a violation if the address or the unit has already outlived the lease.
-    mutating func excuseResources(of index: Int, at now: Instant) -> [String] {
-        excused.insert(index)
+    mutating func exemptResources(of index: Int, at now: Instant) -> [String] {
+        exemptPeers.insert(index)
         return checkAddressRelease(of: index, at: now) + checkUnitEnd(of: index, at: now)
     }
 
     /// Checks that a peer is the only holder of a resource, and that its lease has not expired.
-    private func violations(
+    private func checkExclusiveUse(
         of resource: String, among holders: Set<Int>, by index: Int, at now: Instant
     ) -> [String] {
         guard holders.contains(index) else { return [] }
         let others = holders.filter { $0 != index && sharesService($0, index) }
-        guard let other = others.min() else { return lateness(of: resource, index, at: now) }
+        guard let other = others.min() else {
+            return checkLeaseOverrun(of: resource, index, at: now)
+        }
         return ["it has \(resource) while peer \(NodeID(at: other)) has that too"]
     }
 
-    private func lateness(of resource: String, _ index: Int, at now: Instant) -> [String] {
-        guard let end = promised[index], now > end else { return [] }
+    private func checkLeaseOverrun(of resource: String, _ index: Int, at now: Instant) -> [String] {
+        guard let end = promisedLeaseEnds[index], now > end else { return [] }
         return ["it has \(resource) \((now - end).microseconds) µs after its lease"]
     }
 }

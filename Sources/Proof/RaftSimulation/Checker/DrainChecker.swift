@@ -10,7 +10,7 @@ internal import RaftServer
 /// The checker follows the leader's match indices itself instead of trusting the leader's own
 /// measurements.
 struct DrainChecker: Sendable {
-    private struct Follower {
+    private struct FollowerProgress {
         var match = LogIndex.zero
         var hasWholeLog = false
 
@@ -25,7 +25,7 @@ struct DrainChecker: Sendable {
         /// The index of the last entry that the leader had when it was elected.
         let inherited: LogIndex
 
-        var followers: [NodeID: Follower] = [:]
+        var followers: [NodeID: FollowerProgress] = [:]
     }
 
     /// A follower that has made no progress for this long does not count as catching up.
@@ -65,7 +65,7 @@ struct DrainChecker: Sendable {
         }
         guard var leadership = leaderships.removeValue(forKey: index) else { return }
         for (peer, match) in zip(node.others, node.matchIndices) {
-            var follower = leadership.followers[peer] ?? Follower()
+            var follower = leadership.followers[peer] ?? FollowerProgress()
             // The first reply only reveals what the follower already had, which may be very old, so
             // it does not count as progress.
             let isFirstReply =

@@ -34,17 +34,17 @@ struct HealthChecker: Sendable {
     /// check passes earlier.
     private var isOrderedToKeepGrace = false
 
-    private var grace = Grace(isKept: false)
+    private var grace = GracePeriod(lastsFullLength: false)
 
     /// The state of the current grace period, during which failed health checks do not count.
-    private struct Grace {
+    private struct GracePeriod {
         /// Whether the grace period lasts its full length instead of ending with the first passed
         /// check.
-        var isKept: Bool
+        var lastsFullLength: Bool
         var hasStartedCheck = false
         var hasPassed = false
 
-        var hasEndedEarly: Bool { hasPassed && !isKept }
+        var hasEndedEarly: Bool { hasPassed && !lastsFullLength }
     }
 
     /// How long after a check's timeout a running guard process may still take to kill the check.
@@ -54,7 +54,7 @@ struct HealthChecker: Sendable {
 
     /// Allows the running health check to exceed its timeout, because the guard process is
     /// suspended.
-    mutating func excuse() { check?.isExcused = true }
+    mutating func waiveTimeout() { check?.isExcused = true }
 
     /// Checks one step of a guard process against the health check results that the guard has seen
     /// so far.
@@ -81,22 +81,22 @@ struct HealthChecker: Sendable {
             check = nil
             hasFailed = false
         case .spawned(.check, _) where run != nil: check = (now, false, false)
-        case .spawnFailed(.check, _): fail(at: now, plan)
+        case .spawnFailed(.check, _): recordFailure(at: now, plan)
         case .taskEnded(.check, let end, _):
             defer { check = nil }
             guard check?.isKilled != true else { break }
-            if end == .status(0) { pass() } else { fail(at: now, plan) }
-            return lateness(at: now, plan)
+            if end == .status(0) { recordPass() } else { recordFailure(at: now, plan) }
+            return checkTimeout(at: now, plan)
         case .guardStarted:
             isPaused = false
             isOrderedToKeepGrace = false
         case .order(.pause(let isOn)):
             isPaused = isOn
             run = run.map { _ in (now, 0) }
-            grace = Grace(isKept: isOrderedToKeepGrace)
+            grace = GracePeriod(lastsFullLength: isOrderedToKeepGrace)
         case .order(.keepGrace(let isOn)):
             isOrderedToKeepGrace = isOn
-            if isOn { grace.isKept = true }
+            if isOn { grace.lastsFullLength = true }
         case .clockAdvanced, .order, .daemonDied, .spawned, .spawnFailed, .taskEnded,
             .descendantsGone, .killRefused, .suspensionChecked, .addressHeld, .addressRefused,
             .addressNeedsRenewal, .unit:
@@ -113,14 +113,14 @@ struct HealthChecker: Sendable {
         switch action {
         case .kill(.check):
             defer { check?.isKilled = true }
-            fail(at: now, plan)
-            return lateness(at: now, plan)
+            recordFailure(at: now, plan)
+            return checkTimeout(at: now, plan)
         case .terminateMain, .terminateAll, .killAll, .unit(.shutGate):
             defer {
                 run = nil
                 check = nil
             }
-            return lateness(at: now, plan)
+            return checkTimeout(at: now, plan)
         case .report(.ended(_, let end)) where end.reason == .check && !hasFailed:
             return ["its command is stopped before enough checks in a row have failed"]
         case .unit(.openGate):
@@ -135,7 +135,7 @@ struct HealthChecker: Sendable {
             // The health checks of a standby begin when it gets its lease, and those of a unit
             // begin when it becomes active.
             run = term == .zero ? nil : (now, 0)
-            grace = Grace(isKept: isOrderedToKeepGrace)
+            grace = GracePeriod(lastsFullLength: isOrderedToKeepGrace)
             return []
         case .spawn(.check, _):
             grace.hasStartedCheck = true
@@ -147,12 +147,12 @@ struct HealthChecker: Sendable {
         }
     }
 
-    private mutating func pass() {
+    private mutating func recordPass() {
         run?.failures = 0
         if grace.hasStartedCheck { grace.hasPassed = true }
     }
 
-    private mutating func fail(at now: Instant, _ plan: HealthCheckPlan) {
+    private mutating func recordFailure(at now: Instant, _ plan: HealthCheckPlan) {
         guard let (since, failures) = run, !isPaused else { return }
         guard now >= since + plan.grace || grace.hasEndedEarly else { return }
         run?.failures += 1
@@ -161,7 +161,7 @@ struct HealthChecker: Sendable {
         hasFailed = failures + 1 >= plan.failures
     }
 
-    private func lateness(at now: Instant, _ plan: HealthCheckPlan) -> [String] {
+    private func checkTimeout(at now: Instant, _ plan: HealthCheckPlan) -> [String] {
         guard let (since, isKilled, isExcused) = check, !isExcused, !isKilled,
             now > since + plan.timeout + Self.timeoutTolerance
         else { return [] }

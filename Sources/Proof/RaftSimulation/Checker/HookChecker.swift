@@ -7,7 +7,7 @@ internal import RaftServer
 ///
 /// If several changes occur while a hook is running, only the first and the latest are reported.
 struct HookChecker: Sendable {
-    let isOn: Bool
+    let isEnabled: Bool
 
     /// The leader changes for which the peer has not requested a hook yet.
     private var unreportedChanges: [(term: Term, leader: NodeID?)] = []
@@ -18,8 +18,8 @@ struct HookChecker: Sendable {
     private var isHookPending = false
 
     private var knowsLeader = false
-    private var runsSince: Instant?
-    private var isExcused = false
+    private var hookStartTime: Instant?
+    private var isTimeLimitWaived = false
 
     /// Whether a hook has been notified that the peer is stopping.
     ///
@@ -30,16 +30,16 @@ struct HookChecker: Sendable {
     /// The number of times that the daemon has been asked to stop or has begun to stop by itself.
     ///
     /// After the second time, the daemon no longer has to report leader changes.
-    private var stops = 0
+    private var stopCount = 0
 
     /// The time limit of a hook, plus a tolerance for a running daemon to enforce the limit.
-    private static let limit = Duration.milliseconds(10_200)
+    private static let timeLimit = Duration.milliseconds(10_200)
 
-    init(isOn: Bool) { self.isOn = isOn }
+    init(isEnabled: Bool) { self.isEnabled = isEnabled }
 
     /// Allows the current hook to exceed its time limit, because a fault has stalled the daemon or
     /// the hook.
-    mutating func excuse() { isExcused = true }
+    mutating func waiveTimeLimit() { isTimeLimitWaived = true }
 
     /// Records that the peer has seen the leader change.
     mutating func recordLeaderChange(to leader: NodeID?, in term: Term) {
@@ -65,7 +65,7 @@ struct HookChecker: Sendable {
     mutating func checkStep(_ inputs: [ServiceInput], _ actions: ServiceActions) -> [String] {
         for input in inputs {
             switch input {
-            case .signal(.terminate), .signal(.interrupt): stops += 1
+            case .signal(.terminate), .signal(.interrupt): stopCount += 1
             case .hookEnded, .hookFailed: isHookPending = false
             case _: break
             }
@@ -79,10 +79,9 @@ struct HookChecker: Sendable {
             }
             unreportedChanges.removeFirst()
         }
-        if actions.notifications.contains(.stopping) { stops = max(stops, 1) }
-        guard isOn, !isHookPending, !unreportedChanges.isEmpty, !hasReportedStop, stops < 2 else {
-            return []
-        }
+        if actions.notifications.contains(.stopping) { stopCount = max(stopCount, 1) }
+        guard isEnabled, !isHookPending, !unreportedChanges.isEmpty, !hasReportedStop, stopCount < 2
+        else { return [] }
         return [
             actions.exitStatus == nil
                 ? "its hook is idle, but is not notified of a leader change"
@@ -93,15 +92,16 @@ struct HookChecker: Sendable {
     /// Records the start of a hook, and checks that no other hook is running.
     mutating func checkStart(at now: Instant) -> [String] {
         defer {
-            runsSince = now
-            isExcused = false
+            hookStartTime = now
+            isTimeLimitWaived = false
         }
-        return runsSince != nil ? ["its hook starts while another hook is running"] : []
+        return hookStartTime != nil ? ["its hook starts while another hook is running"] : []
     }
 
     /// Records the end of a hook, and checks that the hook stayed within its time limit.
     mutating func checkEnd(at now: Instant) -> [String] {
-        guard let since = runsSince.take(), !isExcused, now > since + Self.limit else { return [] }
+        guard let since = hookStartTime.take(), !isTimeLimitWaived, now > since + Self.timeLimit
+        else { return [] }
         return ["its hook runs for \((now - since).milliseconds) ms"]
     }
 }

@@ -25,7 +25,7 @@ struct LeaseChecker: Sendable {
     /// The time at which each peer was last seen without a lease.
     ///
     /// An element is `nil` while that peer has a lease.
-    private var lastWithout: [TrueTime?] = []
+    private var lastSeenWithoutLease: [TrueTime?] = []
 
     /// The term of the latest lease of each peer.
     private var terms: [Term] = []
@@ -36,13 +36,13 @@ struct LeaseChecker: Sendable {
     /// The leaders, with their terms, whose clock has stood still while they were leading.
     private var stoppedClocks: Set<LeaderIndexAndTerm> = []
 
-    init(peers: Int) { for _ in 0..<peers { add() } }
+    init(peers: Int) { for _ in 0..<peers { addPeer() } }
 
     /// Starts tracking one more peer.
-    mutating func add() {
+    mutating func addPeer() {
         ends.append(.zero)
         services.append(0)
-        lastWithout.append(.zero)
+        lastSeenWithoutLease.append(.zero)
         terms.append(.zero)
         advertisedEnds.append(.zero)
     }
@@ -62,19 +62,20 @@ struct LeaseChecker: Sendable {
         -> [String]
     {
         // Calling `SimulatedPeer.lease(at:)` here would copy the whole peer in each step.
-        guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .leaving,
+        guard peers[index].node.isLeader, peers[index].isUp, peers[index].process != .exiting,
             let remaining = peers[index].node.lease(at: peers[index].clock.instant(at: now))
         else {
-            lastWithout[index] = now
+            lastSeenWithoutLease[index] = now
             return []
         }
         let leadership = LeaderIndexAndTerm(peer: index, term: peers[index].node.durable.term)
         guard !stoppedClocks.contains(leadership) else { return [] }
-        let start = lastWithout[index].take().map {
-            firstMoment(after: $0, until: now, of: peers[index])
+        let start = lastSeenWithoutLease[index].take().map {
+            findLeaseStart(after: $0, until: now, of: peers[index])
         }
         terms[index] = leadership.term
-        return checkLease(of: index, from: start ?? now, until: now + longest(remaining))
+        return checkLease(
+            of: index, from: start ?? now, until: now + longestTrueDuration(remaining))
     }
 
     /// Records a lease, and checks that it overlaps with no other peer's lease.
@@ -104,21 +105,23 @@ struct LeaseChecker: Sendable {
     }
 
     /// Records that a peer is not the leader at this time, and therefore has no lease.
-    mutating func recordNoLease(_ index: Int, at now: TrueTime) { lastWithout[index] = now }
+    mutating func recordNoLease(_ index: Int, at now: TrueTime) {
+        lastSeenWithoutLease[index] = now
+    }
 
     /// Returns whether a peer has an unexpired lease, as far as the checker knows.
-    func isRunning(for index: Int, at now: TrueTime) -> Bool {
-        lastWithout[index] == nil && now < ends[index]
+    func hasLease(_ index: Int, at now: TrueTime) -> Bool {
+        lastSeenWithoutLease[index] == nil && now < ends[index]
     }
 
     /// Returns how many microseconds of true time this duration can last on the slowest permitted
     /// clock.
-    private func longest(_ duration: Duration) -> Int64 {
+    private func longestTrueDuration(_ duration: Duration) -> Int64 {
         duration.microseconds * 1_000_000 / (1_000_000 - SimulatedClock.greatestDrift) + 1
     }
 
     /// Finds the start of a lease by bisecting between a time without it and a time with it.
-    private func firstMoment(
+    private func findLeaseStart(
         after without: TrueTime, until with: TrueTime, of peer: SimulatedPeer
     ) -> TrueTime {
         var without = without
@@ -132,7 +135,7 @@ struct LeaseChecker: Sendable {
 
     /// Records that a peer has reported a lease of this length to a client.
     mutating func recordAdvertisedLease(_ lease: Duration, of index: Int, at now: TrueTime) {
-        advertisedEnds[index] = max(advertisedEnds[index], now + longest(lease))
+        advertisedEnds[index] = max(advertisedEnds[index], now + longestTrueDuration(lease))
     }
 
     /// Ends a dead leader's lease early, because its guard process has announced in the last will

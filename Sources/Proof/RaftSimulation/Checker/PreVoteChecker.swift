@@ -13,7 +13,7 @@ struct PreVoteChecker: Sendable {
 
     /// Whether the members can change during the run, so that the quorum must be taken from the
     /// candidate's own membership.
-    var hasNewcomers = false
+    var hasChangingMembers = false
 
     init(peers: Int) { quorum = peers / 2 + 1 }
 
@@ -51,7 +51,7 @@ struct PreVoteChecker: Sendable {
             return grantedTerm >= term
         }
         let voters = membership.members.count(where: grants)
-        let hasQuorum = hasNewcomers ? membership.isQuorum(where: grants) : voters >= quorum
+        let hasQuorum = hasChangingMembers ? membership.isQuorum(where: grants) : voters >= quorum
         guard !hasQuorum else { return [] }
         return ["its election in term \(term) begins with \(voters) pre-votes, its own included"]
     }

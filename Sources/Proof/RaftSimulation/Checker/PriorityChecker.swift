@@ -41,7 +41,7 @@ struct PriorityChecker: Sendable {
     }
 
     /// Returns whether a log line says that the leader yields to a peer of higher priority.
-    static func isGivingWay(_ line: LogLine) -> Bool {
+    static func isPriorityHandOver(_ line: LogLine) -> Bool {
         line.event == "givesWay"
             && line.fields.contains { $0.name == "reason" && $0.value == .text("priority") }
     }
@@ -74,7 +74,7 @@ struct PriorityChecker: Sendable {
     /// Checks that a hand-over by priority, if the log line reports one, goes to a peer of higher
     /// priority and does not come too early.
     func checkLogLine(_ line: LogLine, of id: NodeID, _ index: Int, at now: Instant) -> [String] {
-        guard Self.isGivingWay(line) else { return [] }
+        guard Self.isPriorityHandOver(line) else { return [] }
         let own = priority(of: id, at: index)
         let isHigher = line.fields.contains { field in
             guard field.name == "other", case .number(let other) = field.value else { return false }

@@ -50,7 +50,7 @@ extension SimulationChecker {
             if let bootstrapIDs = clusters[cluster].bootstrapIDs, bootstrapIDs != ids {
                 return false
             }
-            guard clusters[cluster].isRecorded else { return true }
+            guard clusters[cluster].hasMembershipRecord else { return true }
             return peers.indices.contains {
                 $0 != index && machines[$0].clusterID == nil
                     && machines[$0].bootstrappedCluster == cluster
@@ -78,15 +78,16 @@ extension SimulationChecker {
     ) -> String? {
         let own = machines[index]
         let file = peers[index].file
-        if own.heard.values.contains(where: {
+        if own.lastContacts.values.contains(where: {
             $0.time < now && now - $0.time < Self.bootstrapHoldOff
         }) {
             return "a member of another one has just spoken to it"
         }
-        guard file == peers[index].firstFile else { return nil }
+        guard file == peers[index].fileAtStart else { return nil }
         let member = file.ids.compactMap { addresses.peer($0, in: file) }.first { other in
             peers[other].disk.record != nil && peers[other].isRunning
-                && machines[other].steadySince <= own.started && !own.missed.contains(other)
+                && machines[other].runningSince <= own.startTime
+                && !own.unreachableMachines.contains(other)
                 && clusterIndex(of: other) != own.clusterIndex
         }
         return member.map { "peer \(peers[$0].id) of its file has another one, and is in reach" }
@@ -98,7 +99,7 @@ extension SimulationChecker {
     ///
     /// If the record begins a recovery that no operator requested, this method checks that the
     /// recovery was allowed.
-    mutating func follow(
+    mutating func trackMembershipRecord(
         _ record: MembershipRecord, of index: Int, applied: LogIndex, _ peers: [SimulatedPeer],
         at now: TrueTime
     ) -> [String] {
@@ -110,7 +111,9 @@ extension SimulationChecker {
             recovered.isLossless = record.phase == .regrouping
             clusterIndicesByID[record.clusterID] = clusters.count
             clusters.append(recovered)
-            if !isAskedToRecover { violations = checkUnattended(record, by: index, peers, at: now) }
+            if !isAskedToRecover {
+                violations = checkAutomaticRecovery(record, by: index, peers, at: now)
+            }
         }
         // A cluster's first record can be seen later in this iteration than the election of the
         // leader that wrote it.
@@ -124,13 +127,13 @@ extension SimulationChecker {
         }
         machines[index].clusterIndex = cluster
         machines[index].clusterID = record.clusterID
-        clusters[cluster].isRecorded = true
+        clusters[cluster].hasMembershipRecord = true
         return violations
     }
 
     /// Checks that a peer recovers by itself only if its cluster file allows that, and only if it
     /// has not just heard from a member that the recovery drops.
-    private func checkUnattended(
+    private func checkAutomaticRecovery(
         _ record: MembershipRecord, by index: Int, _ peers: [SimulatedPeer], at now: TrueTime
     ) -> [String] {
         guard peers[index].file.mayBootstrap else {
@@ -139,7 +142,7 @@ extension SimulationChecker {
         let timeout = peers[index].node.timing.electionTimeout.lowerBound.microseconds
         let alive = peers[index].disk.record?.members.first { member in
             member.isVoting && !record.hasVoter(member.id, disk: member.disk)
-                && machines[index].heard.values.contains {
+                && machines[index].lastContacts.values.contains {
                     $0.disk == member.disk && now - $0.time < timeout
                 }
         }
@@ -152,14 +155,15 @@ extension SimulationChecker {
     ///
     /// If it is the cluster's first leader, this method also checks the bootstrap or recovery that
     /// created the cluster.
-    mutating func checkNewLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedFile) -> [String]
+    mutating func checkNewLeader(_ node: RaftNode, _ index: Int, _ file: SimulatedClusterFile)
+        -> [String]
     {
         let own = clusterIndex(of: index)
         var violations = clusters[own].elections.recordLeader(
             NodeID(at: index), in: node.durable.term)
         violations += clusters[own].entries.checkLeaderCompleteness(of: node)
-        if clusters[own].beginning == nil {
-            violations += begin(own, under: node)
+        if clusters[own].firstLeader == nil {
+            violations += checkFirstLeader(of: own, node)
             if clusters[own].parent == nil,
                 let reason = file.mayBootstrap
                     ? machines[index].bootstrapViolation : "its file forbids that"
@@ -178,14 +182,14 @@ extension SimulationChecker {
     ///
     /// A cluster that continues the service inherits its guarantees, so the leader must have every
     /// entry that the parent committed.
-    private mutating func begin(_ own: Int, under leader: RaftNode) -> [String] {
-        defer { clusters[own].beginning = (leader.durable.term, leader.log.last) }
+    private mutating func checkFirstLeader(of own: Int, _ leader: RaftNode) -> [String] {
+        defer { clusters[own].firstLeader = (leader.durable.term, leader.log.last) }
         let earlier = ancestry(of: own).dropFirst()
-        guard let parent = earlier.first(where: { clusters[$0].beginning != nil }) else {
+        guard let parent = earlier.first(where: { clusters[$0].firstLeader != nil }) else {
             return []
         }
         let isAlreadyContinued = clusters.indices.contains {
-            clusters[$0].beginning != nil && ancestry(of: $0).dropFirst().contains(parent)
+            clusters[$0].firstLeader != nil && ancestry(of: $0).dropFirst().contains(parent)
         }
         if clusters[own].isLossless, !isAlreadyContinued {
             clusters[own].service = clusters[parent].service
@@ -204,17 +208,17 @@ extension SimulationChecker {
     ///
     /// `old` is the last position that the disk's log had before the write. The copy may be on any
     /// disk, including a removed disk, or in a log that was set aside.
-    func checkCopies(
+    func checkLastCopySurvives(
         afterEnd old: LogPosition, _ peers: [SimulatedPeer], _ removedDisks: [SimulatedDisk]
     ) -> [String] {
         for cluster in clusters {
-            guard let parent = cluster.parent, let (term, inherited) = cluster.beginning,
+            guard let parent = cluster.parent, let (term, inherited) = cluster.firstLeader,
                 let lost = clusters[parent].entries.lastCommitted, lost > inherited
             else { continue }
             func holds(_ last: LogPosition) -> Bool { last >= lost && last.term < term }
             guard holds(old),
                 !(peers.map(\.disk) + removedDisks).contains(where: {
-                    holds($0.log.last) || $0.logsAside.contains(where: holds)
+                    holds($0.log.last) || $0.logBackups.contains(where: holds)
                 })
             else { continue }
             return ["it overwrites the last copy of \(lost), which was committed"]

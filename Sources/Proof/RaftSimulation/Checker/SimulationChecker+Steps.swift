@@ -44,7 +44,7 @@ extension SimulationChecker {
             violations += checkNewLeader(node, index, peers[index].file)
         }
         if settings.changesMachines { priorities.membership = node.membership }
-        violations += priorities.checkRole(of: node, index, at: instant) + step.falseProposal
+        violations += priorities.checkRole(of: node, index, at: instant) + step.proposalViolations
         violations += clusters[clusterIndex(of: index)].entries.checkApplied(
             promises.committed, by: index, node, after: promises.snapshot?.last)
         return invariants.broken + violations
@@ -132,7 +132,7 @@ extension SimulationChecker {
         of id: NodeID, for index: Int, _ leader: RaftNode, _ peers: [SimulatedPeer]
     ) -> Int? {
         guard settings.changesMachines else { return id.index }
-        guard let record = peers[index].disk.record, record.stamp == machines[index].version,
+        guard let record = peers[index].disk.record, record.stamp == machines[index].recordStamp,
             !leader.membership.vacancies.contains(id), let disk = record[id]?.disk
         else { return nil }
         return peers.indices.first {
@@ -163,7 +163,7 @@ extension SimulationChecker {
             violations += commands.checkHandOver(index)
             if peers[index].isCleaningUp, peers[index].server.peer.workState != .stuck,
                 !commands.lateCleanups.contains(index),
-                peers[index].guardian?.subject.isRetryingCleanup != true
+                peers[index].guardProcess?.logic.isRetryingCleanup != true
             {
                 violations.append("it hands over while its clean-up runs")
             }
@@ -188,22 +188,22 @@ extension SimulationChecker {
     {
         let known = clusterIndex(ofDiskAt: index, peer.disk)
         let own = known ?? 0
-        machines[index] = Acquaintance(
+        machines[index] = TrackedProcess(
             clusterIndex: own, clusterID: peer.disk.record?.clusterID,
-            version: peer.disk.record?.stamp,
-            bootstrappedCluster: peer.disk.record == nil ? known : nil, started: now,
-            steadySince: now)
+            recordStamp: peer.disk.record?.stamp,
+            bootstrappedCluster: peer.disk.record == nil ? known : nil, startTime: now,
+            runningSince: now)
         clusters[own].entries.recordStart(of: index, after: peer.disk.readable.log.base.index)
         // Peers that keep a membership record accept a cluster file with different ids.
         let usual = settings.file(of: index)
         let hasWrongPeers = !settings.recordsMembers && peer.file.hosts != usual.hosts
         let isStale = peer.file.timing != usual.timing || hasWrongPeers
-        beliefs.recordStart(of: index, in: peer.incarnation, isStale: isStale)
-        beliefs.register(peer.id, peer.file.keys, of: index)
+        acceptedMessages.recordStart(of: index, in: peer.incarnation, isStale: isStale)
+        acceptedMessages.register(peer.id, peer.file.keys, of: index)
         nodes[index] = peer.node
         leases.recordNoLease(index, at: now)
         commands.recordDaemonStart(of: index)
-        hooks[index] = HookChecker(isOn: hooks[index].isOn)
+        hooks[index] = HookChecker(isEnabled: hooks[index].isEnabled)
         priorities.isDrained[index] = peer.disk.isDrained
         return clusters[own].elections.recordTerm(peer.node.durable.term, of: NodeID(at: index))
     }
@@ -220,15 +220,16 @@ extension SimulationChecker {
     {
         guard order.lease != nil else { return [] }
         leases.recordLastWill(of: index, in: order.term, at: now)
-        if peer.guardian?.subject.isBusy == true,
-            peer.guardian?.subject.isRetryingCleanup == false,
+        if peer.guardProcess?.logic.isBusy == true,
+            peer.guardProcess?.logic.isRetryingCleanup == false,
             peer.unit.hasProcesses || peer.address != nil,
             peer.command?.isStandingBy != true
         {
             return ["its will says when its lease ends, but it has the address or its unit runs"]
         }
         // A guard process does not know about a command that an earlier guard failed to kill.
-        guard let command = peer.command, command.guardian == peer.guardian?.incarnation,
+        guard let command = peer.command,
+            command.guardIncarnation == peer.guardProcess?.incarnation,
             !command.isStandingBy
         else { return [] }
         return ["its will says when its lease ends, but its command runs"]
@@ -261,7 +262,7 @@ extension NodeStep {
     ///
     /// An accepted command must be at the end of the leader's log. A refused command must not have
     /// been appended, and the reason for the refusal must be true.
-    fileprivate var falseProposal: [String] {
+    fileprivate var proposalViolations: [String] {
         let command: [UInt8]
         switch event {
         case .proposed(let single): command = single

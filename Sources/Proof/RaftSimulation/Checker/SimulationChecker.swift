@@ -29,7 +29,7 @@ struct SimulationChecker: Sendable {
     var clusterIndicesByID: [UInt64: Int] = [:]
 
     /// The state of the daemon process on each machine, by machine index.
-    var machines: [Acquaintance] = []
+    var machines: [TrackedProcess] = []
 
     /// The service, as explained in `TrackedCluster`, that has most recently elected a leader.
     var latestService = 0
@@ -41,7 +41,7 @@ struct SimulationChecker: Sendable {
     var heartbeats = HeartbeatChecker()
     var leases: LeaseChecker
     var commands: CommandChecker
-    var beliefs: BeliefChecker
+    var acceptedMessages: AcceptedMessageChecker
     var priorities: PriorityChecker
     var drains = DrainChecker()
     var health: [HealthChecker] = []
@@ -55,22 +55,22 @@ struct SimulationChecker: Sendable {
     init(_ settings: Settings) {
         self.settings = settings
         preVotes = PreVoteChecker(peers: settings.peers)
-        preVotes.hasNewcomers = settings.newcomers > 0 || settings.changesMachines
+        preVotes.hasChangingMembers = settings.newcomers > 0 || settings.changesMachines
         leases = LeaseChecker(peers: 0)
         commands = CommandChecker(hasCleanup: settings.command?.plan.hasCleanup == true)
-        beliefs = BeliefChecker(hasKeys: settings.hasKeys)
+        acceptedMessages = AcceptedMessageChecker(hasKeys: settings.hasKeys)
         priorities = PriorityChecker((0..<settings.peers).map { settings.priority(of: $0) })
     }
 
     /// Starts tracking one more machine.
     mutating func add(_ peer: SimulatedPeer) {
-        beliefs.register(peer.id, peer.file.keys, of: machines.count)
-        machines.append(Acquaintance())
-        leases.add()
+        acceptedMessages.register(peer.id, peer.file.keys, of: machines.count)
+        machines.append(TrackedProcess())
+        leases.addPeer()
         // A health check that runs on every machine does not stop the command. The `Operator`
         // checks the time of the resulting hand-over instead.
         health.append(HealthChecker(settings.checksMachines ? nil : settings.command?.plan.check))
-        hooks.append(HookChecker(isOn: settings.mix[.hook] > 0))
+        hooks.append(HookChecker(isEnabled: settings.mix[.hook] > 0))
         if priorities.isDrained.count < machines.count { priorities.isDrained.append(false) }
     }
 
@@ -78,7 +78,7 @@ struct SimulationChecker: Sendable {
     /// earlier.
     mutating func recordDiskReplacement(of index: Int, _ id: NodeID, upTo term: Term) {
         for cluster in clusters.indices {
-            if clusters[cluster].isRecorded {
+            if clusters[cluster].hasMembershipRecord {
                 clusters[cluster].elections.recordNewVoter(NodeID(at: index))
             } else {
                 clusters[cluster].elections.recordLostDisk(of: NodeID(at: index))

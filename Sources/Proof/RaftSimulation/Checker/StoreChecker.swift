@@ -9,7 +9,7 @@ struct StoreChecker: Sendable {
     /// The result of a store operation, as its client sees it.
     enum Outcome: Hashable {
         /// The client has read this value and revision.
-        case found(SimulatedClient.Known)
+        case found(SimulatedClient.KeyState)
         /// The write took effect with this revision, which is `nil` if the client did not receive
         /// it.
         case done(LogIndex?)
@@ -90,7 +90,7 @@ struct StoreChecker: Sendable {
     }
 
     /// Returns a violation for each key whose history of operations is not linearizable.
-    func contradictions() -> [String] {
+    func checkLinearizability() -> [String] {
         var histories = histories
         for (operation, found, end) in conflicts {
             let start = operation.start.microseconds

@@ -41,7 +41,7 @@ struct TrackedCluster: Sendable {
     var bootstrapIDs: [Int]?
 
     /// Whether any peer has had a membership record with this cluster's id.
-    var isRecorded = false
+    var hasMembershipRecord = false
 
     /// Whether the recovery that created this cluster is meant to keep every committed entry.
     var isLossless = false
@@ -53,7 +53,7 @@ struct TrackedCluster: Sendable {
     /// was elected.
     ///
     /// This is `nil` until the cluster has elected a leader.
-    var beginning: (term: Term, last: LogPosition)?
+    var firstLeader: (term: Term, last: LogPosition)?
 
     init(service: Int, parent: Int? = nil) {
         self.service = service
@@ -66,7 +66,7 @@ struct TrackedCluster: Sendable {
 ///
 /// This includes the cluster that the process belongs to, and which other machines it has heard
 /// from or failed to reach.
-struct Acquaintance: Sendable {
+struct TrackedProcess: Sendable {
     /// The index in `SimulationChecker.clusters` of the cluster that the process belongs to.
     var clusterIndex = 0
 
@@ -74,7 +74,7 @@ struct Acquaintance: Sendable {
     var clusterID: UInt64?
 
     /// The `stamp` of the process's membership record, or `nil` if the process has no record.
-    var version: SIMD3<UInt64>?
+    var recordStamp: SIMD3<UInt64>?
 
     /// The index of the cluster in which the machine entered its first term while it had no
     /// membership record.
@@ -88,20 +88,20 @@ struct Acquaintance: Sendable {
     var bootstrapViolation: String?
 
     /// The time at which the process started.
-    var started = TrueTime.zero
+    var startTime = TrueTime.zero
 
     /// The time since which the process has been running without being suspended.
-    var steadySince = TrueTime.zero
+    var runningSince = TrueTime.zero
 
     /// The sender's disk id and the time of the last message that the process read from each
     /// machine, by machine index.
     ///
     /// Only senders that had saved a membership record are included.
-    var heard: [Int: (disk: UInt64, time: TrueTime)] = [:]
+    var lastContacts: [Int: (disk: UInt64, time: TrueTime)] = [:]
 
     /// The machines for which a datagram in either direction, or a name lookup, may have been lost
     /// or delayed.
-    var missed: Set<Int> = []
+    var unreachableMachines: Set<Int> = []
 }
 
 extension MembershipRecord {

@@ -19,7 +19,7 @@ struct SimulatedClient: Sendable {
         /// The state that the key must have for the change to take effect.
         ///
         /// This is `nil` if the change is unconditional.
-        var expected: Known?
+        var expected: KeyState?
 
         /// The index of the checker's service to which the key belongs.
         ///
@@ -32,12 +32,12 @@ struct SimulatedClient: Sendable {
     }
 
     /// The revision and the value that a key had when a client last saw it.
-    struct Known: Hashable {
+    struct KeyState: Hashable {
         /// The log index of the key's last change, or zero if the key does not exist.
         let revision: LogIndex
         let value: String?
 
-        static let missing = Known(revision: .zero, value: nil)
+        static let missing = KeyState(revision: .zero, value: nil)
     }
 
     /// Whether the client plays the role of the service, which runs on the leader's machine and
@@ -47,7 +47,7 @@ struct SimulatedClient: Sendable {
     /// The leader and term under which this client was started as the service.
     ///
     /// This is `nil` if the client is not a service, or is waiting to be started by a leader.
-    var home: LeaderIndexAndTerm?
+    var leadership: LeaderIndexAndTerm?
 
     /// The operation in progress, or `nil` if the client is idle.
     var operation: Operation?
@@ -59,7 +59,7 @@ struct SimulatedClient: Sendable {
     /// The datagram exchange for the current operation, or `nil` if there is none.
     var exchange: StoreExchange?
     /// The signer for the requests of `exchange`, or `nil` before the first exchange.
-    var requests: RequestSigner?
+    var signer: RequestSigner?
     /// The time at which the client next checks `exchange` for retries and timeouts.
     var wakeTime = TrueTime.never
 
@@ -72,7 +72,7 @@ struct SimulatedClient: Sendable {
     var leader: Int?
 
     /// The state in which the client last saw each key, on which it bases conditional changes.
-    var known: [StoreKey: Known] = [:]
+    var lastSeen: [StoreKey: KeyState] = [:]
 
     /// Returns the keys that the clients of a service use, which are few so that the clients
     /// contend for them.
@@ -85,17 +85,21 @@ struct SimulatedClient: Sendable {
 
     /// Returns a random operation, in which any written value begins with `number` so that it is
     /// unique.
-    func next(_ number: Int, in service: Int, using generator: inout SeededGenerator) -> Operation {
+    func randomOperation(_ number: Int, in service: Int, using generator: inout SeededGenerator)
+        -> Operation
+    {
         let key = generator.pick(Self.keys(of: service))
-        let known = known[key]
+        let lastSeen = lastSeen[key]
         return switch generator.below(16) {
         case 0..<6: Operation(key: key)
-        case 6..<9: Operation(key: key, effect: put(number, &generator))
-        case 9..<13: Operation(key: key, effect: put(number, &generator), expected: known)
-        case 13: Operation(key: key, effect: put(number, &generator), expected: .missing)
+        case 6..<9: Operation(key: key, effect: randomWrite(number, &generator))
+        case 9..<13:
+            Operation(key: key, effect: randomWrite(number, &generator), expected: lastSeen)
+        case 13: Operation(key: key, effect: randomWrite(number, &generator), expected: .missing)
         case 14: Operation(key: key, effect: .value(nil))
         default:
-            Operation(key: key, effect: .value(nil), expected: known?.value == nil ? nil : known)
+            Operation(
+                key: key, effect: .value(nil), expected: lastSeen?.value == nil ? nil : lastSeen)
         }
     }
 
@@ -103,13 +107,15 @@ struct SimulatedClient: Sendable {
     ///
     /// Most values are short, but some are padded so that they need several datagrams and several
     /// log entries.
-    private func put(_ number: Int, _ generator: inout SeededGenerator) -> KeyOperation.Effect {
+    private func randomWrite(_ number: Int, _ generator: inout SeededGenerator)
+        -> KeyOperation.Effect
+    {
         let paddingLength = generator.oneIn(32) ? generator.below(4_000) : 0
         return .value("\(number)" + String(repeating: ".", count: paddingLength))
     }
 }
 
-extension SimulatedClient.Known {
+extension SimulatedClient.KeyState {
     init(_ bytes: some Collection<UInt8>, at revision: LogIndex) {
         self.init(revision: revision, value: String(decoding: bytes, as: UTF8.self))
     }

@@ -20,24 +20,25 @@ extension SimulatedCluster {
     /// The UDP port of the first store client.
     ///
     /// The other clients use the ports that follow it.
-    private static let firstPort = 50_000
+    private static let firstClientPort = 50_000
 
     /// Starts sending a client's current operation to the peers by datagram, sometimes to the wrong
     /// peer first.
     ///
     /// If `term` is not `nil`, a change carries that term as its fencing token.
-    mutating func converse(_ client: Int, in term: Term?) {
+    mutating func startExchange(of client: Int, in term: Term?) {
         guard let operation = clients[client].operation else { return }
         let machines = machines(of: file)
         if machines != clients[client].machines { clients[client].leader = nil }
         clients[client].machines = machines
         let guessedLeader =
             generators.clients.oneIn(4) ? generators.clients.below(machines.count) : nil
-        clients[client].requests = RequestSigner(
-            to: machines.map { peers[$0].id }, of: Wire.cluster, ring(of: 0, for: file),
+        clients[client].signer = RequestSigner(
+            to: machines.map { peers[$0].id }, of: SimulationCodec.clusterName,
+            keyRing(of: 0, for: file),
             using: &generators.clients)
         clients[client].exchange = StoreExchange(
-            operation.goal(in: term), of: machines.count,
+            operation.exchangeOperation(in: term), of: machines.count,
             leader: guessedLeader ?? clients[client].leader,
             timeout: storeClientTimeout, at: Instant(now), using: &generators.clients)
         clients[client].wakeTime = .never
@@ -51,20 +52,20 @@ extension SimulatedCluster {
     private mutating func advanceExchange(of client: Int, after replier: Int? = nil) {
         let requests = clients[client].exchange?.requests(at: Instant(now)) ?? []
         for request in requests {
-            let plain = Wire.bytes(
+            let plain = SimulationCodec.bytes(
                 of: .query(request.query, sequence: request.sequence), maximumBytes: request.bytes)
-            let signed = clients[client].requests?.sign(plain, to: request.peerIndex) ?? plain
+            let signed = clients[client].signer?.sign(plain, to: request.peerIndex) ?? plain
             send(signed, from: client, to: clients[client].machines[request.peerIndex])
         }
         guard let exchange = clients[client].exchange else { return }
         if let end = exchange.end {
             clients[client].leader = exchange.leader
-            return self.end(outcome(of: end), of: client, by: replier)
+            return self.finishOperation(outcome(of: end), of: client, by: replier)
         }
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
         guard time < clients[client].wakeTime else { return }
         clients[client].wakeTime = time
-        plan(at: time) { $0.wake(client: client) }
+        schedule(at: time) { $0.wake(client: client) }
     }
 
     private mutating func wake(client: Int) {
@@ -98,7 +99,7 @@ extension SimulatedCluster {
     /// Returns the times at which a datagram between a client and a peer arrives.
     ///
     /// The result is empty if the datagram is lost, and has two elements if it is duplicated.
-    private mutating func arrivals() -> [TrueTime] {
+    private mutating func drawClientArrivalTimes() -> [TrueTime] {
         let time = now + generators.clients.number(in: settings.latency)
         guard isFaulty else { return [time] }
         switch generators.clients.below(32) {
@@ -110,7 +111,9 @@ extension SimulatedCluster {
     }
 
     private mutating func send(_ bytes: [UInt8], from client: Int, to index: Int) {
-        for time in arrivals() { plan(at: time) { $0.deliver(bytes, from: client, to: index) } }
+        for time in drawClientArrivalTimes() {
+            schedule(at: time) { $0.deliver(bytes, from: client, to: index) }
+        }
     }
 
     /// Delivers a client's request datagram to a peer.
@@ -121,11 +124,11 @@ extension SimulatedCluster {
         switch peers[index].process {
         case .running:
             let source = SocketAddress(
-                SimulatedAddresses.local.host, port: UInt16(Self.firstPort + client))
+                SimulatedAddresses.local.host, port: UInt16(Self.firstClientPort + client))
             peers[index].loop.add(.datagram(IncomingDatagram(bytes, from: source)))
-            alert(index)
-        case .suspended, .leaving:
-            plan(inIncarnationOf: index, after: 5_000) {
+            notifyOfInput(index)
+        case .suspended, .exiting:
+            schedule(inIncarnationOf: index, after: 5_000) {
                 $0.deliver(bytes, from: client, to: index)
             }
         case .down(let isHostUp):
@@ -139,21 +142,21 @@ extension SimulatedCluster {
 
     /// Sends a peer's datagram to the store client to which it is addressed, and returns `false` if
     /// it is not addressed to a store client.
-    mutating func reply(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
-        let client = Int(datagram.destination.port) - Self.firstPort
+    mutating func routeToStoreClient(_ datagram: OutgoingDatagram, from index: Int) -> Bool {
+        let client = Int(datagram.destination.port) - Self.firstClientPort
         guard datagram.destination.isLoopback, clients.indices.contains(client)
         else { return false }
-        for time in arrivals() {
-            plan(at: time) { $0.receive(datagram.bytes, at: client, from: index) }
+        for time in drawClientArrivalTimes() {
+            schedule(at: time) { $0.receive(datagram.bytes, at: client, from: index) }
         }
         return true
     }
 
     private mutating func receive(_ bytes: [UInt8], at client: Int, from index: Int) {
         guard let position = clients[client].machines.firstIndex(of: index) else { return }
-        switch clients[client].requests?.receive(bytes, from: position) {
+        switch clients[client].signer?.receive(bytes, from: position) {
         case .accepted:
-            guard let (reply, sequence) = Wire.reply(in: bytes) else { return }
+            guard let (reply, sequence) = SimulationCodec.reply(in: bytes) else { return }
             clients[client].exchange?.handle(
                 .reply(reply, from: position, sequence: sequence), at: Instant(now))
             advanceExchange(of: client, after: index)
@@ -171,7 +174,7 @@ extension Instant {
 extension SimulatedClient.Operation {
     /// Returns the request that `raftctl` would make for this operation, with `term` as the fencing
     /// token of a change.
-    fileprivate func goal(in term: Term?) -> StoreExchange.Goal {
+    fileprivate func exchangeOperation(in term: Term?) -> StoreExchange.Goal {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {
         case .none: .read(.value(key, unless: nil))

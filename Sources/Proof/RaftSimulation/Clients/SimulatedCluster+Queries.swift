@@ -18,13 +18,13 @@ extension SimulatedCluster {
         // Each query needs a new sequence number, because a peer treats a recovery request that
         // repeats the previous number as a retransmission.
         lastQueryNumber += 1
-        let plain = Wire.bytes(of: .query(query, sequence: lastQueryNumber))
+        let plain = SimulationCodec.bytes(of: .query(query, sequence: lastQueryNumber))
         switch query {
         case .recover, .vouchForFile: checker.isAskedToRecover = true
         default: break
         }
         defer { checker.isAskedToRecover = false }
-        guard let ring = ring(of: index, for: peers[index].firstFile),
+        guard let ring = keyRing(of: index, for: peers[index].fileAtStart),
             client == SimulatedAddresses.local
         else {
             return handle(.datagram(IncomingDatagram(plain, from: client)), at: index)
@@ -32,7 +32,7 @@ extension SimulatedCluster {
         let paddingLength = min(Authenticator.signatureBytes, Limits.datagramBytes - plain.count)
         let padded = plain + repeatElement(UInt8(ascii: " "), count: paddingLength)
         var session = ClientSession(
-            with: peers[index].id.number, cluster: Wire.cluster, ring: ring,
+            with: peers[index].id.number, cluster: SimulationCodec.clusterName, ring: ring,
             using: &generators.processes)
         lastReply = []
         handle(.datagram(IncomingDatagram(session.sign(padded), from: client)), at: index)
@@ -42,7 +42,7 @@ extension SimulatedCluster {
 
     /// Decides at random whether to simulate `raftctl vouch`, which assures a newly started peer
     /// that it has never run before and may vote.
-    mutating func vouch(for index: Int) {
+    mutating func vouchAtRandom(for index: Int) {
         let strength = settings.mix[.vouch]
         guard strength > 0, generators.faults.below(FaultMix.greatestStrength) < strength,
             peers[index].isRunning
@@ -56,32 +56,32 @@ extension SimulatedCluster {
         guard peers[index].isRunning else { return }
         statistics[.proposals] += count
         for _ in 0..<count {
-            let command = newProposal() + randomPadding()
-            peers[index].loop.add([.command(command, ticket: ticket)])
+            let command = nextProposalPrefix() + randomPadding()
+            peers[index].loop.add([.command(command, ticket: lastProposalTicket)])
         }
         runEventLoop(at: index)
     }
 
     /// Makes a leader append an entry to its log, with a command that suits the state machine of
     /// this run.
-    mutating func write(at index: Int) {
+    mutating func appendEntry(at index: Int) {
         guard !clients.isEmpty, let key = StoreKey("unread") else { return propose(at: index) }
-        let value = newProposal()
+        let value = nextProposalPrefix()
         let request = StoreTransaction(term: nil, changes: [.put(key, value: value)])
-        handle(.command(request.encoded, ticket: ticket), at: index)
+        handle(.command(request.encoded, ticket: lastProposalTicket), at: index)
     }
 
     /// Assigns the next proposal number, and returns it as the four-byte prefix by which the
     /// checker identifies a command.
-    mutating func newProposal() -> [UInt8] {
-        proposals += 1
-        return (0..<4).map { UInt8(truncatingIfNeeded: proposals >> ($0 * 8)) }
+    mutating func nextProposalPrefix() -> [UInt8] {
+        lastProposalNumber += 1
+        return (0..<4).map { UInt8(truncatingIfNeeded: lastProposalNumber >> ($0 * 8)) }
     }
 
     /// The ticket by which a peer identifies the simulation's most recent proposal or read.
     ///
     /// Bit 62 is set so that it never equals the ticket of a store client's request.
-    var ticket: UInt64 { proposals | 1 << 62 }
+    var lastProposalTicket: UInt64 { lastProposalNumber | 1 << 62 }
 
     /// Returns padding for a command, which is usually empty but sometimes has a random length or
     /// the maximum length.

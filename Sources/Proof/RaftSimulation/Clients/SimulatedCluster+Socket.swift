@@ -11,19 +11,19 @@ internal import RaftStoreHTTP
 extension SimulatedCluster {
     /// Sends a client's current operation to the local socket of a leader, and returns `false` if
     /// the socket for that term no longer exists.
-    mutating func connect(_ client: Int, to leadership: LeaderIndexAndTerm) -> Bool {
+    mutating func sendOverSocket(from client: Int, to leadership: LeaderIndexAndTerm) -> Bool {
         guard peers[leadership.peer].storeService?.term == leadership.term,
             let operation = clients[client].operation
         else { return false }
-        serial += 1
-        let connection = serial
+        lastSerialNumber += 1
+        let connection = lastSerialNumber
         clients[client].connection = connection
         // Occasionally, a client hangs up without waiting for the response.
         if generators.clients.oneIn(32) {
             let delay = generators.clients.longTailed(from: 50, doublings: 14)
-            plan(after: delay) { $0.hangUp(client, connection) }
+            schedule(after: delay) { $0.hangUp(client, connection) }
         }
-        deliver(operation.request, on: connection, of: client, to: leadership)
+        deliver(operation.httpRequest, on: connection, of: client, to: leadership)
         return true
     }
 
@@ -38,7 +38,7 @@ extension SimulatedCluster {
             return hangUp(client, connection)
         }
         guard peers[index].isRunning else {
-            return plan(inIncarnationOf: index, after: 5_000) {
+            return schedule(inIncarnationOf: index, after: 5_000) {
                 $0.deliver(request, on: connection, of: client, to: leadership)
             }
         }
@@ -47,10 +47,10 @@ extension SimulatedCluster {
         peers[index].storeService?.server.receive(request, from: connection, at: time)
         let inputs = peers[index].storeService?.takeRequests(at: time) ?? []
         peers[index].loop.add(inputs)
-        alert(index)
+        notifyOfInput(index)
         sendResponses(at: index)
         // Time out requests that are still unanswered by then.
-        plan(inIncarnationOf: index, after: 10_200_000) { cluster in
+        schedule(inIncarnationOf: index, after: 10_200_000) { cluster in
             let time = cluster.clock(index)
             cluster.peers[index].storeService?.advance(to: time)
             cluster.sendResponses(at: index)
@@ -59,14 +59,14 @@ extension SimulatedCluster {
 
     /// Makes a client stop waiting for the response on a connection.
     private mutating func hangUp(_ client: Int, _ connection: Int) {
-        if clients[client].connection == connection { end(.unknown, of: client) }
+        if clients[client].connection == connection { finishOperation(.unknown, of: client) }
     }
 
     /// Passes the results of a peer's proposals and reads to the clients of its local socket.
     ///
     /// This method also closes the socket when the peer's leadership ends, and opens a new socket
     /// when a leadership begins.
-    mutating func serve(_ answers: [ClientResponse], at index: Int) {
+    mutating func serveSocketClients(_ answers: [ClientResponse], at index: Int) {
         guard !clients.isEmpty,
             let store = withPeer(at: index, { $0.server.peer.stateMachine?.store })
         else {
@@ -102,7 +102,7 @@ extension SimulatedCluster {
                 report("a client of the socket gets a reply that it does not understand", by: index)
                 continue
             }
-            end(outcome, of: client, by: index)
+            finishOperation(outcome, of: client, by: index)
         }
     }
 
@@ -112,15 +112,15 @@ extension SimulatedCluster {
         peers[index].storeService = nil
         peers[index].standbySocket = nil
         for client in clients.indices
-        where clients[client].connection != nil && clients[client].home?.peer == index {
-            end(.unknown, of: client)
+        where clients[client].connection != nil && clients[client].leadership?.peer == index {
+            finishOperation(.unknown, of: client)
         }
     }
 }
 
 extension SimulatedClient.Operation {
     /// The HTTP request for this operation, as `curl` would send it.
-    fileprivate var request: [UInt8] {
+    fileprivate var httpRequest: [UInt8] {
         let fields = expected.map {
             [$0.revision == .zero ? "If-None-Match: *" : "If-Match: \"\($0.revision)\""]
         }

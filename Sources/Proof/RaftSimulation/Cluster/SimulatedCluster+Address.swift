@@ -14,7 +14,7 @@ extension SimulatedCluster {
     /// Adds or renews the floating address on a machine, and returns the result for the guard
     /// process.
     mutating func holdAddress(at index: Int) -> GuardInput {
-        if suffers(.commandEnd), generators.processes.oneIn(32) {
+        if isInjecting(.commandEnd), generators.processes.oneIn(32) {
             return .addressRefused("no network")
         }
         if now < peers[index].offlineUntil { return .addressRefused("no network") }
@@ -22,17 +22,17 @@ extension SimulatedCluster {
         // The kernel may be a second late.
         let lifetime = Int64(GuardPlan.addressLifetime) * 1_000_000
         let lateness = generators.processes.number(in: 0...1_000_000)
-        keepAddress(at: index, for: lifetime + lateness)
+        assignAddress(to: index, for: lifetime + lateness)
         if isNew { record(.custom(.command, "adds the floating address"), at: index) }
         report(checker.commands.checkAddressHeld(of: index, at: clock(index)), by: index)
         return .addressHeld(isNew: isNew)
     }
 
     /// Assigns the floating address to a machine until `lifetime` microseconds from now.
-    mutating func keepAddress(at index: Int, for lifetime: Int64) {
+    mutating func assignAddress(to index: Int, for lifetime: Int64) {
         let expiry = now + lifetime
         peers[index].address = SimulatedFloatingAddress(expiry: expiry)
-        plan(at: expiry) { cluster in
+        schedule(at: expiry) { cluster in
             if cluster.peers[index].address?.expiry == expiry { cluster.removeAddress(at: index) }
         }
     }
@@ -52,7 +52,7 @@ extension SimulatedCluster {
         peers[index].offlineUntil = end
         removeAddress(at: index)
         handle(.networkChanged(problem: "no network"), at: index)
-        plan(at: end) { $0.handle(.networkChanged(problem: nil), at: index) }
+        schedule(at: end) { $0.handle(.networkChanged(problem: nil), at: index) }
     }
 
     mutating func removeAddress(at index: Int) {

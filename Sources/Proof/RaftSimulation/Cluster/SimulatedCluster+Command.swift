@@ -8,7 +8,7 @@ extension SimulatedCluster {
     mutating func spawn(_ task: GuardTask, in term: Term, at index: Int) -> GuardInput {
         switch task {
         case .command: startCommand(in: term, at: index)
-        case .check: startCheck(at: index)
+        case .check: startHealthCheck(at: index)
         case .cleanup: startCleanup(at: index)
         }
     }
@@ -17,7 +17,7 @@ extension SimulatedCluster {
     private mutating func startCommand(in term: Term, at index: Int) -> GuardInput {
         if isFaulty, generators.processes.oneIn(16) { return .spawnFailed(.command, errno: 2) }
         if peers[index].defect == .lacksProgram { return .spawnFailed(.command, errno: 2) }
-        children += 1
+        lastProcessNumber += 1
         statistics[.commands] += 1
         record(
             term == .zero ? .custom(.command, "'s standby starts") : .commandStarted(term),
@@ -31,55 +31,59 @@ extension SimulatedCluster {
         }
         peers[index].command = newCommand(of: index)
         if case .exits(let runTime) = peers[index].defect {
-            planCommandEnd(of: index, after: runTime)
+            scheduleCommandEnd(of: index, after: runTime)
         }
-        if suffers(.commandEnd), generators.processes.oneIn(4) {
-            planCommandEnd(
+        if isInjecting(.commandEnd), generators.processes.oneIn(4) {
+            scheduleCommandEnd(
                 of: index, after: generators.processes.longTailed(from: 1_000, doublings: 11))
         }
-        return .spawned(.command, process: UInt32(children))
+        return .spawned(.command, process: UInt32(lastProcessNumber))
     }
 
     /// Creates a command whose reactions to signals and health checks are drawn from the enabled
     /// faults.
     private mutating func newCommand(of index: Int) -> SimulatedCommand {
         var command = SimulatedCommand(
-            run: children, guardian: peers[index].guardian?.incarnation ?? 0,
-            peerIncarnation: peers[index].guardian?.peerIncarnation ?? 0, terminationDelay: 1_000,
-            death: 200)
-        if suffers(.check), guardPlan.check != nil {
+            processNumber: lastProcessNumber,
+            guardIncarnation: peers[index].guardProcess?.incarnation ?? 0,
+            peerIncarnation: peers[index].guardProcess?.peerIncarnation ?? 0,
+            terminationDelay: 1_000,
+            killDelay: 200)
+        if isInjecting(.check), guardPlan.check != nil {
             command.failingChecks = generators.processes.below(2) * generators.processes.below(9)
         }
-        guard suffers(.commandEnd) else { return command }
+        guard isInjecting(.commandEnd) else { return command }
         command.terminationDelay = generators.processes.longTailed(from: 50, doublings: 13)
         if generators.processes.oneIn(4) { command.terminationDelay = nil }
         // Two out of three main processes have a child that they do not wait for.
-        let delay = children % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
-        if children % 3 > 0 { command.rest = SimulatedCommand.Rest(terminationDelay: delay) }
-        command.death = generators.processes.number(in: 10...1_000)
+        let delay = lastProcessNumber % 3 == 1 ? (command.terminationDelay ?? 1_000) * 3 : nil
+        if lastProcessNumber % 3 > 0 {
+            command.descendants = SimulatedCommand.Descendants(terminationDelay: delay)
+        }
+        command.killDelay = generators.processes.number(in: 10...1_000)
         if generators.processes.oneIn(8) {
-            command.death = generators.processes.longTailed(from: 5_000, doublings: 13)
+            command.killDelay = generators.processes.longTailed(from: 5_000, doublings: 13)
         }
         return command
     }
 
     /// Schedules the end of a machine's current command, which either exits by itself or was
     /// killed.
-    mutating func planCommandEnd(of index: Int, after delay: Int64, isKilled: Bool = false) {
-        guard let run = peers[index].command?.run else { return }
-        plan(after: delay) { $0.endCommand(index, run, isKilled: isKilled) }
+    mutating func scheduleCommandEnd(of index: Int, after delay: Int64, isKilled: Bool = false) {
+        guard let processNumber = peers[index].command?.processNumber else { return }
+        schedule(after: delay) { $0.endCommand(index, processNumber, isKilled: isKilled) }
     }
 
     /// Sends the stop signal to the command's main process and, unless `isMainAlone` is true, to
     /// its descendants.
     mutating func terminateCommand(of index: Int, isMainAlone: Bool) {
         guard let command = peers[index].command else { return }
-        if let delay = command.terminationDelay, !command.isMainGone {
+        if let delay = command.terminationDelay, !command.hasMainProcessEnded {
             peers[index].command?.end = .signal(15)
-            plan(after: delay) { $0.endMain(index, command.run) }
+            schedule(after: delay) { $0.endMainProcess(index, command.processNumber) }
         }
-        if let delay = command.rest?.terminationDelay, !isMainAlone {
-            plan(after: delay) { $0.endRest(index, command.run) }
+        if let delay = command.descendants?.terminationDelay, !isMainAlone {
+            schedule(after: delay) { $0.endDescendants(index, command.processNumber) }
         }
     }
 
@@ -88,57 +92,60 @@ extension SimulatedCluster {
     /// The guard's first attempt can miss descendants that have left the command's process group,
     /// because searching for them would take too long.
     mutating func killVisibleProcesses(of index: Int) {
-        guard let command = peers[index].command, command.rest != nil, !command.wasKilled,
-            command.run.isMultiple(of: 2)
+        guard let command = peers[index].command, command.descendants != nil, !command.wasKilled,
+            command.processNumber.isMultiple(of: 2)
         else { return killCommand(of: index) }
-        killShell(of: index)
+        killShellProcess(of: index)
         peers[index].command?.wasKilled = true
-        guard !command.isMainGone else { return }
+        guard !command.hasMainProcessEnded else { return }
         peers[index].command?.end = .signal(9)
-        plan(after: command.death) { $0.endMain(index, command.run) }
+        schedule(after: command.killDelay) { $0.endMainProcess(index, command.processNumber) }
     }
 
     /// Kills all processes of the command, and any running health check or cleanup.
     ///
     /// The command usually ends within a millisecond, but a fault can make it take much longer.
     mutating func killCommand(of index: Int) {
-        killShell(of: index)
+        killShellProcess(of: index)
         guard let command = peers[index].command else { return notifyGuardIfDescendantsGone(index) }
-        if !command.isMainGone { peers[index].command?.end = .signal(9) }
+        if !command.hasMainProcessEnded { peers[index].command?.end = .signal(9) }
         if command.cannotBeKilled { checkCommandEnd(of: index) }
-        planCommandEnd(of: index, after: command.death, isKilled: true)
+        scheduleCommandEnd(of: index, after: command.killDelay, isKilled: true)
     }
 
     /// Ends the command's main process, and also its descendants if the command was killed.
     ///
-    /// Once the cluster is healed, a command exits by itself only on a machine that has a `Defect`.
+    /// Once the cluster is healed, a command exits by itself only on a machine that has a `ServiceDefect`.
     mutating func endCommand(_ index: Int, _ processNumber: Int, isKilled: Bool) {
-        guard let command = peers[index].command, command.run == processNumber,
+        guard let command = peers[index].command, command.processNumber == processNumber,
             isKilled || isFaulty || peers[index].defect != nil
         else { return }
         if !isKilled { statistics.faults[.commandEnd] += 1 }
-        if isKilled { peers[index].command?.rest = nil }
-        endMain(index, processNumber)
-        if command.isMainGone { finishCommand(of: index) }
+        if isKilled { peers[index].command?.descendants = nil }
+        endMainProcess(index, processNumber)
+        if command.hasMainProcessEnded { finishCommand(of: index) }
     }
 
     /// Ends the command's main process and notifies the guard.
     ///
     /// The descendants of the main process can keep running.
-    private mutating func endMain(_ index: Int, _ processNumber: Int) {
-        guard let command = peers[index].command, command.run == processNumber, !command.isMainGone
+    private mutating func endMainProcess(_ index: Int, _ processNumber: Int) {
+        guard let command = peers[index].command, command.processNumber == processNumber,
+            !command.hasMainProcessEnded
         else { return }
-        peers[index].command?.isMainGone = true
-        let isLeavingOthers = command.end == .status(0) && command.rest != nil
-        write(.taskEnded(.command, command.end, leavingOthers: isLeavingOthers), toGuardOf: index)
-        if command.rest == nil { finishCommand(of: index) }
+        peers[index].command?.hasMainProcessEnded = true
+        let isLeavingOthers = command.end == .status(0) && command.descendants != nil
+        send(.taskEnded(.command, command.end, leavingOthers: isLeavingOthers), toGuardOf: index)
+        if command.descendants == nil { finishCommand(of: index) }
     }
 
     /// Ends the descendants of the command's main process.
-    private mutating func endRest(_ index: Int, _ processNumber: Int) {
-        guard let command = peers[index].command, command.run == processNumber else { return }
-        peers[index].command?.rest = nil
-        if command.isMainGone { finishCommand(of: index) }
+    private mutating func endDescendants(_ index: Int, _ processNumber: Int) {
+        guard let command = peers[index].command, command.processNumber == processNumber else {
+            return
+        }
+        peers[index].command?.descendants = nil
+        if command.hasMainProcessEnded { finishCommand(of: index) }
     }
 
     private mutating func finishCommand(of index: Int) {
@@ -158,23 +165,23 @@ extension SimulatedCluster {
     /// neither the daemon nor its guard is running.
     ///
     /// In that state no process could stop the service in time, so an overrun is not a violation.
-    mutating func excuseCommand(of index: Int) {
-        excuseResources(of: index)
+    mutating func exemptCommandIfUnsupervised(of index: Int) {
+        exemptResourcesIfUnsupervised(of: index)
         guard peers[index].command != nil, isUnsupervised(index) else { return }
         checkCommandEnd(of: index)
     }
 
     /// Exempts a machine's floating address and systemd unit from the lease checks if neither the
     /// daemon nor its guard is running.
-    mutating func excuseResources(of index: Int) {
+    mutating func exemptResourcesIfUnsupervised(of index: Int) {
         guard isUnsupervised(index) else { return }
-        report(checker.commands.excuseResources(of: index, at: clock(index)), by: index)
+        report(checker.commands.exemptResources(of: index, at: clock(index)), by: index)
     }
 
     /// Returns whether the daemon and the guard process of a machine are both dead or suspended.
     private func isUnsupervised(_ index: Int) -> Bool {
-        let isDaemonActive = peers[index].isRunning || peers[index].process == .leaving
-        let isGuardActive = peers[index].guardian?.isStopped == false
+        let isDaemonActive = peers[index].isRunning || peers[index].process == .exiting
+        let isGuardActive = peers[index].guardProcess?.isSuspended == false
         return !isDaemonActive && !isGuardActive
     }
 

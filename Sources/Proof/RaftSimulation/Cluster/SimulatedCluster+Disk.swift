@@ -11,37 +11,38 @@ extension SimulatedCluster {
     mutating func beginWrite(of change: DurableChange, at index: Int) {
         if case .writing(let extent)? = peers[index].crashPoint {
             peers[index].disk.write(change, extent)
-            return tearStep(of: index)
+            return crashMidStep(of: index)
         }
-        guard let duration = peers[index].nextFlush.take() ?? flushTime(of: change, at: index)
+        guard
+            let duration = peers[index].nextFlush.take() ?? drawFlushDuration(of: change, at: index)
         else {
-            peers[index].disk.write(change, randomExtent())
+            peers[index].disk.write(change, randomWriteExtent())
             return failDisk(of: index)
         }
         guard duration > 0 else { return endWrite(of: change, at: index, after: 0) }
-        peers[index].written = change
+        peers[index].writeInProgress = change
         if change.changesStateRecord {
             peers[index].stallCount += 1
-            excuseCommand(of: index)
-            checker.hooks[index].excuse()
+            exemptCommandIfUnsupervised(of: index)
+            checker.hooks[index].waiveTimeLimit()
         }
-        plan(inIncarnationOf: index, after: duration) {
+        schedule(inIncarnationOf: index, after: duration) {
             $0.endWrite(of: change, at: index, after: duration)
-            $0.alert(index)
+            $0.notifyOfInput(index)
         }
     }
 
     /// Completes a disk write, whose outcome the peer sees in the next iteration of its event loop.
     private mutating func endWrite(of change: DurableChange, at index: Int, after duration: Int64) {
-        let isFull = lacksRoom(for: change, at: index)
+        let isFull = isDiskFull(for: change, at: index)
         peers[index].isRepeatingWrite = isFull
         save(isFull ? change.withoutLog : change, at: index)
-        peers[index].written = nil
+        peers[index].writeInProgress = nil
         peers[index].writeOutcome = isFull ? .full("no room") : .saved(.microseconds(duration))
     }
 
     /// Decides whether the disk is too full for the log entries or the snapshot in a change.
-    private mutating func lacksRoom(for change: DurableChange, at index: Int) -> Bool {
+    private mutating func isDiskFull(for change: DurableChange, at index: Int) -> Bool {
         guard isFaulty, change.log != nil || change.snapshot != nil else { return false }
         guard change.snapshot != nil, peers[index].refusedSnapshots > 0 else {
             return now < peers[index].fullUntil
@@ -57,11 +58,13 @@ extension SimulatedCluster {
     /// next change, and the check for outdated cluster files relies on it.
     mutating func write(_ memory: ClusterMemory, at index: Int) {
         let isSameSet = memory.members == peers[index].disk.memory.members
-        if isSameSet, happensToDisk(.failingDisk, inTenThousand: 8) { return }
-        guard peers[index].unwrittenMemory != nil || happensToDisk(.slowDisk, inTenThousand: 100)
+        if isSameSet, drawDiskFault(.failingDisk, inTenThousand: 8) { return }
+        guard peers[index].unwrittenMemory != nil || drawDiskFault(.slowDisk, inTenThousand: 100)
         else { return peers[index].disk.memory = memory }
         peers[index].unwrittenMemory = memory
-        plan(inIncarnationOf: index, after: generators.disks.longTailed(from: 500, doublings: 12)) {
+        schedule(
+            inIncarnationOf: index, after: generators.disks.longTailed(from: 500, doublings: 12)
+        ) {
             if let memory = $0.peers[index].unwrittenMemory.take() {
                 $0.peers[index].disk.memory = memory
             }
@@ -73,17 +76,19 @@ extension SimulatedCluster {
     /// Snapshots and retried writes are rare, so they get extra faults of their own. Otherwise,
     /// hardly any of them would find the disk full, or still be in progress when the next change
     /// arrives.
-    private mutating func flushTime(of change: DurableChange, at index: Int) -> Int64? {
+    private mutating func drawFlushDuration(of change: DurableChange, at index: Int) -> Int64? {
         let flush =
-            settings.flush + (change.changesStateRecord ? settings.voteFlush : 0) + stall(of: index)
-        if happensToDisk(.failingDisk, inTenThousand: 8) { return nil }
-        if happensToDisk(.fullDisk, inTenThousand: 2) {
+            settings.flushDuration
+            + (change.changesStateRecord ? settings.extraVoteFlushDuration : 0)
+            + remainingDiskStall(of: index)
+        if drawDiskFault(.failingDisk, inTenThousand: 8) { return nil }
+        if drawDiskFault(.fullDisk, inTenThousand: 2) {
             peers[index].fullUntil = now + generators.disks.longTailed(from: 1_000, doublings: 14)
         }
         // A refused snapshot holds up the log entries for seconds, so no further snapshot is
         // refused for a while afterwards.
         if change.snapshot != nil, now >= peers[index].fullUntil + 8_000_000,
-            happensToDisk(.fullDisk, inTenThousand: 50)
+            drawDiskFault(.fullDisk, inTenThousand: 50)
         {
             peers[index].fullUntil = now
             peers[index].refusedSnapshots = 1 + generators.disks.below(2)
@@ -91,17 +96,17 @@ extension SimulatedCluster {
         if isFaulty, peers[index].isRepeatingWrite, generators.disks.oneIn(2) {
             return flush + generators.disks.longTailed(from: 100_000, doublings: 3)
         }
-        guard happensToDisk(.slowDisk, inTenThousand: 100) else { return flush }
+        guard drawDiskFault(.slowDisk, inTenThousand: 100) else { return flush }
         return flush + generators.disks.longTailed(from: 500, doublings: 12)
     }
 
     /// Returns for how many more microseconds a scripted test blocks the writes to a peer's disk.
-    func stall(of index: Int) -> Int64 { max(0, peers[index].stalledUntil - now) }
+    func remainingDiskStall(of index: Int) -> Int64 { max(0, peers[index].stalledUntil - now) }
 
     /// Decides at random whether a disk fault occurs now, and counts the fault if it does.
     ///
     /// The probability is `rate` in 10,000, multiplied by the strength of the fault in this run.
-    private mutating func happensToDisk(_ kind: FaultKind, inTenThousand rate: Int) -> Bool {
+    private mutating func drawDiskFault(_ kind: FaultKind, inTenThousand rate: Int) -> Bool {
         guard isFaulty, generators.disks.happens(inTenThousand: settings.mix[kind] * rate)
         else { return false }
         statistics.faults[kind] += 1
@@ -109,8 +114,8 @@ extension SimulatedCluster {
     }
 
     /// Picks how much of an interrupted write reaches the disk.
-    mutating func randomExtent() -> SimulatedDisk.Extent {
-        generators.disks.pick(SimulatedDisk.Extent.allCases)
+    mutating func randomWriteExtent() -> SimulatedDisk.WriteExtent {
+        generators.disks.pick(SimulatedDisk.WriteExtent.allCases)
     }
 
     /// Applies a change to a peer's disk, and checks that the change destroys no committed entry.
@@ -128,6 +133,8 @@ extension SimulatedCluster {
         let removesEntries = change.snapshot != nil || overwritesEntries
         let mayErase = removesEntries && !peers[index].disk.isLogDamaged
         peers[index].disk.write(change)
-        if mayErase { report(checker.checkCopies(afterEnd: end, peers, shelf), by: index) }
+        if mayErase {
+            report(checker.checkLastCopySurvives(afterEnd: end, peers, removedDisks), by: index)
+        }
     }
 }

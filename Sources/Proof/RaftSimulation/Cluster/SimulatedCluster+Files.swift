@@ -9,7 +9,7 @@ extension SimulatedCluster {
     ///
     /// All peers must have started before, and no other disk may be empty or still recovering.
     func mayReplaceDisk(of victim: Int) -> Bool {
-        guard checker.clusters[0].beginning != nil, peers.count > 1, hasSettledMembers else {
+        guard checker.clusters[0].firstLeader != nil, peers.count > 1, hasSettledMembers else {
             return false
         }
         return peers.indices.allSatisfy { $0 == victim || peers[$0].disk.hasRecovered }
@@ -41,24 +41,24 @@ extension SimulatedCluster {
 
     /// Makes a peer reload its cluster file and key file, either of which may randomly turn out to
     /// be invalid.
-    mutating func readFiles(_ index: Int) {
-        handle(configurationAsRead(), at: index)
+    mutating func reloadFiles(_ index: Int) {
+        handle(randomReloadResult(), at: index)
         guard peers[index].hasKeys, peers[index].isRunning else { return }
         if generators.processes.oneIn(8) { return handle(.keysRefused("no keys"), at: index) }
-        keyFiles.read(by: index)
+        keyFiles.load(by: index)
         handle(.keysRead(keyFiles.ring(of: index)), at: index)
     }
 
     /// Makes a peer reload its cluster file and key file, both of which are valid this time.
-    mutating func correctFiles(of index: Int) {
+    mutating func reloadValidFiles(of index: Int) {
         guard peers[index].isRunning else { return }
         handle(.configurationRead(ConfigurationChange()), at: index)
         guard peers[index].hasKeys else { return }
-        keyFiles.read(by: index)
+        keyFiles.load(by: index)
         handle(.keysRead(keyFiles.ring(of: index)), at: index)
     }
 
-    private mutating func configurationAsRead() -> ServerInput {
+    private mutating func randomReloadResult() -> ServerInput {
         switch generators.processes.below(4) {
         case 0: .configurationRefused("not JSON")
         case 1: .configurationRead(ConfigurationChange(restartKeys: ["peers", "preempt"]))

@@ -23,7 +23,7 @@ extension SimulatedCluster {
         let lifetime = peers[index].address.map { $0.expiry - now }
         peers[index].address?.expiry = .never
         suspend(index, for: Self.indefinitely)
-        _ = stopGuard(of: index, for: Self.indefinitely)
+        _ = suspendGuard(of: index, for: Self.indefinitely)
         peers[index].clock.stop(at: now)
         checker.leases.recordStoppedClock(of: index, in: peers[index].node.durable.term)
         record(.custom(.trial, "is paused, and its clock stands still"), at: index)
@@ -36,9 +36,11 @@ extension SimulatedCluster {
         let index = machine.index
         peers[index].clock.resume(at: now)
         record(.custom(.trial, "wakes, and its clock goes on"), at: index)
-        if let lifetime = machine.addressLifetime { keepAddress(at: index, for: lifetime) }
-        plan(after: generators.faults.number(in: 0...jitter)) { $0.resume(index) }
-        guard let incarnation = peers[index].guardian?.incarnation else { return }
-        plan(after: generators.faults.number(in: 0...jitter)) { $0.resumeGuard(index, incarnation) }
+        if let lifetime = machine.addressLifetime { assignAddress(to: index, for: lifetime) }
+        schedule(after: generators.faults.number(in: 0...jitter)) { $0.resume(index) }
+        guard let incarnation = peers[index].guardProcess?.incarnation else { return }
+        schedule(after: generators.faults.number(in: 0...jitter)) {
+            $0.resumeGuard(index, incarnation)
+        }
     }
 }

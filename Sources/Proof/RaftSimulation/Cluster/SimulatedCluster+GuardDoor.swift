@@ -8,7 +8,7 @@ internal import RaftStoreHTTP
 // in `raftd`.
 extension SimulatedCluster {
     /// Checks the server's orders against its lease, and passes them on to the guard process.
-    mutating func give(_ orders: [GuardOrder], at index: Int) {
+    mutating func sendGuardOrders(_ orders: [GuardOrder], at index: Int) {
         for order in orders {
             let node = peers[index].node
             report(checker.commands.checkOrder(order, of: node, index, at: clock(index)), by: index)
@@ -22,8 +22,8 @@ extension SimulatedCluster {
     /// Lets a daemon handle the pending reports from its guard process, including the notice that
     /// the guard has exited.
     mutating func readGuardEvents(_ index: Int) {
-        while peers[index].isRunning || peers[index].process == .leaving,
-            let (_, event) = peers[index].guardEvents.next(by: now)
+        while peers[index].isRunning || peers[index].process == .exiting,
+            let (_, event) = peers[index].guardEvents.popNext(dueBy: now)
         {
             supervise(event, at: index)
         }
@@ -44,7 +44,7 @@ extension SimulatedCluster {
                 case .start where isFaulty && generators.processes.oneIn(16):
                     inputs.append(.cannotStart("no process left"))
                 case .start(let term): startGuard(of: index, cleaningUpAfter: term)
-                case .sendOrder(let order): write(.order(order), toGuardOf: index)
+                case .sendOrder(let order): send(.order(order), toGuardOf: index)
                 case .killCommand: tryToKillCommand(of: index)
                 case .killGuard: endGuard(of: index)
                 case .killLeftovers:
@@ -58,7 +58,9 @@ extension SimulatedCluster {
                 }
             }
         }
-        if let deadline = peers[index].supervisor.deadline { plan(wakeOf: index, at: deadline) }
+        if let deadline = peers[index].supervisor.deadline {
+            scheduleWakeUp(of: index, at: deadline)
+        }
         forwardGuardUpdates(updates, to: index)
     }
 
@@ -67,7 +69,9 @@ extension SimulatedCluster {
     /// An exiting daemon ends here as soon as it no longer has to wait for its guard.
     private mutating func forwardGuardUpdates(_ updates: [ServiceInput], to index: Int) {
         for input in updates where peers[index].isRunning {
-            if case .guardReport(let report) = input { expectConsequence(of: report, at: index) }
+            if case .guardReport(let report) = input {
+                expectExitIfRequired(after: report, at: index)
+            }
             handle(input, at: index)
         }
         if peers[index].supervisor.hasShutDown { restart(index) }
@@ -75,21 +79,21 @@ extension SimulatedCluster {
 
     /// Removes a dead or stalled guard process, whose children the daemon inherits and kills.
     private mutating func endGuard(of index: Int) {
-        peers[index].guardian = nil
+        peers[index].guardProcess = nil
         peers[index].guardEvents = EventQueue()
         killCommand(of: index)
     }
 
     /// Requires the daemon to exit soon if its command has exited or failed its health checks, and
     /// its exit policy is `exit`.
-    private mutating func expectConsequence(of report: GuardReport, at index: Int) {
+    private mutating func expectExitIfRequired(after report: GuardReport, at index: Int) {
         guard checker.commands.recordReport(report, of: index, at: clock(index)) else { return }
         if case .ended(_, let end) = report, end.reason == .check {
             statistics[.sickCommands] += 1
         }
         if case .ended(.zero, _) = report { return }
         guard settings.command?.exitPolicy == .exit else { return }
-        expectExit(of: index, after: hookTime, peers[index].stallCount)
+        expectExit(of: index, after: longestHookDelay, peers[index].stallCount)
     }
 
     /// Simulates an attempt by the daemon to kill the command.
@@ -107,8 +111,8 @@ extension SimulatedCluster {
 
     /// Starts the daemon's exit, in which it tells its guard process to quit and waits for the
     /// guard with a timeout.
-    mutating func leave(_ index: Int) {
-        peers[index].process = .leaving
+    mutating func beginExit(_ index: Int) {
+        peers[index].process = .exiting
         guard settings.hasGuards else { return restart(index) }
         supervise(.shutDown(leaseUntil: peers[index].server.serviceLeaseEnd), at: index)
     }

@@ -14,36 +14,37 @@ extension SimulatedCluster {
     /// Kills the running hook, which occasionally exits much later, as if it were blocked on a
     /// disk.
     private mutating func killHook(of index: Int) {
-        guard suffers(.hook), generators.processes.oneIn(8) else {
-            return planHookEnd(of: index, after: generators.processes.number(in: 10...1_000))
+        guard isInjecting(.hook), generators.processes.oneIn(8) else {
+            return scheduleHookEnd(of: index, after: generators.processes.number(in: 10...1_000))
         }
-        checker.hooks[index].excuse()
-        planHookEnd(of: index, after: generators.processes.longTailed(from: 5_000, doublings: 13))
+        checker.hooks[index].waiveTimeLimit()
+        scheduleHookEnd(
+            of: index, after: generators.processes.longTailed(from: 5_000, doublings: 13))
     }
 
     /// Starts a hook, which a fault can make fail to start, run slowly, or hang.
     private mutating func startHook(at index: Int) {
         report(checker.hooks[index].checkStart(at: clock(index)), by: index)
-        children += 1
-        peers[index].hook = children
+        lastProcessNumber += 1
+        peers[index].hook = lastProcessNumber
         let strength = isFaulty ? settings.mix[.hook] : 0
         guard generators.processes.below(2 * FaultMix.greatestStrength) < strength else {
-            return planHookEnd(
+            return scheduleHookEnd(
                 of: index, after: generators.processes.longTailed(from: 500, doublings: 8))
         }
         statistics.faults[.hook] += 1
         switch generators.processes.below(3) {
         case 0: finishHook(of: index, with: .hookFailed("no such file"))
         case 1:
-            planHookEnd(
+            scheduleHookEnd(
                 of: index, after: generators.processes.longTailed(from: 10_000, doublings: 10))
         case _: break
         }
     }
 
-    private mutating func planHookEnd(of index: Int, after delay: Int64) {
+    private mutating func scheduleHookEnd(of index: Int, after delay: Int64) {
         guard let processNumber = peers[index].hook else { return }
-        plan(inIncarnationOf: index, after: delay) { $0.endHook(index, processNumber) }
+        schedule(inIncarnationOf: index, after: delay) { $0.endHook(index, processNumber) }
     }
 
     /// Ends a hook's process, or tries again in a millisecond if the daemon is not running and so
@@ -51,8 +52,8 @@ extension SimulatedCluster {
     private mutating func endHook(_ index: Int, _ processNumber: Int) {
         guard peers[index].hook == processNumber else { return }
         guard peers[index].isRunning else {
-            checker.hooks[index].excuse()
-            return planHookEnd(of: index, after: 1_000)
+            checker.hooks[index].waiveTimeLimit()
+            return scheduleHookEnd(of: index, after: 1_000)
         }
         finishHook(of: index, with: .hookEnded)
     }

@@ -16,35 +16,37 @@ extension SimulatedCluster {
         let initialMembers = 0..<settings.peers - settings.newcomers
         var file = settings.file(of: index)
         if initialMembers.contains(index) { file = file.keeping(initialMembers.map { $0 + 1 }) }
-        append(NodeID(at: index), with: file)
+        appendPeer(NodeID(at: index), with: file)
         guard settings.startsLate || !initialMembers.contains(index) else { return }
         peers[index].process = .down(isHostUp: true)
         peers[index].hasStarted = false
         guard settings.startsLate else { return }
-        guard generators.faults.oneIn(4) else { return planRestart(of: index) }
-        planRestart(of: index, after: generators.faults.longTailed(from: 1_000_000, doublings: 5))
+        guard generators.faults.oneIn(4) else { return scheduleRestart(of: index) }
+        scheduleRestart(
+            of: index, after: generators.faults.longTailed(from: 1_000_000, doublings: 5))
     }
 
     /// Adds a machine that is powered off and has an empty disk, and returns its index.
-    mutating func addMachine(_ id: Int, at host: Int, with file: SimulatedFile) -> Int {
+    mutating func addMachine(_ id: Int, at host: Int, with file: SimulatedClusterFile) -> Int {
         let index = peers.count
         network.addHost(host, latency: settings.latency)
-        keyFiles.add()
-        append(NodeID(UInt64(id)), with: file)
+        keyFiles.addMachine()
+        appendPeer(NodeID(UInt64(id)), with: file)
         peers[index].process = .down(isHostUp: false)
         peers[index].hasStarted = false
         record(.custom(.members, "is a new machine at \(network.addresses[index])"), at: index)
         return index
     }
 
-    private mutating func append(_ id: NodeID, with file: SimulatedFile) {
+    private mutating func appendPeer(_ id: NodeID, with file: SimulatedClusterFile) {
         let index = peers.count
         let clock = newClock()
         var disk = SimulatedDisk()
         disk.id = newDiskID(at: index)
         let loop = EventLoop(newServer(id, at: index, clock, disk, file))
         peers.append(
-            SimulatedPeer(id: id, loop: loop, clock: clock, disk: disk, file: file, firstFile: file)
+            SimulatedPeer(
+                id: id, loop: loop, clock: clock, disk: disk, file: file, fileAtStart: file)
         )
         trace.ids.append(id)
         checker.add(peers[index])
@@ -52,17 +54,17 @@ extension SimulatedCluster {
 
     /// Returns the index of the machine that a cluster file lists under this id, and adds the
     /// machine if it does not exist yet.
-    mutating func findOrAddMachine(_ id: Int, in file: SimulatedFile) -> Int {
+    mutating func findOrAddMachine(_ id: Int, in file: SimulatedClusterFile) -> Int {
         network.addresses.peer(id, in: file) ?? addMachine(id, at: file.hosts[id] ?? id, with: file)
     }
 
     /// Returns the indices of the existing machines that a cluster file lists, ordered by peer id.
-    func machines(of file: SimulatedFile) -> [Int] {
+    func machines(of file: SimulatedClusterFile) -> [Int] {
         file.ids.compactMap { network.addresses.peer($0, in: file) }
     }
 
     /// Replaces a machine's cluster file, and makes its daemon reload the file if the daemon is up.
-    mutating func install(_ file: SimulatedFile, at index: Int) {
+    mutating func install(_ file: SimulatedClusterFile, at index: Int) {
         if file != peers[index].file {
             record(.custom(.members, "gets the file \(file)"), at: index)
         }
@@ -78,7 +80,7 @@ extension SimulatedCluster {
     /// Cuts a machine's power and cancels any scheduled restart, so that the machine stays off.
     mutating func powerOff(_ index: Int) {
         crash(index, .host)
-        peers[index].guardian = nil
+        peers[index].guardProcess = nil
         peers[index].awaitsGuard = false
         removeCommand(of: index)
         clearResources(at: index)
@@ -89,13 +91,14 @@ extension SimulatedCluster {
     /// Creates the server of a machine from the contents of its disk and its cluster file.
     mutating func newServer(
         _ id: NodeID, at index: Int, _ clock: SimulatedClock, _ disk: SimulatedDisk,
-        _ file: SimulatedFile
+        _ file: SimulatedClusterFile
     ) -> SimulatedServer {
-        let keys = ring(of: index, for: file).map {
+        let keys = keyRing(of: index, for: file).map {
             KeySettings($0, unsigned: file.keys == .optional ? .accepted : .refused)
         }
         var server = ServerSettings(
-            cluster: Wire.cluster, id: id, peers: [file.peer(Int(id.number))], timing: file.timing,
+            cluster: SimulationCodec.clusterName, id: id, peers: [file.peer(Int(id.number))],
+            timing: file.timing,
             isPreempting: settings.preempts, isDrained: disk.isDrained, keys: keys)
         server.peers = file.peers
         server.mayBootstrap = file.mayBootstrap
@@ -117,7 +120,7 @@ extension SimulatedCluster {
 
     /// Returns the signing keys that a program on a machine uses with this cluster file, or `nil`
     /// if the file configures no keys.
-    func ring(of index: Int, for file: SimulatedFile) -> KeyRing? {
+    func keyRing(of index: Int, for file: SimulatedClusterFile) -> KeyRing? {
         switch file.keys {
         case .none: nil
         case .optional, .required: keyFiles.ring(of: index)
@@ -132,6 +135,7 @@ extension SimulatedCluster {
 
     private mutating func newClock() -> SimulatedClock {
         guard settings.hasSkewedClocks else { return SimulatedClock(reading: 0) }
-        return SimulatedClock(reading: randomReading(), at: now, partsPerMillion: randomDrift())
+        return SimulatedClock(
+            reading: randomClockReading(), at: now, partsPerMillion: randomDrift())
     }
 }

@@ -6,9 +6,9 @@ internal import RaftWire
 /// A moment during a membership change at which a fault does the most harm.
 ///
 /// The associated value of each case is the index of the machine concerned.
-enum Opening: Hashable, Sendable {
+enum FaultOpportunity: Hashable, Sendable {
     /// A machine has created or adopted a membership record, but has not saved it yet.
-    case record(of: Int)
+    case unsavedRecord(of: Int)
     /// A machine with an empty disk has saved a membership record, but has not saved a term yet.
     case firstRecord(of: Int)
     /// A machine has just become a candidate.
@@ -24,23 +24,26 @@ extension SimulatedCluster {
     /// the peer simulates an earlier version.
     mutating func newDiskID(at index: Int) -> UInt64? {
         guard settings.recordsMembers, index >= settings.oldPeers else { return nil }
-        serial += 1
-        return UInt64(serial)
+        lastSerialNumber += 1
+        return UInt64(lastSerialNumber)
     }
 
     /// Saves a membership record in the background, unless the disk is full or the daemon dies
     /// first.
     mutating func write(record bytes: [UInt8], settingLogAside: Bool, at index: Int) {
-        let isSlow = suffers(.slowDisk) && generators.disks.oneIn(8)
+        let isSlow = isInjecting(.slowDisk) && generators.disks.oneIn(8)
         let delay = isSlow ? generators.disks.longTailed(from: 500, doublings: 12) : 0
-        plan(inIncarnationOf: index, after: settings.flush + delay + stall(of: index)) { cluster in
+        schedule(
+            inIncarnationOf: index,
+            after: settings.flushDuration + delay + remainingDiskStall(of: index)
+        ) { cluster in
             guard cluster.now >= cluster.peers[index].fullUntil,
                 !cluster.peers[index].refusesRecords, let record = MembershipRecord(bytes: bytes)
             else { return cluster.handle(.recordSaved(failure: "the disk is full"), at: index) }
-            if settingLogAside { cluster.peers[index].disk.setLogAside() }
+            if settingLogAside { cluster.peers[index].disk.backUpLog() }
             cluster.peers[index].disk.record = record
             if cluster.settings.changesMachines, cluster.peers[index].disk.state.isEmpty {
-                cluster.openings.append(.firstRecord(of: index))
+                cluster.faultOpportunities.append(.firstRecord(of: index))
             }
             cluster.record(.custom(.members, "saves the members: \(record.summary)"), at: index)
             cluster.handle(.recordSaved(failure: nil), at: index)
@@ -71,7 +74,7 @@ extension SimulatedCluster {
     /// All peers in the file must be running, must be allowed to vote, and must have saved the same
     /// settled membership record, which lists exactly those peers. One of them must be a leader
     /// whose service works.
-    func hasSettled(on file: SimulatedFile) -> Bool {
+    func hasSettled(on file: SimulatedClusterFile) -> Bool {
         let members = machines(of: file)
         guard members.count == file.hosts.count, let record = peers[members[0]].disk.record,
             record.phase == .settled,

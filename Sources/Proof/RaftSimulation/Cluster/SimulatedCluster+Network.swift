@@ -10,45 +10,49 @@ extension SimulatedCluster {
     /// a client bypasses that network.
     mutating func send(_ datagram: OutgoingDatagram, from index: Int) {
         statistics[.datagrams] += 1
-        if settings.datagramCost > 0 { occupy(index) }
+        if settings.datagramCost > 0 { chargeDatagramCost(index) }
         guard let receiver = network.addresses.peer(at: datagram.destination) else {
-            if !reply(datagram, from: index) { recordClientReply(datagram.bytes, from: index) }
+            if !routeToStoreClient(datagram, from: index) {
+                recordClientReply(datagram.bytes, from: index)
+            }
             return
         }
         guard var envelope = datagram.envelope else {
             // A greeting also contains a message, and so does a datagram that is resent after an
             // authentication challenge.
-            return launch(
-                datagram.bytes, Wire.envelope(in: datagram.bytes), from: index, to: receiver)
+            return transmit(
+                datagram.bytes, SimulationCodec.envelope(in: datagram.bytes), from: index,
+                to: receiver)
         }
         var bytes = datagram.bytes
         if min(index, receiver) < settings.oldPeers {
             // An old follower stays silent until its write completes, and an old leader retries
             // with its next heartbeat. The old peers are simulated with the current node, which
             // would answer each "not saved yet" reply at once and so cause an endless loop.
-            if envelope.message.awaitsDisk, index < settings.oldPeers || generators.faults.oneIn(2)
+            if envelope.message.reportsUnsavedEntries,
+                index < settings.oldPeers || generators.faults.oneIn(2)
             {
                 return
             }
             envelope = Envelope(
                 to: envelope.to, sequence: envelope.sequence,
-                message: envelope.message.ofEarlierVersion)
-            bytes = Wire.bytes(
+                message: envelope.message.withoutNewerFields)
+            bytes = SimulationCodec.bytes(
                 of: envelope, from: peers[index].id,
                 configuration: peers[index].server.peer.digest)
         } else if !settings.timings.isEmpty {
             // Peers with different timings reject each other. Scripted tests need such peers, so
             // their messages are encoded in the old format, which omits the timing.
-            bytes = Wire.bytes(of: envelope, from: peers[index].id)
+            bytes = SimulationCodec.bytes(of: envelope, from: peers[index].id)
         }
-        launch(bytes, envelope, from: index, to: receiver)
+        transmit(bytes, envelope, from: index, to: receiver)
     }
 
     /// Remembers a reply to a client, and tells the lease checker about any lease that the reply
     /// reports.
     private mutating func recordClientReply(_ bytes: [UInt8], from index: Int) {
         lastReply = bytes
-        guard let lease = Wire.lease(in: bytes) else { return }
+        guard let lease = SimulationCodec.lease(in: bytes) else { return }
         checker.leases.recordAdvertisedLease(lease, of: index, at: now)
     }
 
@@ -57,15 +61,15 @@ extension SimulatedCluster {
     /// The packet belongs to the sender's current incarnation unless `incarnation` names an earlier
     /// one. If `Settings.changesMachines` is set, the packet waits in `pendingPackets` until the
     /// driver of the run dispatches it.
-    mutating func launch(
+    mutating func transmit(
         _ bytes: [UInt8], _ envelope: Envelope?, from sender: Int, to receiver: Int,
         inIncarnation incarnation: Int? = nil
     ) {
-        serial += 1
-        var packet = Flight(
+        lastSerialNumber += 1
+        var packet = InFlightPacket(
             sender: sender, receiver: receiver,
             input: .datagram(IncomingDatagram(bytes, from: network.addresses[sender])),
-            envelope: envelope, serial: serial,
+            envelope: envelope, serial: lastSerialNumber,
             senderIncarnation: incarnation ?? peers[sender].incarnation)
         packet.senderID = peers[sender].id
         if let id = envelope?.to {
@@ -75,22 +79,22 @@ extension SimulatedCluster {
         packet.receiverIncarnation = peers[packet.addressee].incarnation
         guard settings.changesMachines else { return dispatch(packet) }
         if envelope != nil, peers[sender].disk.record != nil {
-            packet.recordedDisk = peers[sender].disk.id
+            packet.senderDiskID = peers[sender].disk.id
         }
-        departures.append(packet)
+        pendingPackets.append(packet)
     }
 
     /// Puts a packet on the network, which decides whether, when and how often it arrives.
     ///
     /// The packet takes `delay` microseconds longer than it otherwise would.
-    mutating func dispatch(_ packet: Flight, delay: Int64 = 0) {
+    mutating func dispatch(_ packet: InFlightPacket, delay: Int64 = 0) {
         var packet = packet
         let sender = packet.sender
         let receiver = packet.receiver
         let bytes = packet.bytes
-        if suffers(.adversary), settings.hasKeys { network.adversary.heard.keep(packet) }
-        let isReply = packet.envelope?.message.isReplyAboutVotes == true
-        if suffers(.staleReply), isReply { network.replies[receiver].keep(packet) }
+        if isInjecting(.adversary), settings.hasKeys { network.adversary.captured.add(packet) }
+        let isReply = packet.envelope?.message.isElectionReply == true
+        if isInjecting(.staleReply), isReply { network.replies[receiver].add(packet) }
         var times: [TrueTime] = []
         if let departure = network.departure(of: bytes.count, from: sender, at: now) {
             times = network.arrivals(
@@ -113,9 +117,9 @@ extension SimulatedCluster {
                 bytes, from: sender, to: receiver, at: now, arrival: nil, isCut: isCut)
         }
         for time in times {
-            packet.datagram = trace.recorder?.recordDatagram(
+            packet.recordingNumber = trace.recorder?.recordDatagram(
                 bytes, from: sender, to: receiver, at: now, arrival: time)
-            plan(packet, at: time)
+            scheduleArrival(of: packet, at: time)
         }
     }
 
@@ -124,24 +128,24 @@ extension SimulatedCluster {
     /// The checker then accepts it if either machine bootstraps a new cluster while the other is a
     /// member of an existing one.
     mutating func markUnreachable(between one: Int, and other: Int) {
-        checker.machines[one].missed.insert(other)
-        checker.machines[other].missed.insert(one)
+        checker.machines[one].unreachableMachines.insert(other)
+        checker.machines[other].unreachableMachines.insert(one)
     }
 
-    mutating func plan(_ packet: Flight, at time: TrueTime) {
+    mutating func scheduleArrival(of packet: InFlightPacket, at time: TrueTime) {
         if isFaulty { network.lastFaultyArrival = max(network.lastFaultyArrival, time) }
-        plan(at: time) { $0.reach(packet) }
+        schedule(at: time) { $0.enqueueAtHost(packet) }
     }
 
     /// Queues an arriving packet at its host, which processes datagrams one at a time.
-    private mutating func reach(_ packet: Flight) {
-        guard settings.datagramCost > 0 else { return arrive(packet) }
-        occupy(packet.receiver)
-        plan(at: peers[packet.receiver].busyUntil) { $0.arrive(packet) }
+    private mutating func enqueueAtHost(_ packet: InFlightPacket) {
+        guard settings.datagramCost > 0 else { return deliverToInbox(packet) }
+        chargeDatagramCost(packet.receiver)
+        schedule(at: peers[packet.receiver].busyUntil) { $0.deliverToInbox(packet) }
     }
 
     /// Keeps a host busy for the time that it needs to send or receive one more datagram.
-    private mutating func occupy(_ index: Int) {
+    private mutating func chargeDatagramCost(_ index: Int) {
         peers[index].busyUntil = max(now, peers[index].busyUntil) + settings.datagramCost
     }
 
@@ -149,32 +153,33 @@ extension SimulatedCluster {
     ///
     /// The replies were meant for an earlier incarnation of the peer.
     mutating func deliverStaleReplies(to receiver: Int) {
-        guard suffers(.staleReply), generators.faults.oneIn(2) else { return }
+        guard isInjecting(.staleReply), generators.faults.oneIn(2) else { return }
         let archive = network.replies[receiver]
         for packet in generators.faults.oneIn(2) ? archive.first : archive.latestInOrder
         where !generators.faults.oneIn(3) {
             statistics.faults[.staleReply] += 1
-            plan(packet, at: now + generators.faults.longTailed(from: 100, doublings: 12))
+            scheduleArrival(
+                of: packet, at: now + generators.faults.longTailed(from: 100, doublings: 12))
         }
     }
 
     /// Puts a packet into the inbox of the receiving daemon, or refuses the packet if no process on
     /// the host has the socket open.
-    private mutating func arrive(_ packet: Flight) {
+    private mutating func deliverToInbox(_ packet: InFlightPacket) {
         let receiver = packet.receiver
         switch peers[receiver].process {
-        case .running, .suspended, .leaving:
+        case .running, .suspended, .exiting:
             peers[receiver].inbox.append(packet)
-            alert(receiver)
+            notifyOfInput(receiver)
         case .down(let isHostUp):
-            if isHostUp, peers[receiver].guardian?.holdsSocket != true { refuse(packet) }
+            if isHostUp, peers[receiver].guardProcess?.holdsSocket != true { refuse(packet) }
         }
     }
 
     /// Returns a "connection refused" error to the sender of a packet.
     ///
     /// The refusal travels over the network, so it can be lost too.
-    private mutating func refuse(_ packet: Flight) {
+    private mutating func refuse(_ packet: InFlightPacket) {
         guard case .datagram = packet.input, packet.sender >= 0 else { return }
         let host = packet.receiver
         let sender = packet.sender
@@ -182,11 +187,11 @@ extension SimulatedCluster {
             from: host, to: sender, isReply: false, at: now, &statistics.faults)
         guard times.count == 1 else { return }
         statistics[.refusals] += 1
-        var refusal = Flight(
+        var refusal = InFlightPacket(
             sender: host, receiver: sender, input: .refused(by: network.addresses[host]))
-        refusal.datagram = trace.recorder?.recordRefusal(
-            of: packet.datagram, arrival: times[0], at: now)
-        plan(refusal, at: times[0])
+        refusal.recordingNumber = trace.recorder?.recordRefusal(
+            of: packet.recordingNumber, arrival: times[0], at: now)
+        scheduleArrival(of: refusal, at: times[0])
     }
 
     /// Starts resolving the host name of another peer, which takes a random time.
@@ -195,20 +200,20 @@ extension SimulatedCluster {
         if isFaulty, let other = network.addresses.names[name] {
             markUnreachable(between: index, and: other)
         }
-        plan(inIncarnationOf: index, after: delay) { $0.finishLookup(of: id, name, at: index) }
+        schedule(inIncarnationOf: index, after: delay) { $0.finishLookup(of: id, name, at: index) }
     }
 
     /// Returns whether a peer's host is down, in which case its name does not resolve.
-    func isHostGone(_ index: Int) -> Bool { peers[index].process == .down(isHostUp: false) }
+    func isHostDown(_ index: Int) -> Bool { peers[index].process == .down(isHostUp: false) }
 
     /// Reports the result of a name lookup to a daemon, or starts the lookup again if the daemon is
     /// not running.
     private mutating func finishLookup(of id: NodeID, _ name: String, at index: Int) {
         guard peers[index].isRunning else { return startLookup(of: id, name, at: index) }
-        if let endpoint = SimulatedAddresses.endpoint(spelled: name) {
+        if let endpoint = SimulatedAddresses.endpoint(parsing: name) {
             return handle(.resolved(id, [endpoint]), at: index)
         }
-        guard let other = network.addresses.names[name], !isHostGone(other),
+        guard let other = network.addresses.names[name], !isHostDown(other),
             !(isFaulty && generators.processes.oneIn(8))
         else { return handle(.lookupFailed(id, "no such host"), at: index) }
         handle(.resolved(id, [network.addresses[other]]), at: index)
@@ -218,7 +223,7 @@ extension SimulatedCluster {
 extension Message {
     /// The same message without the newer fields, as an old peer (one built from commit 0c2e84b)
     /// would send it.
-    fileprivate var ofEarlierVersion: Message {
+    fileprivate var withoutNewerFields: Message {
         switch self {
         case .appendEntries(let request):
             .appendEntries(
@@ -243,7 +248,7 @@ extension Message {
 
     /// Whether this message is a follower's reply that it has received the entries but has not
     /// saved them yet.
-    fileprivate var awaitsDisk: Bool {
+    fileprivate var reportsUnsavedEntries: Bool {
         guard case .appendEntriesReply(let reply) = self else { return false }
         return !reply.isSuccess && reply.match != nil
     }
@@ -256,7 +261,7 @@ extension Message {
 
     /// Whether this message is a reply that can influence an election, namely a vote reply or a
     /// probe reply.
-    fileprivate var isReplyAboutVotes: Bool {
+    fileprivate var isElectionReply: Bool {
         switch self {
         case .requestVoteReply, .probeReply: true
         default: false

@@ -5,7 +5,7 @@ internal import RaftService
 
 extension SimulatedCluster {
     /// The way in which a daemon crashes.
-    enum End {
+    enum CrashKind {
         /// Only the daemon's process dies, so its host stays up and refuses the datagrams that are
         /// sent to it.
         case process
@@ -15,27 +15,27 @@ extension SimulatedCluster {
 
     /// Schedules a wake-up for the next deadline of a peer's event loop, unless an earlier wake-up
     /// is already scheduled.
-    mutating func planWake(of index: Int) {
-        plan(wakeOf: index, at: withPeer(at: index, { $0.loop.deadline }))
+    mutating func scheduleWakeUp(of index: Int) {
+        scheduleWakeUp(of: index, at: withPeer(at: index, { $0.loop.deadline }))
     }
 
     /// Schedules a wake-up for the moment when the peer's own clock shows `instant`, unless an
     /// earlier wake-up is already scheduled.
-    mutating func plan(wakeOf index: Int, at instant: Instant) {
+    mutating func scheduleWakeUp(of index: Int, at instant: Instant) {
         let time = peers[index].clock.time(of: instant)
         guard time < peers[index].wakeTime else { return }
         peers[index].wakeTime = max(time, now)
-        plan(at: max(time, now)) { $0.wake(index) }
+        schedule(at: max(time, now)) { $0.handleWakeUp(index) }
     }
 
     /// Handles a peer's scheduled wake-up, unless that wake-up has been rescheduled in the
     /// meantime.
-    private mutating func wake(_ index: Int) {
+    private mutating func handleWakeUp(_ index: Int) {
         guard peers[index].wakeTime == now else { return }
         peers[index].wakeTime = .never
         switch peers[index].process {
         case .running: fireTimers(index)
-        case .leaving: supervise(.clockAdvanced, at: index)
+        case .exiting: supervise(.clockAdvanced, at: index)
         case .suspended, .down: break
         }
     }
@@ -48,10 +48,10 @@ extension SimulatedCluster {
 
     /// Makes a daemon handle its new inputs, either at once or after a random delay that simulates
     /// a busy machine.
-    mutating func alert(_ index: Int) {
+    mutating func notifyOfInput(_ index: Int) {
         guard isFaulty, settings.wakeDelay > 0 else { return runEventLoop(at: index) }
         let delay = generators.processes.number(in: 0...settings.wakeDelay)
-        plan(inIncarnationOf: index, after: delay) { $0.runEventLoop(at: index) }
+        schedule(inIncarnationOf: index, after: delay) { $0.runEventLoop(at: index) }
     }
 
     /// Suspends a running daemon for this many microseconds.
@@ -62,16 +62,16 @@ extension SimulatedCluster {
         peers[index].process = .suspended
         peers[index].stallCount += 1
         record(.paused, at: index)
-        excuseCommand(of: index)
-        checker.hooks[index].excuse()
-        plan(inIncarnationOf: index, after: duration) { $0.resume(index) }
+        exemptCommandIfUnsupervised(of: index)
+        checker.hooks[index].waiveTimeLimit()
+        schedule(inIncarnationOf: index, after: duration) { $0.resume(index) }
     }
 
     mutating func resume(_ index: Int) {
         guard peers[index].process == .suspended else { return }
         peers[index].process = .running
         record(.resumed, at: index)
-        checker.machines[index].steadySince = now
+        checker.machines[index].runningSince = now
         readGuardEvents(index)
         if peers[index].isRunning { fireTimers(index) }
     }
@@ -79,15 +79,17 @@ extension SimulatedCluster {
     /// Kills a daemon, alone or together with its host.
     ///
     /// A disk write that is in progress may reach the disk completely, partly or not at all.
-    mutating func crash(_ index: Int, _ kind: End) {
+    mutating func crash(_ index: Int, _ kind: CrashKind) {
         guard peers[index].isUp else { return }
         if peers[index].node.isLeader { statistics.recordLeaderLoss(at: now) }
-        if let change = peers[index].written { peers[index].disk.write(change, randomExtent()) }
+        if let change = peers[index].writeInProgress {
+            peers[index].disk.write(change, randomWriteExtent())
+        }
         checker.recordCrash(of: index, peers[index])
         peers[index].inbox = []
-        peers[index].reading = []
+        peers[index].packetsBeingRead = []
         peers[index].isInEventLoop = false
-        peers[index].written = nil
+        peers[index].writeInProgress = nil
         peers[index].writeOutcome = nil
         peers[index].unwrittenMemory = nil
         peers[index].isRepeatingWrite = false
@@ -99,37 +101,37 @@ extension SimulatedCluster {
         record(kind == .process ? .killed : .lostPower, at: index)
         switch kind {
         case .process:
-            write(.daemonDied, toGuardOf: index)
-            excuseCommand(of: index)
+            send(.daemonDied, toGuardOf: index)
+            exemptCommandIfUnsupervised(of: index)
         case .host:
-            peers[index].guardian = nil
+            peers[index].guardProcess = nil
             removeCommand(of: index)
             clearResources(at: index)
         }
     }
 
     /// Crashes a daemon and schedules its restart, as a service manager would.
-    mutating func restart(_ index: Int, after kind: End = .process) {
+    mutating func restart(_ index: Int, after kind: CrashKind = .process) {
         crash(index, kind)
-        planRestart(of: index)
+        scheduleRestart(of: index)
     }
 
     /// Simulates a disk error, which makes the daemon exit as soon as its command has ended.
     mutating func failDisk(of index: Int) {
         record(.diskFailed, at: index)
-        leave(index)
+        beginExit(index)
     }
 
     /// Schedules the start of a dead daemon after `delay` microseconds, or after a random delay if
     /// `delay` is `nil`.
-    mutating func planRestart(of index: Int, after delay: Int64? = nil) {
+    mutating func scheduleRestart(of index: Int, after delay: Int64? = nil) {
         let delay = delay ?? generators.faults.longTailed(from: 2_000, doublings: 10)
-        plan(inIncarnationOf: index, after: delay) { $0.start(index) }
+        schedule(inIncarnationOf: index, after: delay) { $0.start(index) }
     }
 
     /// Gives a host that has lost power a clock with a new reading and a new drift.
-    private mutating func boot(_ index: Int) {
-        guard settings.hasSkewedClocks, isHostGone(index) else { return }
+    private mutating func resetClockAfterPowerLoss(_ index: Int) {
+        guard settings.hasSkewedClocks, isHostDown(index) else { return }
         peers[index].clock = SimulatedClock(
             reading: readingAtBoot(of: peers[index].clock), at: now,
             partsPerMillion: randomDrift())
@@ -144,7 +146,7 @@ extension SimulatedCluster {
         switch generators.faults.below(3) {
         case 0: return max(1, clock.firstReading - min(difference, 20_000))
         case 1: return max(1, Int64(clock.instant(at: now).microseconds) - difference)
-        default: return randomReading()
+        default: return randomClockReading()
         }
     }
 
@@ -153,17 +155,17 @@ extension SimulatedCluster {
     /// If the previous daemon's guard process still holds the lock on the disk, the start is
     /// postponed until that guard exits.
     mutating func start(_ index: Int) {
-        boot(index)
+        resetClockAfterPowerLoss(index)
         let peer = peers[index]
         guard !peer.isUp, peer.file.lists(peer.id) || peer.disk.record != nil else { return }
-        peers[index].awaitsGuard = peer.guardian != nil
-        guard peer.guardian == nil else { return }
+        peers[index].awaitsGuard = peer.guardProcess != nil
+        guard peer.guardProcess == nil else { return }
         peers[index].hasStarted = true
-        keyFiles.read(by: index)
+        keyFiles.load(by: index)
         let earlierTiming = peer.node.timing
         peers[index].loop = EventLoop(
             newServer(peer.id, at: index, peer.clock, peer.disk, peer.file))
-        peers[index].firstFile = peer.file
+        peers[index].fileAtStart = peer.file
         peers[index].process = .running
         peers[index].wakeTime = .never
         // If the disk does not say how long the peer's promises last, the new process cannot know
@@ -173,15 +175,15 @@ extension SimulatedCluster {
         }
         report(checker.checkDaemonStart(of: index, peers[index], at: now), by: index)
         record(.started(isEmpty: peer.disk.state.isEmpty), at: index)
-        begin(index)
-        if !peer.hasStarted { vouch(for: index) }
+        runStartup(of: index)
+        if !peer.hasStarted { vouchAtRandom(for: index) }
         deliverStaleReplies(to: index)
     }
 
     /// Starts the guard process of a newly started daemon, and runs the first iterations of the
     /// daemon's event loop.
-    mutating func begin(_ index: Int) {
-        let plan = settings.guardPlan(at: peers[index].firstFile.timing)
+    mutating func runStartup(of index: Int) {
+        let plan = settings.guardPlan(at: peers[index].fileAtStart.timing)
         peers[index].supervisor = GuardSupervisor(plan, at: clock(index))
         peers[index].guardEvents = EventQueue()
         clearResources(at: index)
@@ -202,7 +204,7 @@ extension SimulatedCluster {
     /// The longest time for which hooks can delay a daemon's exit, in microseconds.
     ///
     /// One hook can be running and two can be pending, and each may run until it is killed.
-    var hookTime: Int64 { settings.mix[.hook] > 0 ? 33_000_000 : 0 }
+    var longestHookDelay: Int64 { settings.mix[.hook] > 0 ? 33_000_000 : 0 }
 
     /// Reports a violation if a daemon is still running after `delay` microseconds plus the time
     /// that a shutdown may take.
@@ -217,10 +219,10 @@ extension SimulatedCluster {
         let cleanup = guardPlan.hasCleanup ? 2 * guardPlan.longestTimeAfterKill.microseconds : 0
         let timeout = peers[index].node.timing.electionTimeout.upperBound.microseconds
         let shutdownTime = max(settings.longestTimeout, timeout) * 2 + cleanup + 3_000_000
-        plan(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
+        schedule(inIncarnationOf: index, after: delay + shutdownTime) { cluster in
             guard cluster.peers[index].stallCount == stallCount, cluster.peers[index].isRunning
             else { return }
-            cluster.report("\(cluster.trace.subject(index)) does not stop when asked to")
+            cluster.report("\(cluster.trace.peerName(index)) does not stop when asked to")
         }
     }
 }

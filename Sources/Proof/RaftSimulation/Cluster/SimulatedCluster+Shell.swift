@@ -5,7 +5,7 @@ internal import RaftGuard
 extension SimulatedCluster {
     private enum ShellFault: CaseIterable { case failure, hanging, slowness, noStart }
 
-    mutating func startCheck(at index: Int) -> GuardInput {
+    mutating func startHealthCheck(at index: Int) -> GuardInput {
         let failuresInEight = isFaulty ? peers[index].command?.failingChecks ?? 0 : 0
         let fault: ShellFault? =
             switch peers[index].defect {
@@ -18,23 +18,23 @@ extension SimulatedCluster {
         if fault != nil { statistics.faults[.check] += 1 }
         let duration = generators.processes.longTailed(
             from: 200, doublings: fault == .slowness ? 14 : 4)
-        return start(.check, fault, at: index, taking: duration)
+        return startShellProcess(.check, fault, at: index, taking: duration)
     }
 
     mutating func startCleanup(at index: Int) -> GuardInput {
         checker.commands.recordCleanupAttempt(of: index)
         if let command = peers[index].command,
-            command.peerIncarnation == peers[index].guardian?.peerIncarnation,
+            command.peerIncarnation == peers[index].guardProcess?.peerIncarnation,
             !command.isStandingBy
         {
             report(["its clean-up starts beside its command"], by: index)
         }
         // A cleanup that has failed once is likely to fail again.
-        let odds = peers[index].guardian?.subject.isRetryingCleanup == true ? 2 : 8
-        let fault = randomFault(if: suffers(.commandEnd) && generators.processes.oneIn(odds))
+        let odds = peers[index].guardProcess?.logic.isRetryingCleanup == true ? 2 : 8
+        let fault = randomFault(if: isInjecting(.commandEnd) && generators.processes.oneIn(odds))
         let duration = generators.processes.longTailed(
             from: fault == .slowness ? 20_000 : 500, doublings: 7)
-        return start(.cleanup, fault, at: index, taking: duration)
+        return startShellProcess(.cleanup, fault, at: index, taking: duration)
     }
 
     /// Simulates the cleanup that a daemon runs before it starts listening.
@@ -42,8 +42,8 @@ extension SimulatedCluster {
     /// - Returns: A description of the failure, or `nil` if the cleanup succeeded or was not
     ///   needed.
     mutating func cleanUpAtStart(of index: Int) -> String? {
-        guard guardPlan.hasCleanup, suffers(.commandEnd), generators.processes.oneIn(4) else {
-            checker.commands.dirty.remove(index)
+        guard guardPlan.hasCleanup, isInjecting(.commandEnd), generators.processes.oneIn(4) else {
+            checker.commands.notCleanedUp.remove(index)
             return nil
         }
         return "exited with status 1"
@@ -51,78 +51,88 @@ extension SimulatedCluster {
 
     /// The indices of the peers that run no active command, but have not successfully cleaned up
     /// after their last one.
-    var dirtyPeers: [Int] {
+    var peersNeedingCleanup: [Int] {
         peers.indices.filter {
-            checker.commands.dirty.contains($0) && peers[$0].command?.isStandingBy != false
+            checker.commands.notCleanedUp.contains($0) && peers[$0].command?.isStandingBy != false
         }
     }
 
-    private mutating func start(
+    private mutating func startShellProcess(
         _ task: GuardTask, _ fault: ShellFault?, at index: Int, taking duration: Int64
     ) -> GuardInput {
-        children += 1
+        lastProcessNumber += 1
         if fault == .noStart { return .spawnFailed(task, errno: 11) }
-        peers[index].guardian?.shell = SimulatedShell(
-            task: task, run: children, end: .status(fault == .failure ? 1 : 0))
-        if fault != .hanging { planShellEnd(of: index, after: duration) }
-        return .spawned(task, process: UInt32(children))
+        peers[index].guardProcess?.shellProcess = SimulatedShellProcess(
+            task: task, processNumber: lastProcessNumber, end: .status(fault == .failure ? 1 : 0))
+        if fault != .hanging { scheduleShellProcessEnd(of: index, after: duration) }
+        return .spawned(task, process: UInt32(lastProcessNumber))
     }
 
     private mutating func randomFault(if shouldFail: Bool) -> ShellFault? {
         shouldFail ? generators.processes.pick(ShellFault.allCases) : nil
     }
 
-    private mutating func planShellEnd(of index: Int, after delay: Int64) {
-        guard let run = peers[index].guardian?.shell?.run else { return }
-        plan(after: delay) { $0.endShell(index, run) }
+    private mutating func scheduleShellProcessEnd(of index: Int, after delay: Int64) {
+        guard let processNumber = peers[index].guardProcess?.shellProcess?.processNumber else {
+            return
+        }
+        schedule(after: delay) { $0.endShellProcess(index, processNumber) }
     }
 
     /// Makes the running health check or cleanup end this many microseconds from now.
     ///
     /// The process gets a new number, which cancels the end that was scheduled before.
     mutating func suspendShellProcess(of index: Int, for duration: Int64) {
-        children += 1
-        peers[index].guardian?.shell?.run = children
-        planShellEnd(of: index, after: duration)
+        lastProcessNumber += 1
+        peers[index].guardProcess?.shellProcess?.processNumber = lastProcessNumber
+        scheduleShellProcessEnd(of: index, after: duration)
     }
 
     /// Kills the running health check or cleanup.
     ///
     /// Occasionally the process acts as if it were blocked on a disk, and exits much later however
     /// often it is killed.
-    mutating func killShell(of index: Int) {
-        guard let shell = peers[index].guardian?.shell, shell.end != .signal(9) else { return }
-        peers[index].guardian?.shell?.end = .signal(9)
+    mutating func killShellProcess(of index: Int) {
+        guard let shellProcess = peers[index].guardProcess?.shellProcess,
+            shellProcess.end != .signal(9)
+        else { return }
+        peers[index].guardProcess?.shellProcess?.end = .signal(9)
         let delay =
-            suffers(.check) && generators.processes.oneIn(8)
+            isInjecting(.check) && generators.processes.oneIn(8)
             ? generators.processes.longTailed(from: 5_000, doublings: 12)
             : generators.processes.number(in: 10...1_000)
-        planShellEnd(of: index, after: delay)
+        scheduleShellProcessEnd(of: index, after: delay)
     }
 
     /// Ends the running health check or cleanup immediately, even if it hangs or is blocked on a
     /// disk.
-    mutating func releaseShell(of index: Int) {
-        if let shell = peers[index].guardian?.shell { endShell(index, shell.run) }
+    mutating func endShellProcessNow(of index: Int) {
+        if let shellProcess = peers[index].guardProcess?.shellProcess {
+            endShellProcess(index, shellProcess.processNumber)
+        }
     }
 
     /// Ends the health check or cleanup with this process number, and notifies the guard.
     ///
     /// If the service's command has already ended, this process was the guard's last descendant.
-    private mutating func endShell(_ index: Int, _ processNumber: Int) {
-        guard let shell = peers[index].guardian?.shell, shell.run == processNumber else { return }
-        peers[index].guardian?.shell = nil
-        if shell.task == .cleanup, shell.end == .status(0) { checker.commands.dirty.remove(index) }
-        write(.taskEnded(shell.task, shell.end), toGuardOf: index)
+    private mutating func endShellProcess(_ index: Int, _ processNumber: Int) {
+        guard let shellProcess = peers[index].guardProcess?.shellProcess,
+            shellProcess.processNumber == processNumber
+        else { return }
+        peers[index].guardProcess?.shellProcess = nil
+        if shellProcess.task == .cleanup, shellProcess.end == .status(0) {
+            checker.commands.notCleanedUp.remove(index)
+        }
+        send(.taskEnded(shellProcess.task, shellProcess.end), toGuardOf: index)
         notifyGuardIfDescendantsGone(index)
     }
 
     /// Notifies a machine's guard process if all its descendant processes have ended.
     mutating func notifyGuardIfDescendantsGone(_ index: Int) {
-        if !hasDescendants(index) { write(.descendantsGone, toGuardOf: index) }
+        if !guardHasDescendants(index) { send(.descendantsGone, toGuardOf: index) }
     }
 
-    func hasDescendants(_ index: Int) -> Bool {
-        peers[index].command != nil || peers[index].guardian?.shell != nil
+    func guardHasDescendants(_ index: Int) -> Bool {
+        peers[index].command != nil || peers[index].guardProcess?.shellProcess != nil
     }
 }

@@ -22,7 +22,7 @@ struct SimulatedStandby: Sendable {
 
     /// The term of the lease under which the guard process has put the standby, or `nil` if the
     /// standby has no lease yet.
-    var leased: Term?
+    var leasedTerm: Term?
 
     /// The fencing token that the standby has received from the daemon, or `nil` if it has none yet.
     var token: Term?
@@ -34,25 +34,26 @@ extension SimulatedCluster {
     /// Makes the command that was just started behave as a standby.
     mutating func beginStandby(_ number: UInt64, at index: Int) {
         peers[index].command?.standby = SimulatedStandby(number: number)
-        planMove(ofStandbyOf: index)
+        scheduleStandbyAction(at: index)
     }
 
-    private mutating func planMove(ofStandbyOf index: Int) {
-        guard let run = peers[index].command?.run else { return }
+    private mutating func scheduleStandbyAction(at index: Int) {
+        guard let processNumber = peers[index].command?.processNumber else { return }
         let delay = generators.processes.longTailed(from: 1_000, doublings: isFaulty ? 10 : 7)
-        plan(after: delay) { $0.moveStandby(index, run) }
+        schedule(after: delay) { $0.performStandbyAction(index, processNumber) }
     }
 
     /// Lets a standby take one action, which is random while faults are injected.
     ///
     /// Action 0 withdraws the request for the leadership, 1 freezes the standby, 2 writes to the
     /// store, and 3 to 7 request the leadership.
-    private mutating func moveStandby(_ index: Int, _ run: Int) {
-        guard let command = peers[index].command, command.run == run, !command.isMainGone,
+    private mutating func performStandbyAction(_ index: Int, _ processNumber: Int) {
+        guard let command = peers[index].command, command.processNumber == processNumber,
+            !command.hasMainProcessEnded,
             let standby = command.standby, isFaulty || standby.token == nil
         else { return }
-        planMove(ofStandbyOf: index)
-        let healedAction = peers[index].holdsStandbyBack ? 0 : 7
+        scheduleStandbyAction(at: index)
+        let healedAction = peers[index].keepsStandbyWarming ? 0 : 7
         let action = isFaulty ? generators.processes.below(8) : healedAction
         peers[index].command?.standby?.isFrozen = action == 1
         guard peers[index].isRunning, peers[index].standbySocket?.run == standby.number else {
@@ -75,8 +76,8 @@ extension SimulatedCluster {
     /// Sends an HTTP request from a standby on a new connection, and returns the number of that
     /// connection.
     private mutating func send(_ request: [UInt8], byStandbyOf index: Int) -> Int {
-        serial += 1
-        let connection = serial
+        lastSerialNumber += 1
+        let connection = lastSerialNumber
         let time = clock(index)
         peers[index].standbySocket?.service.server.open(connection, at: time)
         peers[index].standbySocket?.service.server.receive(request, from: connection, at: time)
@@ -100,14 +101,14 @@ extension SimulatedCluster {
                 continue
             }
             let namedTerm = StoreTransaction(bytes)?.term
-            let expectedTerm = token ?? peers[index].command?.standby?.leased
+            let expectedTerm = token ?? peers[index].command?.standby?.leasedTerm
             if namedTerm == nil || namedTerm != expectedTerm {
                 report("a change of its standby gets through without its token", by: index)
             }
             // No other client has this ticket.
             if !clients.isEmpty { peers[index].loop.add([.command(bytes, ticket: .max)]) }
         }
-        alert(index)
+        notifyOfInput(index)
     }
 
     /// Answers a standby's pending request for the leadership, as the daemon does.
@@ -138,7 +139,7 @@ extension SimulatedCluster {
         peers[index].command?.standby?.leadRequest = nil
         guard response.status == 200 else { return }
         let text = String(decoding: response.body, as: UTF8.self)
-        guard let term = standby.leased, text == "{\"term\":\(term)}\n" else {
+        guard let term = standby.leasedTerm, text == "{\"term\":\(term)}\n" else {
             return report(
                 "its standby gets a token without the guard holding that lease", by: index)
         }
@@ -150,7 +151,7 @@ extension SimulatedCluster {
     /// From then on, the checks treat the standby as the running service.
     mutating func promoteStandby(of index: Int, in term: Term) {
         guard term != .zero, peers[index].command?.isStandingBy == true else { return }
-        peers[index].command?.standby?.leased = term
+        peers[index].command?.standby?.leasedTerm = term
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp {
             report("its standby gets a lease beside a clean-up, which is not gone", by: index)
@@ -161,9 +162,9 @@ extension SimulatedCluster {
 
 extension SimulatedCommand {
     /// Whether the command is a standby that has no lease yet.
-    var isStandingBy: Bool { standby != nil && standby?.leased == nil }
+    var isStandingBy: Bool { standby != nil && standby?.leasedTerm == nil }
 
     /// Whether the command is doing the service's work, which a standby does only after it has
     /// received its fencing token.
-    var isWorking: Bool { !isMainGone && (standby == nil || standby?.token != nil) }
+    var isWorking: Bool { !hasMainProcessEnded && (standby == nil || standby?.token != nil) }
 }

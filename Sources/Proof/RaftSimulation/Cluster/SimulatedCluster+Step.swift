@@ -19,53 +19,52 @@ extension SimulatedCluster {
     /// iteration and continues when that time has passed.
     mutating func runEventLoop(at index: Int) {
         let incarnation = peers[index].incarnation
-        guard !peers[index].isInEventLoop, isGoing(index, in: incarnation),
+        guard !peers[index].isInEventLoop, isDaemonRunning(index, in: incarnation),
             now >= peers[index].computingUntil
         else { return }
         peers[index].isInEventLoop = true
         var cost: Int64 = 0
         repeat {
-            gather(at: index)
-            while isGoing(index, in: incarnation), let effect = nextEffect(at: index) {
+            collectInputs(at: index)
+            while isDaemonRunning(index, in: incarnation), let effect = nextEffect(at: index) {
                 switch effect {
                 case .step(let inputs, let output):
                     cost += settings.stepCost?.time(forInputs: inputs.count, output) ?? 0
-                    carryOut(inputs, output, at: index)
+                    processStep(inputs, output, at: index)
                 case .perform(let actions): perform(actions, at: index)
                 case .save(let change): beginWrite(of: change, at: index)
                 }
             }
-        } while isGoing(index, in: incarnation) && withPeer(at: index, { $0.hasPendingInput })
-            && cost == 0
+        } while isDaemonRunning(index, in: incarnation)
+            && withPeer(at: index, { $0.hasPendingInput }) && cost == 0
         peers[index].isInEventLoop = false
-        guard isGoing(index, in: incarnation) else { return }
-        guard cost > 0 else { return planWake(of: index) }
+        guard isDaemonRunning(index, in: incarnation) else { return }
+        guard cost > 0 else { return scheduleWakeUp(of: index) }
         peers[index].computingUntil = now + cost
-        plan(at: now + cost) { $0.runEventLoop(at: index) }
+        schedule(at: now + cost) { $0.runEventLoop(at: index) }
     }
 
     /// Hands the event loop the outcome of a finished disk write, and as many waiting datagrams as
     /// one iteration may read.
-    private mutating func gather(at index: Int) {
+    private mutating func collectInputs(at index: Int) {
         if let outcome = peers[index].writeOutcome.take() {
             peers[index].loop.endWrite(outcome, at: clock(index))
         }
         let packets = peers[index].inbox.prefix(ServerInput.datagramsPerIteration)
         peers[index].inbox.removeFirst(packets.count)
-        peers[index].reading += packets
+        peers[index].packetsBeingRead += packets
         peers[index].loop.add(packets.map { .peer($0.input) })
     }
 
     private mutating func nextEffect(at index: Int) -> EventLoop<SimulatedServer>.Effect? {
-        if !checker.leases.isRunning(for: index, at: now), withPeer(at: index, { $0.node.isLeader })
-        {
+        if !checker.leases.hasLease(index, at: now), withPeer(at: index, { $0.node.isLeader }) {
             report(checker.checkLease(of: index, peers, at: now), by: index)
         }
         var stepGenerator = generators.steps
         let effect = peers[index].loop.next(at: clock(index), using: &stepGenerator)
         // The confirmation of a disk write does not count as a step, so the generator is not
         // advanced for it.
-        if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isConfirmation) {
+        if case .step(let inputs, _) = effect, !inputs.allSatisfy(\.isWriteConfirmation) {
             generators.steps = stepGenerator
             statistics[.steps] += 1
             if inputs.count > 1 { statistics[.batches] += 1 }
@@ -75,12 +74,13 @@ extension SimulatedCluster {
 
     /// Traces and checks a server's step one input at a time, and then sends the step's requests
     /// unless the daemon crashes first.
-    private mutating func carryOut(_ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int)
-    {
+    private mutating func processStep(
+        _ inputs: [ServiceInput], _ output: ServiceOutput, at index: Int
+    ) {
         let record = recordInUse(at: index)
         for (position, input) in inputs.enumerated() {
-            let isPacket = peers[index].reading.first.map { .peer($0.input) } == input
-            let packet = isPacket ? peers[index].reading.removeFirst() : nil
+            let isPacket = peers[index].packetsBeingRead.first.map { .peer($0.input) } == input
+            let packet = isPacket ? peers[index].packetsBeingRead.removeFirst() : nil
             // Node steps that result from all inputs together are attributed to the last input.
             // Filtering copies both nodes of each step, so the common case of a single input skips
             // the filter.
@@ -88,7 +88,7 @@ extension SimulatedCluster {
                 inputs.count == 1
                 ? output.steps
                 : output.steps.filter { min($0.inputIndex, inputs.count - 1) == position }
-            trace.recorder?.recordRead(of: packet?.datagram)
+            trace.recorder?.recordRead(of: packet?.recordingNumber)
             // The recorder needs the node as it is after this input. If the input caused no step,
             // that is the node before the next step, or the current node if no step follows.
             trace.recorder?.recordStep(
@@ -103,29 +103,29 @@ extension SimulatedCluster {
                 }
                 report(
                     checker.checkNodeStep(step, of: index, peers, at: clock(index), now), by: index)
-                report(withPeer(at: index) { $0.disk.contradictions(of: step.new) }, by: index)
+                report(withPeer(at: index) { $0.disk.checkSavedState(of: step.new) }, by: index)
             }
-            if input.isAboutFiles, inputs.count == 1 {
+            if input.isPlainReload, inputs.count == 1 {
                 report(checker.checkReload(steps, output.log), by: index)
             }
             guard let packet else { continue }
-            if let disk = packet.recordedDisk {
-                checker.machines[index].heard[packet.sender] = (disk, now)
+            if let disk = packet.senderDiskID {
+                checker.machines[index].lastContacts[packet.sender] = (disk, now)
             }
             let events = steps.indices.compactMap {
                 inputs.count == 1 || steps[$0].inputIndex == position ? steps[$0].event : nil
             }
             let incarnation = peers[index].incarnation
             report(
-                checker.beliefs.checkReceived(events, of: index, in: incarnation, from: packet),
-                by: index)
+                checker.acceptedMessages.checkReceived(
+                    events, of: index, in: incarnation, from: packet), by: index)
         }
-        if let record { follow(record, at: index) }
-        if settings.changesMachines { keep(output.log, of: index) }
+        if let record { trackMembershipRecord(record, at: index) }
+        if settings.changesMachines { collectLog(output.log, of: index) }
         report(
             checker.checkServerStep(inputs, output, of: index, peers, at: clock(index)), by: index)
-        statistics.faults[.priority] += output.log.count(where: PriorityChecker.isGivingWay)
-        if !sendAll(output.requests, from: index) { tearStep(of: index) }
+        statistics.faults[.priority] += output.log.count(where: PriorityChecker.isPriorityHandOver)
+        if !sendAll(output.requests, from: index) { crashMidStep(of: index) }
     }
 
     /// Tells the checker which cluster a machine belongs to after a step of its node.
@@ -137,30 +137,34 @@ extension SimulatedCluster {
     ) {
         if step.event == nil, let record = step.new.record {
             let applied = step.old.commitIndex
-            report(checker.follow(record, of: index, applied: applied, peers, at: now), by: index)
+            report(
+                checker.trackMembershipRecord(record, of: index, applied: applied, peers, at: now),
+                by: index)
         }
         guard step.new.durable.term > step.old.durable.term else { return }
         if step.old.durable.term == .zero, checker.machines[index].clusterID == nil {
             checker.recordFirstTerm(of: index, step.new, peers, network.addresses, at: now)
         }
         if settings.changesMachines, step.new.durable.vote == step.new.id {
-            openings.append(.candidacy(of: index))
+            faultOpportunities.append(.candidacy(of: index))
         }
     }
 
     /// Passes a peer's membership record to the checker if the record has changed since the last
     /// step.
-    private mutating func follow(_ record: MembershipRecord, at index: Int) {
-        guard record.stamp != checker.machines[index].version else { return }
-        checker.machines[index].version = record.stamp
+    private mutating func trackMembershipRecord(_ record: MembershipRecord, at index: Int) {
+        guard record.stamp != checker.machines[index].recordStamp else { return }
+        checker.machines[index].recordStamp = record.stamp
         let applied = peers[index].node.commitIndex
-        report(checker.follow(record, of: index, applied: applied, peers, at: now), by: index)
-        if settings.changesMachines { openings.append(.record(of: index)) }
+        report(
+            checker.trackMembershipRecord(record, of: index, applied: applied, peers, at: now),
+            by: index)
+        if settings.changesMachines { faultOpportunities.append(.unsavedRecord(of: index)) }
     }
 
     /// Keeps a server's log lines for scripted tests to inspect, and copies its warnings and errors
     /// into the trace.
-    private mutating func keep(_ log: [LogLine], of index: Int) {
+    private mutating func collectLog(_ log: [LogLine], of index: Int) {
         for line in log where line.level <= .info {
             peers[index].log.append(line)
             guard line.level <= .warning else { continue }
@@ -168,12 +172,12 @@ extension SimulatedCluster {
         }
     }
 
-    private func isGoing(_ index: Int, in incarnation: Int) -> Bool {
+    private func isDaemonRunning(_ index: Int, in incarnation: Int) -> Bool {
         peers[index].incarnation == incarnation && peers[index].process == .running
     }
 
     /// Crashes a daemon between two effects of a step, and schedules its restart.
-    mutating func tearStep(of index: Int) {
+    mutating func crashMidStep(of index: Int) {
         statistics.faults[.tornStep] += 1
         restart(index)
     }
@@ -191,16 +195,16 @@ extension SimulatedCluster {
             let stateMachine = withPeer(at: index) { $0.server.peer.stateMachine }
             report(checker.checkClientGuarantees(actions, stateMachine, of: index), by: index)
         }
-        give(actions.guardOrders, at: index)
+        sendGuardOrders(actions.guardOrders, at: index)
         sendAll(actions.peer.datagrams, from: index)
         let hasGrantedVote = actions.peer.datagrams.contains {
             $0.envelope?.message.grantsVote == true
         }
         switch peers[index].crashPoint {
-        case .sending: tearStep(of: index)
+        case .sending: crashMidStep(of: index)
         case .forgettingVote where hasGrantedVote && isFaulty && mayReplaceDisk(of: index):
-            forgetVote(of: index)
-        case nil, .writing, .forgettingVote: finish(actions, at: index)
+            wipeDiskAfterVote(of: index)
+        case nil, .writing, .forgettingVote: performRemainingActions(actions, at: index)
         }
     }
 
@@ -220,50 +224,52 @@ extension SimulatedCluster {
     }
 
     /// Performs the actions of a step that come after its datagrams have been sent.
-    private mutating func finish(_ actions: ServiceActions, at index: Int) {
-        serve(actions.responses, at: index)
+    private mutating func performRemainingActions(_ actions: ServiceActions, at index: Int) {
+        serveSocketClients(actions.responses, at: index)
         serveStandby(at: index)
         for id in actions.peer.lookups {
             startLookup(of: id, actions.peer.names[id] ?? "", at: index)
         }
-        if actions.exitStatus != nil { leave(index) }
+        if actions.exitStatus != nil { beginExit(index) }
         for action in actions.hook { perform(action, at: index) }
-        if actions.readsFiles, peers[index].isRunning { readFiles(index) }
+        if actions.readsFiles, peers[index].isRunning { reloadFiles(index) }
         for job in actions.peer.snapshotJobs {
-            beside(index) { cluster in
+            runInBackground(index) { cluster in
                 if case .take = job { cluster.statistics[.snapshots] += 1 }
                 cluster.handle(job.run(), at: index)
             }
         }
-        if let job = actions.listingJob { beside(index) { $0.handle(job.run(), at: index) } }
+        if let job = actions.listingJob {
+            runInBackground(index) { $0.handle(job.run(), at: index) }
+        }
     }
 
     /// Runs a job after a random delay, as the daemon's background thread would.
     ///
     /// A suspended daemon handles the result when it resumes.
-    private mutating func beside(_ index: Int, _ job: @escaping Action) {
-        plan(
+    private mutating func runInBackground(_ index: Int, _ job: @escaping Action) {
+        schedule(
             inIncarnationOf: index, after: generators.disks.longTailed(from: 10, doublings: 14), job
         )
     }
 
     /// Crashes a host that has just granted a vote, and restarts it with an empty disk.
-    private mutating func forgetVote(of index: Int) {
+    private mutating func wipeDiskAfterVote(of index: Int) {
         statistics.faults[.forgottenVote] += 1
         crash(index, .host)
         replaceDisk(of: index)
-        planRestart(of: index, after: generators.faults.longTailed(from: 500, doublings: 10))
+        scheduleRestart(of: index, after: generators.faults.longTailed(from: 500, doublings: 10))
     }
 }
 
 extension ServiceInput {
-    fileprivate var isConfirmation: Bool {
+    fileprivate var isWriteConfirmation: Bool {
         if case .peer(.event(.persisted)) = self { true } else { false }
     }
 
     /// Whether this input is part of a reload of the configuration and keys that leaves the cluster
     /// file unchanged.
-    fileprivate var isAboutFiles: Bool {
+    fileprivate var isPlainReload: Bool {
         switch self {
         case .peer(.configurationRead(let change)): change.file == nil
         case .signal(.hangUp), .peer(.configurationRefused),

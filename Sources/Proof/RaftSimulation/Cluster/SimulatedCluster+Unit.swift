@@ -43,13 +43,14 @@ extension SimulatedCluster {
             return [.killed(isEmpty: isEmpty)]
         case .sendRequest(let request):
             let incarnation = peers[index].incarnation
-            let guardian = peers[index].guardian?.incarnation
+            let guardProcess = peers[index].guardProcess?.incarnation
             let connection = peers[index].unit.connections
-            plan(after: systemdDelay()) { cluster in
+            schedule(after: systemdDelay()) { cluster in
                 let current = cluster.peers[index]
                 let isSameProcess =
                     byGuard
-                    ? current.guardian?.incarnation == guardian : current.incarnation == incarnation
+                    ? current.guardProcess?.incarnation == guardProcess
+                    : current.incarnation == incarnation
                 let isSameConnection =
                     byGuard
                     ? current.unit.connections.ofGuard == connection.ofGuard
@@ -70,26 +71,30 @@ extension SimulatedCluster {
     }
 
     private mutating func sendUnitEvent(_ event: UnitEvent, at index: Int, toGuard: Bool) {
-        if toGuard { write(.unit(event), toGuardOf: index) } else { say(.unit(event), to: index) }
+        if toGuard {
+            send(.unit(event), toGuardOf: index)
+        } else {
+            send(.unit(event), toSupervisorOf: index)
+        }
     }
 
     /// Handles a request as systemd would, and returns systemd's response.
     mutating func handleUnitRequest(_ request: UnitRequest, at index: Int) -> UnitEvent {
-        if suffers(.commandEnd), generators.processes.oneIn(32) { return .disconnected }
+        if isInjecting(.commandEnd), generators.processes.oneIn(32) { return .disconnected }
         if request == .start { peers[index].unit.restarts = 0 }
         switch (request, peers[index].unit.state) {
         case (.start, .inactive): startUnit(at: index)
         case (.stop, .active), (.stop, .changing), (.stop, .awaitingRestart):
             // A unit that ignores SIGTERM ends only when it is killed, at the latest when systemd's
             // own stop timeout expires.
-            let ignoresSignal = suffers(.commandEnd) && generators.processes.oneIn(4)
-            enter(.changing, at: index) { cluster in
+            let ignoresSignal = isInjecting(.commandEnd) && generators.processes.oneIn(4)
+            setUnitState(.changing, at: index) { cluster in
                 if !ignoresSignal, !cluster.peers[index].unit.ignoresStop {
-                    cluster.endProcesses(at: index)
+                    cluster.endUnitProcesses(at: index)
                 }
                 let job = cluster.peers[index].unit.job
-                cluster.plan(after: 3_000_000) {
-                    if $0.peers[index].unit.job == job { $0.endProcesses(at: index) }
+                cluster.schedule(after: 3_000_000) {
+                    if $0.peers[index].unit.job == job { $0.endUnitProcesses(at: index) }
                 }
                 cluster.awaitEmptyUnit(at: index)
             }
@@ -104,21 +109,24 @@ extension SimulatedCluster {
 
     /// Changes the unit's state, notifies the guard process and the daemon, and schedules systemd's
     /// next step.
-    private mutating func enter(_ state: UnitStatus.State, at index: Int, then step: Action? = nil)
-    {
+    private mutating func setUnitState(
+        _ state: UnitStatus.State, at index: Int, then step: Action? = nil
+    ) {
         peers[index].unit.state = state
         peers[index].unit.job += 1
         for toGuard in [true, false] { sendUnitEvent(.changed, at: index, toGuard: toGuard) }
         guard let step else { return }
         let job = peers[index].unit.job
-        plan(after: systemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }
+        schedule(after: systemdDelay()) { if $0.peers[index].unit.job == job { step(&$0) } }
     }
 
     /// Polls every 5 ms until the unit has no processes left, and then makes the unit inactive.
     private mutating func awaitEmptyUnit(at index: Int) {
-        guard peers[index].unit.hasProcesses else { return enter(.inactive, at: index) }
+        guard peers[index].unit.hasProcesses else { return setUnitState(.inactive, at: index) }
         let job = peers[index].unit.job
-        plan(after: 5_000) { if $0.peers[index].unit.job == job { $0.awaitEmptyUnit(at: index) } }
+        schedule(after: 5_000) {
+            if $0.peers[index].unit.job == job { $0.awaitEmptyUnit(at: index) }
+        }
     }
 
     /// Starts the systemd unit if its gate is open, which means that the guard has allowed the
@@ -126,7 +134,7 @@ extension SimulatedCluster {
     ///
     /// Once the start has passed the gate, it continues even if the gate is shut afterwards.
     private mutating func startUnit(at index: Int) {
-        guard let term = peers[index].unit.gate else { return enter(.inactive, at: index) }
+        guard let term = peers[index].unit.gate else { return setUnitState(.inactive, at: index) }
         // The simulator counts the unit as having a process from the moment that it passes the
         // gate.
         peers[index].unit.hasProcesses = true
@@ -134,25 +142,26 @@ extension SimulatedCluster {
         record(.commandStarted(term), at: index)
         if peers[index].isCleaningUp { report("its unit starts beside a clean-up", by: index) }
         report(checker.commands.checkUnitStart(of: index, at: clock(index)), by: index)
-        enter(.changing, at: index) { cluster in
-            cluster.enter(.active, at: index)
+        setUnitState(.changing, at: index) { cluster in
+            cluster.setUnitState(.active, at: index)
             guard cluster.peers[index].unit.hasProcesses else {
                 return cluster.crashUnit(at: index)
             }
-            guard cluster.suffers(.commandEnd), cluster.generators.processes.oneIn(2) else {
+            guard cluster.isInjecting(.commandEnd), cluster.generators.processes.oneIn(2) else {
                 return
             }
             let job = cluster.peers[index].unit.job
-            cluster.plan(after: cluster.generators.processes.longTailed(from: 1_000, doublings: 11))
-            {
+            cluster.schedule(
+                after: cluster.generators.processes.longTailed(from: 1_000, doublings: 11)
+            ) {
                 if $0.isFaulty, $0.peers[index].unit.job == job { $0.crashUnit(at: index) }
             }
         }
     }
 
     private mutating func crashUnit(at index: Int) {
-        endProcesses(at: index)
-        enter(.awaitingRestart, at: index) { cluster in
+        endUnitProcesses(at: index)
+        setUnitState(.awaitingRestart, at: index) { cluster in
             cluster.peers[index].unit.restarts += 1
             cluster.startUnit(at: index)
         }
@@ -163,11 +172,11 @@ extension SimulatedCluster {
         if peers[index].unit.state == .active {
             crashUnit(at: index)
         } else {
-            endProcesses(at: index)
+            endUnitProcesses(at: index)
         }
     }
 
-    private mutating func endProcesses(at index: Int) {
+    private mutating func endUnitProcesses(at index: Int) {
         guard peers[index].unit.hasProcesses else { return }
         peers[index].unit.hasProcesses = false
         record(.commandEnded, at: index)
@@ -178,7 +187,7 @@ extension SimulatedCluster {
     /// a machine loses power.
     mutating func clearResources(at index: Int) {
         removeAddress(at: index)
-        endProcesses(at: index)
+        endUnitProcesses(at: index)
         peers[index].unit.gate = nil
         peers[index].unit.state = .inactive
         peers[index].unit.job += 1

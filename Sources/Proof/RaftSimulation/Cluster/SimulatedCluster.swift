@@ -44,21 +44,21 @@ package struct SimulatedCluster: Sendable {
 
     /// The `cluster.json` that the operator is rolling out to all machines, and that the clients
     /// use.
-    var file: SimulatedFile
+    var file: SimulatedClusterFile
 
     /// The disks that have been removed from their machines but may be put back.
-    var shelf: [SimulatedDisk] = []
+    var removedDisks: [SimulatedDisk] = []
 
     /// The packets that peers have sent and that the driver of the run has yet to dispatch.
     ///
     /// Packets wait here only if `Settings.changesMachines` is set. This lets the driver inject a
     /// fault between a step and the departure of its datagrams.
-    var departures: [Flight] = []
+    var pendingPackets: [InFlightPacket] = []
 
     /// The critical moments that have just occurred, at which the driver may inject a fault.
     ///
     /// They are collected only if `Settings.changesMachines` is set.
-    var openings: [Opening] = []
+    var faultOpportunities: [FaultOpportunity] = []
 
     /// The simulated programs that read and write the key-value store.
     var clients: [SimulatedClient] = []
@@ -76,14 +76,14 @@ package struct SimulatedCluster: Sendable {
 
     /// The most recently assigned serial number, from a sequence shared by guard processes,
     /// connections, datagrams and disks.
-    var serial = 0
+    var lastSerialNumber = 0
 
     /// The number of the most recently started child process, which is a command, a health check, a
     /// cleanup or a hook.
-    var children = 0
+    var lastProcessNumber = 0
 
     /// The number of the most recent proposal or read, from which its ticket is derived.
-    var proposals: UInt64 = 0
+    var lastProposalNumber: UInt64 = 0
 
     /// The sequence number of the most recent query that a client has sent to a peer.
     var lastQueryNumber: UInt64 = 0
@@ -92,7 +92,7 @@ package struct SimulatedCluster: Sendable {
     var isFaulty = true
 
     /// Whether the store's clients keep working even while no faults are being injected.
-    var keepsClients = false
+    var runsClientsWithoutFaults = false
 
     /// Whether the store's clients are temporarily kept from starting new operations.
     var areClientsIdle = false
@@ -134,8 +134,8 @@ package struct SimulatedCluster: Sendable {
         let nodeSeed = seeds.next()
         let isRandomized = !settings.hasFixedTimeouts
         generators = RandomGenerators(
-            starts: isRandomized ? SeededGenerator(seed: nodeSeed) : .none,
-            steps: isRandomized ? SeededGenerator(seed: ~nodeSeed) : .noneInSteps,
+            starts: isRandomized ? SeededGenerator(seed: nodeSeed) : .constantForStarts,
+            steps: isRandomized ? SeededGenerator(seed: ~nodeSeed) : .constantForSteps,
             faults: SeededGenerator(seed: seeds.next()), disks: SeededGenerator(seed: seeds.next()),
             processes: SeededGenerator(seed: seeds.next()),
             clients: SeededGenerator(seed: settings.seed ^ 0x434C_4945_4E54_0000))
@@ -143,12 +143,12 @@ package struct SimulatedCluster: Sendable {
         checker = SimulationChecker(settings)
         trace = Trace(settings)
         for _ in 0..<settings.peers { addInitialMachine() }
-        for index in peers.indices where peers[index].isUp { begin(index) }
+        for index in peers.indices where peers[index].isUp { runStartup(of: index) }
         startClients()
     }
 
     /// Returns an arbitrary value for a machine's clock to show when the machine boots.
-    mutating func randomReading() -> Int64 {
+    mutating func randomClockReading() -> Int64 {
         generators.faults.longTailed(from: 1_000, doublings: 40)
     }
 
@@ -172,7 +172,7 @@ package struct SimulatedCluster: Sendable {
     }
 
     /// Returns whether faults of this kind are enabled in this run and are still being injected.
-    func suffers(_ kind: FaultKind) -> Bool { isFaulty && settings.mix[kind] > 0 }
+    func isInjecting(_ kind: FaultKind) -> Bool { isFaulty && settings.mix[kind] > 0 }
 
     /// Adds an external event to the trace, for the given peer or, if `peer` is `nil`, for the
     /// network.
@@ -184,7 +184,7 @@ package struct SimulatedCluster: Sendable {
     /// the whole cluster.
     mutating func report(_ messages: [String], by peer: Int? = nil) {
         for text in messages {
-            violations.append(Violation(time: now, subject: peer.map(trace.subject), text: text))
+            violations.append(Violation(time: now, subject: peer.map(trace.peerName), text: text))
         }
     }
 
@@ -194,26 +194,28 @@ package struct SimulatedCluster: Sendable {
 // MARK: Time
 
 extension SimulatedCluster {
-    mutating func plan(at time: TrueTime, _ action: @escaping Action) {
-        queue.plan(action, at: time)
+    mutating func schedule(at time: TrueTime, _ action: @escaping Action) {
+        queue.schedule(action, at: time)
     }
 
-    mutating func plan(after delay: Int64, _ action: @escaping Action) {
-        plan(at: now + delay, action)
+    mutating func schedule(after delay: Int64, _ action: @escaping Action) {
+        schedule(at: now + delay, action)
     }
 
     /// Schedules an action that is dropped if the peer's current daemon process dies before the
     /// action is due.
-    mutating func plan(inIncarnationOf index: Int, after delay: Int64, _ action: @escaping Action) {
+    mutating func schedule(
+        inIncarnationOf index: Int, after delay: Int64, _ action: @escaping Action
+    ) {
         let incarnation = peers[index].incarnation
-        plan(after: delay) { if $0.peers[index].incarnation == incarnation { action(&$0) } }
+        schedule(after: delay) { if $0.peers[index].incarnation == incarnation { action(&$0) } }
     }
 
     /// Runs the next scheduled action if it is due by `end`, and returns whether there was such an
     /// action.
     @discardableResult
     mutating func advance(by end: TrueTime = .never) -> Bool {
-        guard let (time, action) = queue.next(by: end) else { return false }
+        guard let (time, action) = queue.popNext(dueBy: end) else { return false }
         now = max(now, time)
         action(&self)
         return true

@@ -2,14 +2,14 @@ internal import Raft
 
 // Facts about the durations that the lessons mention, all of which are in milliseconds.
 extension Fact {
-    private static func figure(
-        _ words: String, _ holds: @escaping @Sendable (Scene) -> Bool
+    private static func timingFact(
+        _ text: String, _ holds: @escaping @Sendable (Scene) -> Bool
     ) -> Fact {
-        Fact(words: words) { holds($0) ? $0.time : nil }
+        Fact(text: text) { holds($0) ? $0.time : nil }
     }
 
-    static func timeouts(_ shortest: Int64, _ longest: Int64) -> Fact {
-        figure("election timeouts are between \(shortest) and \(longest) ms") { scene in
+    static func electionTimeouts(between shortest: Int64, and longest: Int64) -> Fact {
+        timingFact("election timeouts are between \(shortest) and \(longest) ms") { scene in
             let timeout = scene.recording.timing.electionTimeout
             return timeout.lowerBound.milliseconds == shortest
                 && timeout.upperBound.milliseconds == longest
@@ -17,7 +17,7 @@ extension Fact {
     }
 
     static func heartbeats(every interval: Int64) -> Fact {
-        figure("a leader sends a heartbeat every \(interval) ms") {
+        timingFact("a leader sends a heartbeat every \(interval) ms") {
             $0.recording.timing.heartbeatInterval.milliseconds == interval
         }
     }
@@ -26,7 +26,7 @@ extension Fact {
     /// `others`.
     static func timer(of peer: Int, endsBefore others: [Int]) -> Fact {
         let names = others.map { "peer \($0)" }.joined(separator: ", ")
-        return figure("the timer of peer \(peer) ends before that of \(names)") { scene in
+        return timingFact("the timer of peer \(peer) ends before that of \(names)") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
             return others.allSatisfy { other in
                 let otherEnd = scene.state(of: other)?.electionDeadline ?? .zero
@@ -38,8 +38,10 @@ extension Fact {
     /// Returns a fact that holds if one of `peers` is starting a pre-vote, and no other peer's
     /// election timer expires within the given number of milliseconds.
     static func oneStartsPreVote(among peers: [Int], aheadBy duration: Int64) -> Fact {
-        figure("one candidate asks again, \(duration) ms or more before any other peer") { scene in
-            guard let first = scene.peer, peers.contains(first), scene.event.says(.preVoteStarted)
+        timingFact("one candidate asks again, \(duration) ms or more before any other peer") {
+            scene in
+            guard let first = scene.peer, peers.contains(first),
+                scene.event.hasObservation(.preVoteStarted)
             else { return false }
             return scene.peers.filter { $0 != first }.allSatisfy { other in
                 let deadline = scene.state(of: other)?.electionDeadline ?? .never
@@ -51,7 +53,7 @@ extension Fact {
     /// Returns a fact that holds if a peer's election timer expires in the given number of
     /// milliseconds, with a tolerance of 20 percent.
     static func electionSlot(of peer: Int, isIn duration: Int64) -> Fact {
-        figure("the turn of peer \(peer) is in about \(duration) ms") { scene in
+        timingFact("the turn of peer \(peer) is in about \(duration) ms") { scene in
             guard let end = scene.state(of: peer)?.electionDeadline else { return false }
             return abs(end - scene.time - duration * 1_000) <= duration * 200
         }
@@ -59,9 +61,9 @@ extension Fact {
 
     /// Returns a fact that holds if a peer won its last election the given number of milliseconds
     /// ago.
-    static func won(_ peer: Int, ago span: Int64) -> Fact {
-        figure("peer \(peer) won its election \(duration) ms ago") { scene in
-            let win = scene.last(of: peer) { $0.says(.leadershipWon) }
+    static func wonElection(_ peer: Int, millisecondsAgo duration: Int64) -> Fact {
+        timingFact("peer \(peer) won its election \(duration) ms ago") { scene in
+            let win = scene.lastEvent(of: peer) { $0.hasObservation(.leadershipWon) }
             return win.map { (scene.time - $0.time) / 1_000 } == duration
         }
     }
@@ -69,9 +71,9 @@ extension Fact {
     /// Returns a fact that holds if a peer's last lease ends exactly the given number of
     /// milliseconds after one of its heartbeats was sent.
     static func lease(of peer: Int, lasts duration: Int64) -> Fact {
-        figure("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") { scene in
+        timingFact("the lease of peer \(peer) lasts for \(duration) ms from a heartbeat") { scene in
             scene.recording.datagrams.contains {
-                $0.sender + 1 == peer && $0.isOf("AppendEntries")
+                $0.sender + 1 == peer && $0.isRPC("AppendEntries")
                     && $0.departure + duration * 1_000 == scene.leaseEnd(of: peer)
             }
         }
@@ -79,9 +81,9 @@ extension Fact {
 
     /// Returns a fact that holds if links were last cut the given number of milliseconds ago, with
     /// a tolerance of one heartbeat interval.
-    static func cut(ago span: Int64) -> Fact {
-        figure("the network was cut about \(duration) ms ago") { scene in
-            guard let cut = scene.last(of: nil, where: { $0.cause.kind == .linksCut }) else {
+    static func linksCut(millisecondsAgo duration: Int64) -> Fact {
+        timingFact("the network was cut about \(duration) ms ago") { scene in
+            guard let cut = scene.lastEvent(of: nil, where: { $0.cause.kind == .linksCut }) else {
                 return false
             }
             let heartbeat = scene.recording.timing.heartbeatInterval.microseconds

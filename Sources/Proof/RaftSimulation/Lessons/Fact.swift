@@ -6,7 +6,7 @@ internal import Raft
 struct Fact: Sendable {
     /// A description of the fact in a fixed wording, which names every peer and term that the fact
     /// involves.
-    let words: String
+    let text: String
 
     /// Checks the fact in a scene, and returns the time of the evidence for it, which the lesson's
     /// page must keep visible.
@@ -16,16 +16,16 @@ struct Fact: Sendable {
 
     /// Returns a fact that holds if all the given facts hold.
     static func all(_ facts: [Fact]) -> Fact {
-        Fact(words: facts.map(\.words).joined(separator: "; ")) { scene in
+        Fact(text: facts.map(\.text).joined(separator: "; ")) { scene in
             facts.allSatisfy { $0.check(scene) != nil } ? scene.time : nil
         }
     }
 
     /// Returns a fact that holds if a peer's state in the scene satisfies a predicate.
     private static func state(
-        of peer: Int, _ words: String, _ holds: @escaping @Sendable (NodeInspection) -> Bool
+        of peer: Int, _ text: String, _ holds: @escaping @Sendable (NodeInspection) -> Bool
     ) -> Fact {
-        Fact(words: "peer \(peer) \(words)") { scene in
+        Fact(text: "peer \(peer) \(text)") { scene in
             scene.state(of: peer).map { holds($0.inspection) } == true ? scene.time : nil
         }
     }
@@ -59,8 +59,8 @@ struct Fact: Sendable {
         }
     }
 
-    static func someLeads(_ term: UInt64) -> Fact {
-        Fact(words: "a peer leads term \(term)") { scene in
+    static func anyPeerLeads(term: UInt64) -> Fact {
+        Fact(text: "a peer leads term \(term)") { scene in
             scene.peers.compactMap { Fact.is($0, .leader, in: term).check(scene) }.first
         }
     }
@@ -68,21 +68,21 @@ struct Fact: Sendable {
     // MARK: Earlier events
 
     /// Returns a fact that holds if a peer has logged a message that begins with `line`.
-    static func said(_ peer: Int, _ line: String) -> Fact {
-        Fact(words: "peer \(peer) \(line)") { scene in
-            scene.last(of: peer) { $0.observations.contains { "\($0)".hasPrefix(line) } }?.time
+    static func logged(_ peer: Int, _ line: String) -> Fact {
+        Fact(text: "peer \(peer) \(line)") { scene in
+            scene.lastEvent(of: peer) { $0.observations.contains { "\($0)".hasPrefix(line) } }?.time
         }
     }
 
     /// Returns a fact that holds if two peers last logged an event of this kind within the given
     /// time of each other.
-    static func bothSaid(
+    static func bothLogged(
         _ one: Int, _ other: Int, _ kind: Observation.Kind, within duration: Duration
     ) -> Fact {
-        Fact(words: "\(kind) at peer \(one) and at peer \(other), at most \(duration) apart") {
+        Fact(text: "\(kind) at peer \(one) and at peer \(other), at most \(duration) apart") {
             scene in
-            guard let one = scene.last(of: one, where: { $0.says(kind) })?.time,
-                let other = scene.last(of: other, where: { $0.says(kind) })?.time
+            guard let one = scene.lastEvent(of: one, where: { $0.hasObservation(kind) })?.time,
+                let other = scene.lastEvent(of: other, where: { $0.hasObservation(kind) })?.time
             else { return nil }
             return abs(one - other) <= duration.microseconds ? min(one, other) : nil
         }
@@ -90,26 +90,29 @@ struct Fact: Sendable {
 
     /// Returns a fact that holds if an event of this kind has happened to a peer or, if `peer` is
     /// `nil`, to the network.
-    static func done(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Fact {
+    static func happened(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Fact {
         let subject = peer.map { "peer \($0)" } ?? "the network"
-        return Fact(words: "\(kind) happened to \(subject)") { scene in
-            scene.last(of: peer) { $0.cause.kind == kind }?.time
+        return Fact(text: "\(kind) happened to \(subject)") { scene in
+            scene.lastEvent(of: peer) { $0.cause.kind == kind }?.time
         }
     }
 
     /// Returns a fact that holds if the guard process of a dead leader has ordered `peer` to take
     /// over.
-    static func guardOrders(of leader: Int, to peer: Int) -> Fact {
-        Fact(words: "the guard of peer \(leader) orders peer \(peer) to take over") { scene in
-            scene.last(of: leader) { $0.cause == .world(.lastWillSent(to: NodeID(UInt64(peer)))) }?
-                .time
+    static func guardOrderedTakeOver(of leader: Int, to peer: Int) -> Fact {
+        Fact(text: "the guard of peer \(leader) orders peer \(peer) to take over") { scene in
+            scene.lastEvent(of: leader) {
+                $0.cause == .world(.lastWillSent(to: NodeID(UInt64(peer))))
+            }?.time
         }
     }
 
     /// Returns a fact that holds if all links to and from a peer are cut.
     static func isCutOff(_ peer: Int) -> Fact {
-        Fact(words: "peer \(peer) is cut off") { scene in
-            let last = scene.last(of: nil) { [.linksCut, .linksMended].contains($0.cause.kind) }
+        Fact(text: "peer \(peer) is cut off") { scene in
+            let last = scene.lastEvent(of: nil) {
+                [.linksCut, .linksMended].contains($0.cause.kind)
+            }
             guard case .world(.linksCut(let links))? = last?.cause else { return nil }
             let cut = links.count { $0.x + 1 == peer || $0.y + 1 == peer }
             return cut == 2 * (scene.peers.count - 1) ? last?.time : nil
@@ -118,13 +121,13 @@ struct Fact: Sendable {
 
     /// Returns a fact that holds if exactly the last `count` probes from `sender` were never read
     /// by `receiver`.
-    static func unanswered(_ count: Int, from sender: Int, to receiver: Int) -> Fact {
-        Fact(words: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
+    static func unansweredProbes(_ count: Int, from sender: Int, to receiver: Int) -> Fact {
+        Fact(text: "peer \(sender) asked peer \(receiver) \(count) times") { scene in
             let probes = scene.recording.datagrams.filter {
                 $0.sender + 1 == sender && $0.receiver + 1 == receiver
-                    && $0.isOf("Probe") && $0.departure <= scene.time
+                    && $0.isRPC("Probe") && $0.departure <= scene.time
             }
-            let unread = probes.reversed().prefix { $0.reading == nil }
+            let unread = probes.reversed().prefix { $0.receivingEvent == nil }
             return unread.count == count ? unread.last?.departure : nil
         }
     }
@@ -133,8 +136,8 @@ struct Fact: Sendable {
     /// written as in the trace.
     static func members(of peer: Int, _ ids: String) -> Fact {
         let saving = "saves the members: "
-        return Fact(words: "peer \(peer) \(saving)\(ids)") { scene in
-            let last = scene.last(of: peer) { event in
+        return Fact(text: "peer \(peer) \(saving)\(ids)") { scene in
+            let last = scene.lastEvent(of: peer) { event in
                 if case .world(.custom(.members, let words)) = event.cause {
                     words.hasPrefix(saving)
                 } else {
@@ -148,7 +151,7 @@ struct Fact: Sendable {
     // MARK: The lease and the service
 
     static func lease(of peer: Int) -> Fact {
-        Fact(words: "peer \(peer) holds the lease") { scene in
+        Fact(text: "peer \(peer) holds the lease") { scene in
             scene.state(of: peer)?.lease?.contains(scene.time) == true
                 ? scene.time : nil
         }
@@ -156,15 +159,15 @@ struct Fact: Sendable {
 
     /// Returns a fact that holds if a peer has held a lease, and its last lease has expired.
     static func leaseEnded(of peer: Int) -> Fact {
-        Fact(words: "the lease of peer \(peer) has ended") { scene in
+        Fact(text: "the lease of peer \(peer) has ended") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 <= scene.time ? $0 : nil }
         }
     }
 
     /// Returns a fact that holds if a peer's last lease has not expired yet, even if the peer has
     /// died or stepped down since.
-    static func leaseRuns(of peer: Int) -> Fact {
-        Fact(words: "the last lease of peer \(peer) has not run out") { scene in
+    static func leaseUnexpired(of peer: Int) -> Fact {
+        Fact(text: "the last lease of peer \(peer) has not run out") { scene in
             scene.leaseEnd(of: peer).flatMap { $0 > scene.time ? scene.time : nil }
         }
     }
@@ -174,13 +177,17 @@ struct Fact: Sendable {
     ///
     /// A service on a frozen machine does not count as running.
     static func service(on peer: Int, token: UInt64) -> Fact {
-        Fact(words: "the service runs on peer \(peer) with token \(token), the term \(token)") {
+        Fact(text: "the service runs on peer \(peer) with token \(token), the term \(token)") {
             scene in
             let hosts = scene.peers.filter { host in
-                let last = scene.last(of: host) { [.paused, .resumed].contains($0.cause.kind) }
+                let last = scene.lastEvent(of: host) {
+                    [.paused, .resumed].contains($0.cause.kind)
+                }
                 return scene.state(of: host)?.runsCommand == true && last?.cause.kind != .paused
             }
-            let start = scene.last(of: peer) { $0.cause == .world(.commandStarted(Term(token))) }
+            let start = scene.lastEvent(of: peer) {
+                $0.cause == .world(.commandStarted(Term(token)))
+            }
             return hosts == [peer] && start != nil ? scene.time : nil
         }
     }
@@ -194,8 +201,8 @@ struct Fact: Sendable {
     /// Returns a fact that holds if the service has ended on this peer's machine, and has not
     /// started there again.
     static func serviceEnded(on peer: Int) -> Fact {
-        Fact(words: "the service has ended on peer \(peer)") { scene in
-            let last = scene.last(of: peer) { $0.cause.kind == .command }
+        Fact(text: "the service has ended on peer \(peer)") { scene in
+            let last = scene.lastEvent(of: peer) { $0.cause.kind == .command }
             return last?.cause == .world(.commandEnded) ? last?.time : nil
         }
     }
@@ -203,19 +210,19 @@ struct Fact: Sendable {
     /// Returns a fact that holds if a store write with this fencing token has travelled from
     /// `sender` to `receiver`.
     static func write(withToken token: UInt64, from sender: Int, to receiver: Int) -> Fact {
-        Fact(words: "peer \(sender) sent peer \(receiver) a write with token \(token)") { scene in
-            scene.arrived(from: sender, to: receiver).last {
-                $0.isOf("Put") && $0.content.contains(#""args":{"term":\#(token),"#)
+        Fact(text: "peer \(sender) sent peer \(receiver) a write with token \(token)") { scene in
+            scene.arrivedDatagrams(from: sender, to: receiver).last {
+                $0.isRPC("Put") && $0.content.contains(#""args":{"term":\#(token),"#)
             }?.departure
         }
     }
 
     /// Returns a fact that holds if `receiver` has got a reply from `sender` that refuses a store
     /// write because of its fencing token.
-    static func refusal(from sender: Int, to receiver: Int) -> Fact {
-        Fact(words: "peer \(sender) told peer \(receiver) that its write is refused") { scene in
-            scene.arrived(from: sender, to: receiver).last {
-                $0.isOf("Put") && $0.content.contains(#""error":"fenced""#)
+    static func writeRefused(from sender: Int, to receiver: Int) -> Fact {
+        Fact(text: "peer \(sender) told peer \(receiver) that its write is refused") { scene in
+            scene.arrivedDatagrams(from: sender, to: receiver).last {
+                $0.isRPC("Put") && $0.content.contains(#""error":"fenced""#)
             }?.departure
         }
     }
@@ -225,18 +232,19 @@ struct Fact: Sendable {
     /// Returns a fact that holds if a peer's store has this content, such as `x=1, y=2`, or is
     /// empty if `content` is `nil`.
     static func store(of peer: Int, _ content: String?) -> Fact {
-        Fact(words: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
+        Fact(text: "the store of peer \(peer) has \(content ?? "nothing")") { scene in
             scene.state(of: peer)?.store == content ? scene.time : nil
         }
     }
 
     /// Returns a fact that holds if a peer has received at least `count` AppendEntries requests
     /// that the leader sent within the given number of milliseconds.
-    static func heard(_ count: Int, from leader: Int, by peer: Int, within duration: Int64) -> Fact
-    {
-        Fact(words: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
-            let calls = scene.arrived(from: leader, to: peer).filter {
-                $0.isOf("AppendEntries") && scene.time - $0.departure <= duration * 1_000
+    static func receivedHeartbeats(
+        _ count: Int, from leader: Int, by peer: Int, within duration: Int64
+    ) -> Fact {
+        Fact(text: "peer \(peer) has heard peer \(leader) \(count) times") { scene in
+            let calls = scene.arrivedDatagrams(from: leader, to: peer).filter {
+                $0.isRPC("AppendEntries") && scene.time - $0.departure <= duration * 1_000
             }
             return calls.count >= count ? calls.first?.departure : nil
         }

@@ -6,13 +6,13 @@ extension Lesson {
             "commit", "How a change is committed",
             "The leader copies each change to a majority before it counts, so it survives the loss of a peer."
         )
-        let cluster = threeChanges()
-        lesson.play(cluster, as: "Three changes") {
+        let cluster = runWithThreeWrites()
+        lesson.addRun(cluster, as: "Three changes") {
             $0 = $0.plain(from: TrueTime(microseconds: 60_000), hasTimers: false)
             $0.commands = cluster.commands(of: 1)
         }
         // The whole lesson takes place in one term, so the picture does not show terms.
-        lesson.untaught = [.terms]
+        lesson.hiddenTopics = [.terms]
         lesson.narrateFirstWrite()
         lesson.narrateCatchingUp()
         lesson.narrateIsolatedLeader()
@@ -21,31 +21,31 @@ extension Lesson {
 
     /// Returns a run with three writes, of which the first reaches all peers, the second misses a
     /// follower, and the third initially reaches no follower.
-    private static func threeChanges() -> ScriptedCluster {
+    private static func runWithThreeWrites() -> ScriptedCluster {
         var cluster = ScriptedCluster(peers: 3, seed: nil) { settings in
             settings.latency = 2_000...2_000
             settings.timing = Timing(heartbeatInterval: .milliseconds(30), isProbing: false)
         }
         cluster.run(for: .milliseconds(81))
         cluster.set("x", to: "1", at: 1)
-        cluster.watchStores(forMilliseconds: 40)
+        cluster.runRecordingStores(forMilliseconds: 40)
         cluster.isolate(3)
-        cluster.watchStores(forMilliseconds: 6)
+        cluster.runRecordingStores(forMilliseconds: 6)
         cluster.set("y", to: "2", at: 1)
-        cluster.watchStores(forMilliseconds: 18)
+        cluster.runRecordingStores(forMilliseconds: 18)
         cluster.heal()
-        cluster.watchStores(forMilliseconds: 42)
+        cluster.runRecordingStores(forMilliseconds: 42)
         cluster.isolate(1)
-        cluster.watchStores(forMilliseconds: 3)
+        cluster.runRecordingStores(forMilliseconds: 3)
         cluster.set("x", to: "3", at: 1)
-        cluster.watchStores(forMilliseconds: 18)
+        cluster.runRecordingStores(forMilliseconds: 18)
         cluster.heal()
-        cluster.watchStores(forMilliseconds: 70)
+        cluster.runRecordingStores(forMilliseconds: 70)
         return cluster
     }
 
     private mutating func narrateFirstWrite() {
-        say(
+        narrate(
             .after(.milliseconds(19)),
             "Peer 1 leads, and each peer has a copy of the data: its store.",
             [.is(1, .leader, in: 1)] + (1...3).map { Fact.store(of: $0, nil) },
@@ -53,8 +53,8 @@ extension Lesson {
             The stores are at the right, each below its log: the list of all changes, in order. If \
             all peers apply the same log, they have the same store. The grey arrows are heartbeats.
             """)
-        say(
-            .world(.proposal, to: 1),
+        narrate(
+            .event(.proposal, to: 1),
             "A client asks for the change x=1, and the leader appends it to its log.",
             [.log(of: 1, [1], committed: 0), .store(of: 1, nil)],
             """
@@ -62,7 +62,7 @@ extension Lesson {
             yet. Only the leader accepts changes, so it alone decides their order. The client, in \
             the top row, waits for its answer.
             """, view: .close, notes: [1: "appends x=1"])
-        say(
+        narrate(
             .once(.log(of: 3, [1], committed: 0)),
             "The leader sends the entry to the followers, which append it and say ok.",
             [.log(of: 2, [1], committed: 0), .log(of: 3, [1], committed: 0)],
@@ -70,8 +70,8 @@ extension Lesson {
             The message is called AppendEntries; a heartbeat is one without entries. A follower \
             answers only when the entry is on its disk.
             """, view: .close, notes: [2: "appends, says ok", 3: "appends, says ok"])
-        say(
-            .says(1, .committed),
+        narrate(
+            .peerLogs(1, .committed),
             "With the first ok, a majority has the entry: now it is committed.",
             [.log(of: 1, [1], committed: 1), .store(of: 1, nil)],
             """
@@ -79,12 +79,12 @@ extension Lesson {
             lost: a new leader needs a majority too, and no peer votes for a candidate whose log \
             is behind its own.
             """, view: .close, notes: [1: "committed"])
-        say(
-            .world(.applied, to: 1),
+        narrate(
+            .event(.applied, to: 1),
             "Only now does the leader apply the entry to its store, and answer the client.",
             [.store(of: 1, "x=1"), .store(of: 2, nil), .store(of: 3, nil)], view: .close,
             notes: [1: "applies x=1"])
-        say(
+        narrate(
             .once(.all([.store(of: 2, "x=1"), .store(of: 3, "x=1")])),
             "The next heartbeats say what is committed, and the followers apply it too.",
             [.store(of: 2, "x=1"), .store(of: 3, "x=1")],
@@ -92,22 +92,25 @@ extension Lesson {
     }
 
     private mutating func narrateCatchingUp() {
-        say(
-            .world(.proposal, to: 1), "Peer 3 is cut off, so it misses the next change, y=2.",
+        narrate(
+            .event(.proposal, to: 1), "Peer 3 is cut off, so it misses the next change, y=2.",
             [.isCutOff(3), .log(of: 1, [1, 1], committed: 1), .log(of: 3, [1], committed: 1)],
             "A red cross is a message that is lost.", view: .close, notes: [3: "cut off"])
-        say(
-            .world(.applied, to: 1),
+        narrate(
+            .event(.applied, to: 1),
             "The leader and peer 2 are a majority, so the change is committed without peer 3.",
             [
                 .store(of: 1, "x=1, y=2"), .log(of: 2, [1, 1], committed: 1),
                 .log(of: 3, [1], committed: 1), .isCutOff(3),
             ], "So a slow or dead follower delays no client.", view: .close,
             notes: [1: "committed", 3: "lacks y=2"])
-        say(
-            .world(.applied, to: 3),
+        narrate(
+            .event(.applied, to: 3),
             "Peer 3 is back: the leader sends the missing entry again, and peer 3 catches up.",
-            [.done(.linksMended), .log(of: 3, [1, 1], committed: 2), .store(of: 3, "x=1, y=2")],
+            [
+                .happened(.linksMended), .log(of: 3, [1, 1], committed: 2),
+                .store(of: 3, "x=1, y=2"),
+            ],
             """
             The leader knows how much of its log each follower has. It repeats the rest until the \
             follower says ok.
@@ -115,12 +118,12 @@ extension Lesson {
     }
 
     private mutating func narrateIsolatedLeader() {
-        say(
-            .world(.proposal, to: 1),
+        narrate(
+            .event(.proposal, to: 1),
             "Now the leader itself is cut off, and its next entry, x=3, reaches no follower.",
             [.isCutOff(1), .log(of: 1, [1, 1, 1], committed: 2)], view: .close,
             notes: [1: "appends x=3"])
-        say(
+        narrate(
             .after(.milliseconds(14)),
             "One of three is no majority: the entry is not committed, and the client waits.",
             [.isCutOff(1), .log(of: 1, [1, 1, 1], committed: 2), .store(of: 1, "x=1, y=2")],
@@ -128,10 +131,10 @@ extension Lesson {
             If the cut lasted, the others would elect a new leader, which could overwrite this \
             entry. That would break no promise, because the client has had no answer.
             """, notes: [1: "not committed"])
-        say(
+        narrate(
             .once(.all((1...3).map { Fact.store(of: $0, "x=3, y=2") })),
             "The network works again, and all peers have applied the same changes in the same order.",
-            [.done(.linksMended)] + (1...3).map { Fact.log(of: $0, [1, 1, 1], committed: 3) },
+            [.happened(.linksMended)] + (1...3).map { Fact.log(of: $0, [1, 1, 1], committed: 3) },
             """
             That is what Raft is for. The other lessons show what can go wrong on the way, and how \
             the peers deal with it.

@@ -11,56 +11,57 @@ extension Lesson {
         let old = "1, 2, 3"
         let joint = "1, 2, 3 and also 1, 2, 3, 4, 5"
         let new = "1, 2, 3, 4, 5"
-        let sides: KeyValuePairs<Int, Note> = [
+        let sides: KeyValuePairs<Int, TimelineLabel> = [
             1: "old and new", 2: "old members", 3: "old members", 4: "old and new",
             5: "old and new",
         ]
-        lesson.play(cutWhileGrowing(), as: "The network breaks during the change")
-        lesson.say(
+        lesson.addRun(runWithPartitionWhileGrowing(), as: "The network breaks during the change")
+        lesson.narrate(
             .once(.members(of: 3, old)), "Peers 1, 2 and 3 are the members, and peer 1 leads.",
             [.is(1, .leader, in: 1), .members(of: 1, old), .members(of: 3, old)])
-        lesson.say(
-            .says(5, .following),
+        lesson.narrate(
+            .peerLogs(5, .following),
             "Peers 4 and 5 start and follow the leader, but have no vote yet.",
             [.follows(4, 1), .follows(5, 1), .members(of: 1, old)],
             "Every machine has the new file. A newcomer must answer for 2 s before it gets a vote.",
             notes: [4: "no vote", 5: "no vote"])
-        lesson.say(
-            .world(.linksCut),
+        lesson.narrate(
+            .event(.linksCut),
             "The network breaks: peers 1, 4 and 5 no longer reach peers 2 and 3.",
-            [.done(.linksCut), .members(of: 2, old), .members(of: 3, old)],
+            [.happened(.linksCut), .members(of: 2, old), .members(of: 3, old)],
             """
             Peers 1, 4 and 5 are a majority of the new five. Peers 2 and 3 are a majority of the \
             old three. If peer 1 switched to the new members at once, each side would have a leader.
             """)
-        lesson.say(
+        lesson.narrate(
             .once(.members(of: 5, joint)),
             "Peer 1 begins a joint consensus: it needs majorities of the three and of the five.",
             [.members(of: 1, joint), .members(of: 5, joint), .members(of: 2, old)],
             "Peers 2 and 3 never hear of that.", notes: sides)
-        lesson.say(
-            .says(2, .leadershipWon),
+        lesson.narrate(
+            .peerLogs(2, .leadershipWon),
             "Peers 2 and 3 are a majority of the old members, and elect peer 2.",
             [.is(2, .leader, in: 2), .members(of: 2, old), .members(of: 3, old)])
-        lesson.say(
-            .world(.command, to: 1),
+        lesson.narrate(
+            .event(.command, to: 1),
             "Peer 1 has three of five but only one of three, so it ends its service.",
             [.serviceEnded(on: 1), .members(of: 1, joint), .follows(4, 1), .follows(5, 1)],
             "Any majority of the old members includes peer 2 or peer 3, so only one side can go on.",
             notes: sides
         )
-        lesson.say(
-            .world(.command, to: 2), "Only then does the service start beside peer 2.",
+        lesson.narrate(
+            .event(.command, to: 2), "Only then does the service start beside peer 2.",
             [.leaseEnded(of: 1), .service(on: 2, token: 2)])
-        lesson.say(
+        lesson.narrate(
             .once(.all((1...5).map { .members(of: $0, new) })),
             "The network is whole again, and peer 2 completes the change with both majorities.",
-            [.done(.linksMended), .service(on: 2, token: 2)] + (1...5).map { .members(of: $0, new) }
+            [.happened(.linksMended), .service(on: 2, token: 2)]
+                + (1...5).map { .members(of: $0, new) }
         )
         return lesson
     }
 
-    private static func cutWhileGrowing() -> ScriptedCluster {
+    private static func runWithPartitionWhileGrowing() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 5, newcomers: 2)
         cluster.run(for: .milliseconds(136))
         cluster.cluster.addNewcomers()

@@ -8,8 +8,8 @@ extension Lesson {
             Why a leader does not count the copies of an older entry: the figure of the paper, \
             with peers 1 to 5 for S1 to S5. The paper begins with term 2, this run with term 1.
             """)
-        lesson.play(overwritten(), as: "The entry is overwritten (d)")
-        lesson.say(
+        lesson.addRun(runWithOverwrittenEntry(), as: "The entry is overwritten (d)")
+        lesson.narrate(
             .once(.log(of: 2, [1, 1], committed: 1)),
             "(a) Peer 1 leads, and its second entry has reached only peer 2.",
             [
@@ -22,60 +22,60 @@ extension Lesson {
             The boxes are the logs: one entry each, with its term. The green line shows how far \
             they are committed.
             """)
-        lesson.say(
+        lesson.narrate(
             .once(.log(of: 5, [1, 2], committed: 1)),
             "(b) Peer 1 has died: peer 5 leads term 2, and takes another second entry.",
-            [.done(.killed, to: 1), .is(5, .leader, in: 2)])
-        lesson.say(
-            .says(1, .leadershipWon), "(c) Peer 5 dies, and peer 1 is back and leads term 3.",
-            [.done(.killed, to: 5), .done(.started, to: 1), .is(1, .leader, in: 3)])
-        lesson.say(
+            [.happened(.killed, to: 1), .is(5, .leader, in: 2)])
+        lesson.narrate(
+            .peerLogs(1, .leadershipWon), "(c) Peer 5 dies, and peer 1 is back and leads term 3.",
+            [.happened(.killed, to: 5), .happened(.started, to: 1), .is(1, .leader, in: 3)])
+        lesson.narrate(
             .once(.log(of: 3, [1, 1], committed: 1)),
             "Its old entry of term 1 is now on three of five peers, but is not committed.",
             [
                 .log(of: 1, [1, 1], committed: 0), .log(of: 2, [1, 1], committed: 1),
             ],
             "A leader commits only entries of its own term by counting copies.")
-        lesson.say(
-            .says(5, .leadershipWon),
+        lesson.narrate(
+            .peerLogs(5, .leadershipWon),
             "(d) Peer 1 dies, and peer 5 wins: its last entry has the later term, 2.",
-            [.done(.killed, to: 1), .is(5, .leader, in: 4), .log(of: 5, [1, 2], committed: 0)])
-        lesson.say(
+            [.happened(.killed, to: 1), .is(5, .leader, in: 4), .log(of: 5, [1, 2], committed: 0)])
+        lesson.narrate(
             .once(.log(of: 3, [1, 2], committed: 1)),
             "The entry that was on a majority is overwritten: it was right not to commit it.",
             [.log(of: 3, [1, 2], committed: 1), .is(5, .leader, in: 4)],
             "If it had counted as committed, a client would have lost a change that was confirmed.")
-        lesson.play(kept(), as: "The entry is kept (e)")
-        lesson.say(
+        lesson.addRun(runWithCommittedEntry(), as: "The entry is kept (e)")
+        lesson.narrate(
             .once(.log(of: 1, [1, 1, 3], committed: 0)),
             "The same up to (c), but peer 1 takes a new entry in term 3.",
             [.is(1, .leader, in: 3)])
-        lesson.say(
+        lesson.narrate(
             .once(.log(of: 1, [1, 1, 3], committed: 3)),
             "(e) The new entry is on a majority: it is committed, and with it all before it.",
             [.log(of: 1, [1, 1, 3], committed: 3)])
-        lesson.say(
+        lesson.narrate(
             .once(.votes(for: 5, by: [4, 5], against: [2, 3])),
             "Peer 1 dies, but peer 5 cannot win: peers 2 and 3 have later entries, and refuse.",
             [
-                .done(.killed, to: 1), .log(of: 5, [1, 2], committed: 0),
+                .happened(.killed, to: 1), .log(of: 5, [1, 2], committed: 0),
                 .votes(for: 5, by: [4, 5], against: [2, 3]), .log(of: 4, [1], committed: 1),
-                .said(2, "refuses peer 5 a pre-vote for term 4: its own log"),
-                .said(3, "refuses peer 5 a pre-vote for term 4: its own log"),
+                .logged(2, "refuses peer 5 a pre-vote for term 4: its own log"),
+                .logged(3, "refuses peer 5 a pre-vote for term 4: its own log"),
             ],
             """
             Peer 4 says yes, because its log is shorter. That makes two of five: every majority \
             includes a peer that has the committed entry.
             """, view: .close, notes: [2: "no", 3: "no", 4: "yes"])
-        lesson.say(
-            .says(2, .leadershipWon), "Peer 2 leads term 4: it has all that was committed.",
+        lesson.narrate(
+            .peerLogs(2, .leadershipWon), "Peer 2 leads term 4: it has all that was committed.",
             [.is(2, .leader, in: 4), .log(of: 2, [1, 1, 3], committed: 3)])
         return lesson
     }
 
     /// Returns a run that follows Figure 8 of the Raft paper up to part (c), where the entry of
     /// term 1 is on three peers and peer 1 leads term 3.
-    private static func untilC() -> ScriptedCluster {
+    private static func runFigure8UpToPartC() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 5, hasService: false)
         cluster.run(for: .milliseconds(50))
         cluster.propose(at: 1)
@@ -86,7 +86,7 @@ extension Lesson {
         // Part (b) of the figure begins here.
         cluster.kill(1)
         cluster.connectOnly([(3, 4), (3, 5), (4, 5)])
-        for peer in [2, 3, 4] { cluster.coolDown(peer, for: .seconds(2)) }
+        for peer in [2, 3, 4] { cluster.delayElections(of: peer, for: .seconds(2)) }
         cluster.run(for: .milliseconds(400))
         cluster.isolate(5)
         cluster.propose(at: 5)
@@ -101,26 +101,26 @@ extension Lesson {
 
     /// Returns a run that follows Figure 8 of the Raft paper to part (d), where peer 5 leads again
     /// and overwrites the entry of term 1.
-    private static func overwritten() -> ScriptedCluster {
-        var cluster = untilC()
+    private static func runWithOverwrittenEntry() -> ScriptedCluster {
+        var cluster = runFigure8UpToPartC()
         cluster.kill(1)
         cluster.start(5)
         cluster.heal()
-        for peer in [2, 3, 4] { cluster.coolDown(peer, for: .seconds(3)) }
+        for peer in [2, 3, 4] { cluster.delayElections(of: peer, for: .seconds(3)) }
         cluster.run(for: .milliseconds(700))
         return cluster
     }
 
     /// Returns a run that follows Figure 8 of the Raft paper to part (e), where the leader commits
     /// an entry of its own term and thereby also the older entry.
-    private static func kept() -> ScriptedCluster {
-        var cluster = untilC()
+    private static func runWithCommittedEntry() -> ScriptedCluster {
+        var cluster = runFigure8UpToPartC()
         cluster.propose(at: 1)
         cluster.run(for: .milliseconds(100))
         cluster.kill(1)
         cluster.start(5)
         cluster.heal()
-        for peer in [3, 4] { cluster.coolDown(peer, for: .seconds(3)) }
+        for peer in [3, 4] { cluster.delayElections(of: peer, for: .seconds(3)) }
         cluster.run(for: .milliseconds(1_000))
         return cluster
     }

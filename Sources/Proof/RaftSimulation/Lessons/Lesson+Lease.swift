@@ -14,46 +14,46 @@ extension Lesson {
         cluster.run(for: .milliseconds(800))
         cluster.heal()
         cluster.run(for: .milliseconds(100))
-        lesson.play(cluster, as: "The leader is cut off")
-        lesson.say(
-            .world(.linksCut),
+        lesson.addRun(cluster, as: "The leader is cut off")
+        lesson.narrate(
+            .event(.linksCut),
             "The leader, peer 1, is cut off: it holds the lease and runs the service.",
             [.isCutOff(1), .lease(of: 1), .service(on: 1, token: 1)],
             """
             The green bar is the lease. Peer 1 cannot see that it is cut off: datagrams get lost \
             all the time.
             """)
-        lesson.say(
-            .says(2, .leadershipWon),
+        lesson.narrate(
+            .peerLogs(2, .leadershipWon),
             "The others elect peer 2, while peer 1 still leads: there are two leaders.",
             [.is(2, .leader, in: 2), .is(1, .leader, in: 1)],
             """
             No clock and no network can rule this out. It does no harm, because peer 2 does not \
             act yet.
             """)
-        lesson.say(
-            .world(.command, to: 1), "The lease of peer 1 runs out soon, so it ends its service.",
+        lesson.narrate(
+            .event(.command, to: 1), "The lease of peer 1 runs out soon, so it ends its service.",
             [.serviceEnded(on: 1), .lease(of: 1)],
             "A lease is counted from the last heartbeat that a majority answered.")
-        lesson.say(
-            .world(.command, to: 2),
+        lesson.narrate(
+            .event(.command, to: 2),
             "The lease of peer 1 has run out, so peer 2 holds one and starts the service.",
             [
                 .leaseEnded(of: 1), .lease(of: 2), .serviceEnded(on: 1), .service(on: 2, token: 2),
-                .won(2, ago: 124),
+                .wonElection(2, millisecondsAgo: 124),
             ],
             """
             Each voter says how long a lease that it has acknowledged can still run. The new leader \
             waits for the longest of these spans, here 124 ms. That includes a margin, because one \
             clock can run a little faster than another.
             """)
-        lesson.say(
-            .says(1, .leadershipLost),
+        lesson.narrate(
+            .peerLogs(1, .leadershipLost),
             "Later peer 1 notices that no majority answers, and no longer leads.",
-            [.said(1, "no longer leads term 1: no majority answered")])
-        lesson.say(
-            .says(1, .following), "Peer 1 is back, learns of term 2, and follows peer 2.",
-            [.done(.linksMended), .said(1, "learns of term 2"), .follows(1, 2)])
+            [.logged(1, "no longer leads term 1: no majority answered")])
+        lesson.narrate(
+            .peerLogs(1, .following), "Peer 1 is back, learns of term 2, and follows peer 2.",
+            [.happened(.linksMended), .logged(1, "learns of term 2"), .follows(1, 2)])
         return lesson
     }
 }

@@ -14,47 +14,52 @@ extension Lesson {
         cluster.run(for: .milliseconds(1_400))
         cluster.heal()
         cluster.run(for: .milliseconds(100))
-        lesson.play(cluster, as: "Two and three")
-        lesson.say(
-            .world(.linksCut), "The network breaks: peer 1 leads, but reaches only peer 2.",
-            [.is(1, .leader, in: 1), .done(.linksCut), .follows(2, 1)])
-        lesson.say(
-            .says(5, .leaderSuspected), "On the other side, three of five peers miss the leader.",
+        lesson.addRun(cluster, as: "Two and three")
+        lesson.narrate(
+            .event(.linksCut), "The network breaks: peer 1 leads, but reaches only peer 2.",
+            [.is(1, .leader, in: 1), .happened(.linksCut), .follows(2, 1)])
+        lesson.narrate(
+            .peerLogs(5, .leaderSuspected),
+            "On the other side, three of five peers miss the leader.",
             [
-                .said(3, "suspects leader 1"), .said(4, "suspects leader 1"),
-                .said(5, "suspects leader 1"),
+                .logged(3, "suspects leader 1"), .logged(4, "suspects leader 1"),
+                .logged(5, "suspects leader 1"),
             ])
-        lesson.say(
-            .says(3, .leadershipWon),
+        lesson.narrate(
+            .peerLogs(3, .leadershipWon),
             "They are a majority: peer 3 leads term 2, while peer 1 still leads term 1.",
             [.is(3, .leader, in: 2), .is(1, .leader, in: 1)],
             "There is one leader in each term. What must never exist twice is the lease.")
-        lesson.say(
-            .world(.command, to: 1),
+        lesson.narrate(
+            .event(.command, to: 1),
             "No majority has answered peer 1 for a while, so it ends its service in time.",
             [.serviceEnded(on: 1), .is(1, .leader, in: 1), .lease(of: 1, lasts: 297)],
             """
             A lease lasts for 297 ms from the last heartbeat that a majority answered. The service \
             has to be gone before that.
             """)
-        lesson.say(
-            .world(.command, to: 3),
+        lesson.narrate(
+            .event(.command, to: 3),
             "Only then does the service start beside peer 3, with token 2.",
             [.serviceEnded(on: 1), .leaseEnded(of: 1), .service(on: 3, token: 2)])
-        lesson.say(
-            .says(1, .leadershipLost), "After 600 ms without a majority, peer 1 no longer leads.",
-            [.said(1, "no longer leads term 1: no majority answered"), .cut(ago: 600)])
-        lesson.say(
-            .says(1, .preVoteStarted),
+        lesson.narrate(
+            .peerLogs(1, .leadershipLost),
+            "After 600 ms without a majority, peer 1 no longer leads.",
+            [
+                .logged(1, "no longer leads term 1: no majority answered"),
+                .linksCut(millisecondsAgo: 600),
+            ])
+        lesson.narrate(
+            .peerLogs(1, .preVoteStarted),
             "Two of five cannot elect a leader: they go on asking, and stay in term 1.",
             [
-                .said(2, "asks if it could win term 2"), .is(1, .follower, in: 1),
+                .logged(2, "asks if it could win term 2"), .is(1, .follower, in: 1),
                 .is(2, .follower, in: 1),
             ])
-        lesson.say(
-            .says(2, .following),
+        lesson.narrate(
+            .peerLogs(2, .following),
             "The network is whole again, and both follow peer 3 without another election.",
-            [.done(.linksMended), .follows(1, 3), .follows(2, 3), .is(3, .leader, in: 2)],
+            [.happened(.linksMended), .follows(1, 3), .follows(2, 3), .is(3, .leader, in: 2)],
             """
             Peer 1 learns of term 2 from a heartbeat, and peer 2 from the refusal of its pre-vote.
             """)

@@ -14,51 +14,54 @@ extension Lesson {
         cluster.run(for: .milliseconds(900))
         cluster.heal()
         cluster.run(for: .milliseconds(150))
-        lesson.play(cluster, as: "With the pre-vote")
-        lesson.say(
-            .world(.linksCut), "Peer 3 is cut off, while peers 1 and 2 are a majority and go on.",
+        lesson.addRun(cluster, as: "With the pre-vote")
+        lesson.narrate(
+            .event(.linksCut), "Peer 3 is cut off, while peers 1 and 2 are a majority and go on.",
             [.isCutOff(3), .is(1, .leader, in: 1), .follows(2, 1)])
-        lesson.say(
-            .says(3, .preVoteStarted),
+        lesson.narrate(
+            .peerLogs(3, .preVoteStarted),
             "Peer 3 hears nobody: it asks for pre-votes, and stays in term 1.",
             [.votes(for: 3, by: [3]), .is(3, .follower, in: 1)])
-        lesson.say(
-            .says(2, .preVoteRefused),
+        lesson.narrate(
+            .peerLogs(2, .preVoteRefused),
             "Its link works again, and the others refuse, because they hear the leader.",
             [
-                .done(.linksMended),
-                .said(1, "refuses peer 3 a pre-vote"),
-                .said(2, "refuses peer 3 a pre-vote"),
+                .happened(.linksMended),
+                .logged(1, "refuses peer 3 a pre-vote"),
+                .logged(2, "refuses peer 3 a pre-vote"),
             ])
-        lesson.say(
-            .says(3, .suspicionLifted),
+        lesson.narrate(
+            .peerLogs(3, .suspicionLifted),
             "So peer 3 follows as before, and the service has not noticed anything.",
             [.follows(3, 1), .service(on: 1, token: 1)])
-        lesson.play(withoutPreVote(), as: "Without it")
-        lesson.say(
-            .says(3, .electionStarted),
+        lesson.addRun(runWithoutPreVote(), as: "Without it")
+        lesson.narrate(
+            .peerLogs(3, .electionStarted),
             "The same again, but peer 3 does not wait for pre-votes: it enters term 2.",
             [.is(3, .candidate, in: 2)],
             """
             The peers of this project always ask. For this story, peer 3 was told that peer 2 had \
             said yes.
             """)
-        lesson.say(
+        lesson.narrate(
             .once(.is(3, .candidate, in: 4)),
             "Nobody hears it, so it never wins, and every try raises its term.",
-            [.said(3, "lost the election for term 2"), .said(3, "lost the election for term 3")])
-        lesson.say(
-            .says(1, .leadershipLost),
+            [
+                .logged(3, "lost the election for term 2"),
+                .logged(3, "lost the election for term 3"),
+            ])
+        lesson.narrate(
+            .peerLogs(1, .leadershipLost),
             "Peer 3 is back: peer 1 hears of term 4, and has to step down.",
-            [.done(.linksMended), .said(1, "no longer leads term 1: peer 3 is in term 4")],
+            [.happened(.linksMended), .logged(1, "no longer leads term 1: peer 3 is in term 4")],
             """
             A leader that hears of a later term steps down. This rule keeps two leaders apart, but \
             here it brings down a healthy one.
             """)
-        lesson.say(
-            .world(.command, to: 1),
+        lesson.narrate(
+            .event(.command, to: 1),
             "So the service had to end for nothing, which a pre-vote would have prevented.",
-            [.serviceEnded(on: 1), .leaseRuns(of: 1)],
+            [.serviceEnded(on: 1), .leaseUnexpired(of: 1)],
             """
             The service needs a moment to end. That is safe: the hatched bar is the rest of the \
             lease, and no new service starts before the lease has run out.
@@ -68,7 +71,7 @@ extension Lesson {
 
     /// Returns a run in which an isolated follower skips the pre-vote, and therefore keeps raising
     /// its term.
-    private static func withoutPreVote() -> ScriptedCluster {
+    private static func runWithoutPreVote() -> ScriptedCluster {
         var cluster = ScriptedCluster(lessonOf: 3)
         cluster.run(for: .milliseconds(136))
         cluster.isolate(3)
@@ -77,7 +80,7 @@ extension Lesson {
             cluster.skipPreVote(of: 3, asIfBy: 2)
             cluster.run(for: .milliseconds(200))
             if term < 4 {
-                cluster.coolDown(3, for: .milliseconds(1))
+                cluster.delayElections(of: 3, for: .milliseconds(1))
                 cluster.run(for: .milliseconds(390))
             }
         }

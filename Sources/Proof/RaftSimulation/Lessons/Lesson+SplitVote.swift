@@ -5,28 +5,28 @@ extension Lesson {
         var lesson = Lesson(
             "split-vote", "A split vote",
             "Two peers stand for election at the same time, and neither gets a majority.")
-        let race = Race()
+        let race = SplitVoteScenario()
         let one = race.first
         let other = race.second
-        lesson.play(race.split(), as: "Timers alone, as in the paper")
-        lesson.say(
-            .world(.lostPower, to: 1),
+        lesson.addRun(race.runWithSplitVote(), as: "Timers alone, as in the paper")
+        lesson.narrate(
+            .event(.lostPower, to: 1),
             "Peer 1, the leader, loses its power: no more heartbeats reset the election timers.",
-            [.done(.lostPower, to: 1), .timeouts(300, 600)],
+            [.happened(.lostPower, to: 1), .electionTimeouts(between: 300, and: 600)],
             """
             The grey slopes are the timers. With each heartbeat, a follower draws a new length at \
             random, between 300 and 600 ms.
             """)
-        lesson.say(
-            .says(other, .preVoteStarted),
-            "By chance, the timers of peers \(race.names) run out within a millisecond.",
-            [.bothSaid(one, other, .preVoteStarted, within: .milliseconds(1))],
+        lesson.narrate(
+            .peerLogs(other, .preVoteStarted),
+            "By chance, the timers of peers \(race.candidateNames) run out within a millisecond.",
+            [.bothLogged(one, other, .preVoteStarted, within: .milliseconds(1))],
             """
             That is rare. This run was chosen from \(race.seed) runs, in which everything else was \
             the same.
             """, view: .unfolded)
-        lesson.say(
-            .says(other, .electionStarted),
+        lesson.narrate(
+            .peerLogs(other, .electionStarted),
             "Both enter term 2, vote for themselves and ask for votes.",
             [.is(one, .candidate, in: 2), .is(other, .candidate, in: 2)],
             """
@@ -34,29 +34,29 @@ extension Lesson {
             \(max(one, other)) would have heard that peer \(min(one, other)) asks, and would have \
             let it go first.
             """)
-        lesson.say(
+        lesson.narrate(
             .once(race.tally(of: other)),
             "Each has two of five votes, and the fifth voter is dead: the votes are split.",
-            [race.tally(of: one), race.tally(of: other), .done(.lostPower, to: 1)],
+            [race.tally(of: one), race.tally(of: other), .happened(.lostPower, to: 1)],
             "The circles are the answers: a full one is a yes, and a crossed one is a no.",
             view: .close,
             notes: [race.voters[0]: "voted for \(one)", race.voters[1]: "voted for \(other)"])
-        lesson.say(
-            .says(other, .electionLost),
+        lesson.narrate(
+            .peerLogs(other, .electionLost),
             "Both give up, so term 2 has no leader, and each sets a new random timer.",
             [
-                .said(one, "lost the election for term 2"),
-                .said(other, "lost the election for term 2"),
+                .logged(one, "lost the election for term 2"),
+                .logged(other, "lost the election for term 2"),
             ],
             notes: [one: .timer, other: .timer])
-        lesson.say(
-            .anySays(.preVoteStarted),
+        lesson.narrate(
+            .anyPeerLogs(.preVoteStarted),
             "This time the timers differ: one runs out well before the other.",
             [.oneStartsPreVote(among: [one, other], aheadBy: 20)],
             view: .unfolded, notes: [one: .timer, other: .timer])
-        lesson.say(
-            .anySays(.leadershipWon), "That peer asks alone, gets the votes, and leads term 3.",
-            [.someLeads(3)],
+        lesson.narrate(
+            .anyPeerLogs(.leadershipWon), "That peer asks alone, gets the votes, and leads term 3.",
+            [.anyPeerLeads(term: 3)],
             """
             This is why timeouts are random: it is unlikely that two peers draw the same twice. \
             There may be terms without a leader, but never two leaders in one term.
@@ -65,24 +65,25 @@ extension Lesson {
         cluster.run(for: .milliseconds(120))
         cluster.powerOff(1)
         cluster.run(for: .milliseconds(400))
-        lesson.play(cluster, as: "As raftd does it")
-        lesson.say(
-            .world(.lostPower, to: 1), "The same again, but now the followers do not only wait.",
-            [.done(.lostPower, to: 1)])
-        lesson.say(
-            .says(5, .leaderSuspected),
+        lesson.addRun(cluster, as: "As raftd does it")
+        lesson.narrate(
+            .event(.lostPower, to: 1), "The same again, but now the followers do not only wait.",
+            [.happened(.lostPower, to: 1)])
+        lesson.narrate(
+            .peerLogs(5, .leaderSuspected),
             """
             They ask the silent leader, get no answer, and suspect it long before a timer runs \
             out.
             """,
-            [.said(2, "suspects leader 1"), .said(5, "suspects leader 1")])
-        lesson.say(
-            .says(2, .preVoteStarted), "They stand in turn, 10 ms apart: peer 2 is the first.",
+            [.logged(2, "suspects leader 1"), .logged(5, "suspects leader 1")])
+        lesson.narrate(
+            .peerLogs(2, .preVoteStarted), "They stand in turn, 10 ms apart: peer 2 is the first.",
             [.votes(for: 2, by: [2]), .electionSlot(of: 3, isIn: 10)],
             notes: [3: .timer, 4: .timer, 5: .timer])
-        lesson.say(
-            .says(2, .leadershipWon), "Peer 2 leads term 2 before the next peer's turn has come.",
-            [.said(2, "leads term 2 with 3 of 5 votes")],
+        lesson.narrate(
+            .peerLogs(2, .leadershipWon),
+            "Peer 2 leads term 2 before the next peer's turn has come.",
+            [.logged(2, "leads term 2 with 3 of 5 votes")],
             "So votes are split only if datagrams are lost, or if the peers are far apart.")
         return lesson
     }
@@ -90,7 +91,7 @@ extension Lesson {
 
 /// A run in which the leader of five peers dies, and two followers become candidates at nearly the
 /// same time.
-private struct Race {
+private struct SplitVoteScenario {
     private let cluster: ScriptedCluster
 
     /// The first seed with which two followers' election timers expire less than a millisecond
@@ -105,7 +106,7 @@ private struct Race {
     /// The ids of the two followers that do not become candidates.
     let voters: [Int]
 
-    var names: String { "\(min(first, second)) and \(max(first, second))" }
+    var candidateNames: String { "\(min(first, second)) and \(max(first, second))" }
 
     init() {
         var seed: UInt64 = 0
@@ -113,8 +114,11 @@ private struct Race {
             seed += 1
             var cluster = ScriptedCluster(lessonOf: 5, isProbing: false, seed: seed)
             cluster.run(for: .milliseconds(120))
-            let timers = (2...5).sorted { cluster.timeLeft(of: $0) < cluster.timeLeft(of: $1) }
-            let lead = cluster.timeLeft(of: timers[1]) - cluster.timeLeft(of: timers[0])
+            let timers = (2...5).sorted {
+                cluster.timeUntilElection(of: $0) < cluster.timeUntilElection(of: $1)
+            }
+            let lead =
+                cluster.timeUntilElection(of: timers[1]) - cluster.timeUntilElection(of: timers[0])
             guard lead < .microseconds(900) else { continue }
             self.cluster = cluster
             self.seed = seed
@@ -136,12 +140,12 @@ private struct Race {
 
     /// Kills the leader and returns the resulting run, in which a lost pre-vote request and two
     /// late vote requests split the vote.
-    func split() -> ScriptedCluster {
+    func runWithSplitVote() -> ScriptedCluster {
         var cluster = cluster
         cluster.powerOff(1)
-        cluster.next(.preVote, from: min(first, second), to: max(first, second), .isLost)
-        cluster.next(.vote, from: first, to: voters[1], .isLate(by: .milliseconds(2)))
-        cluster.next(.vote, from: second, to: voters[0], .isLate(by: .milliseconds(2)))
+        cluster.interceptNext(.preVote, from: min(first, second), to: max(first, second), .isLost)
+        cluster.interceptNext(.vote, from: first, to: voters[1], .isLate(by: .milliseconds(2)))
+        cluster.interceptNext(.vote, from: second, to: voters[0], .isLate(by: .milliseconds(2)))
         cluster.run(for: .milliseconds(1_300))
         return cluster
     }

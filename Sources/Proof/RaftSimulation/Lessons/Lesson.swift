@@ -33,14 +33,14 @@ package struct Lesson: Sendable, CustomStringConvertible {
 
     /// A message for each statement of the narration that the recorded runs do not support, and for
     /// each violation in those runs.
-    package private(set) var gaps: [String] = []
+    package private(set) var unsupportedClaims: [String] = []
 
     /// The scene of the most recent passage, or `nil` if the current run has no passage yet.
-    private var last: Scene?
+    private var previousScene: Scene?
 
     /// The parts of the picture that are hidden in the following passages, because the narration
     /// has not explained them yet.
-    var untaught: [Topic] = []
+    var hiddenTopics: [Topic] = []
 
     /// A part of a lesson's picture that can be hidden until the narration has explained it.
     ///
@@ -48,7 +48,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
     enum Topic: String, Sendable { case roles, timers, terms }
 
     /// The stretch of time before a passage's moment that the page shows.
-    enum View: Sendable {
+    enum TimeWindow: Sendable {
         /// The page shows everything since the previous passage, but compresses the idle periods.
         case sinceLastStep
         /// The page shows everything since the previous passage, including the idle periods at full
@@ -80,16 +80,16 @@ package struct Lesson: Sendable, CustomStringConvertible {
         /// A longer explanation that the page shows on request, or `nil` if there is none.
         let details: String?
 
-        let view: View
+        let view: TimeWindow
 
         /// The times that the sentence refers to, which the page must keep visible.
-        let sights: [TrueTime]
+        let visibleTimes: [TrueTime]
 
         /// The labels that the page writes next to the peers' timelines, each with the id of its
         /// peer.
         let notes: [(peer: Int, words: String)]
 
-        let untaught: [Topic]
+        let hiddenTopics: [Topic]
 
         /// The texts of the facts that were checked for this passage.
         let facts: [String]
@@ -118,7 +118,7 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// Adds the recording of a scripted run, which the following passages then describe.
     ///
     /// `edit` can modify the recording first, for example to leave out details.
-    mutating func play(
+    mutating func addRun(
         _ scenario: ScriptedCluster, as title: String, edit: (inout Recording) -> Void = { _ in }
     ) {
         guard var recording = scenario.cluster.recording else { return }
@@ -126,8 +126,8 @@ package struct Lesson: Sendable, CustomStringConvertible {
         recording.command = "raftsim --stories stories"
         edit(&recording)
         recordings.append(recording)
-        gaps += scenario.cluster.violations.map { "\(title): \($0)" }
-        last = nil
+        unsupportedClaims += scenario.cluster.violations.map { "\(title): \($0)" }
+        previousScene = nil
     }
 
     /// Adds a passage about the next moment that `finder` locates in the current run, and checks
@@ -136,37 +136,38 @@ package struct Lesson: Sendable, CustomStringConvertible {
     /// If there is no such moment, or if a fact does not hold, a message is added to
     /// `unsupportedClaims`. The `notes` are labels for the timelines of the peers with the given
     /// ids.
-    mutating func say(
-        _ finder: Moment, _ text: String, _ facts: [Fact], _ details: String? = nil,
-        view: View = .sinceLastStep, notes: KeyValuePairs<Int, Note> = [:]
+    mutating func narrate(
+        _ finder: SceneFinder, _ text: String, _ facts: [Fact], _ details: String? = nil,
+        view: TimeWindow = .sinceLastStep, notes: KeyValuePairs<Int, TimelineLabel> = [:]
     ) {
         let run = recordings.count - 1
-        guard let scene = finder.find(recordings[run], last) else {
-            return gaps.append("\(text) (This does not happen.)")
+        guard let scene = finder.find(recordings[run], previousScene) else {
+            return unsupportedClaims.append("\(text) (This does not happen.)")
         }
         for fact in facts where fact.check(scene) == nil {
-            gaps.append("\(text) (It is not so that \(fact.words).)")
+            unsupportedClaims.append("\(text) (It is not so that \(fact.text).)")
         }
         passages.append(
             Passage(
-                recording: run, event: scene.place, time: scene.time, text: text, details: details,
-                view: view, sights: sights(of: facts, in: scene, view),
-                notes: notes.map { ($0.key, $0.value.words(about: $0.key, in: scene)) },
-                untaught: untaught, facts: facts.map(\.words)))
-        last = scene
+                recording: run, event: scene.eventIndex, time: scene.time, text: text,
+                details: details,
+                view: view, visibleTimes: visibleTimes(of: facts, in: scene, view),
+                notes: notes.map { ($0.key, $0.value.resolvedText(for: $0.key, in: scene)) },
+                hiddenTopics: hiddenTopics, facts: facts.map(\.text)))
+        previousScene = scene
     }
 
     /// Stops hiding a part of the picture, beginning with the next passage.
-    mutating func teach(_ topic: Topic) { untaught.removeAll { $0 == topic } }
+    mutating func reveal(_ topic: Topic) { hiddenTopics.removeAll { $0 == topic } }
 
-    private func sights(of facts: [Fact], in scene: Scene, _ view: View) -> [TrueTime] {
+    private func visibleTimes(of facts: [Fact], in scene: Scene, _ view: TimeWindow) -> [TrueTime] {
         let times = facts.compactMap { $0.check(scene) } + [scene.time]
         switch view {
         case .sinceLastStep: return times
-        case .close: return times.filter { scene.time - $0 <= View.closeUpDuration }
+        case .close: return times.filter { scene.time - $0 <= TimeWindow.closeUpDuration }
         case .unfolded:
             // Requiring a moment every 10 ms keeps the page from compressing idle periods.
-            let start = last?.time ?? scene.recording.begin
+            let start = previousScene?.time ?? scene.recording.begin
             let ticks = stride(from: start.microseconds, to: scene.time.microseconds, by: 10_000)
             return times + ticks.map(TrueTime.init)
         }
@@ -194,7 +195,7 @@ extension ScriptedCluster {
 
     /// Returns the time until a peer's election timer expires, or zero if the peer has no timer
     /// because it is the leader.
-    func timeLeft(of peer: Int) -> Duration {
+    func timeUntilElection(of peer: Int) -> Duration {
         node(peer).electionDeadline.map { $0 - cluster.clock(index(peer)) } ?? .zero
     }
 }

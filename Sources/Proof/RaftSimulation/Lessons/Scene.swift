@@ -8,14 +8,14 @@ struct Scene {
     let recording: Recording
 
     /// The index in `recording.events` of the last event that has happened by this moment.
-    let place: Int
+    let eventIndex: Int
 
     /// The time from that last event to this scene, in microseconds.
     var delay: Int64 = 0
 
     var time: TrueTime { event.time + delay }
 
-    var event: Recording.Event { recording.events[place] }
+    var event: Recording.Event { recording.events[eventIndex] }
 
     /// The id of the peer to which the scene's event happens, or `nil` if it happens to the
     /// network.
@@ -25,23 +25,23 @@ struct Scene {
 
     /// Returns the most recent matching event, up to this scene, that happened to a peer or, if
     /// `peer` is `nil`, to the network.
-    func last(of peer: Int?, where matches: (Recording.Event) -> Bool) -> Recording.Event? {
-        recording.events[...place].last { $0.peer.map { $0 + 1 } == peer && matches($0) }
+    func lastEvent(of peer: Int?, where matches: (Recording.Event) -> Bool) -> Recording.Event? {
+        recording.events[...eventIndex].last { $0.peer.map { $0 + 1 } == peer && matches($0) }
     }
 
     /// Returns a peer's state in this scene, or `nil` if no state has been recorded for the peer
     /// yet.
-    func state(of peer: Int) -> Recording.State? { last(of: peer) { $0.state != nil }?.state }
+    func state(of peer: Int) -> Recording.State? { lastEvent(of: peer) { $0.state != nil }?.state }
 
     /// Returns the time at which a peer's most recent lease expires, or `nil` if the peer has not
     /// had a lease.
     func leaseEnd(of peer: Int) -> TrueTime? {
-        last(of: peer) { $0.state?.lease != nil }?.state?.lease?.upperBound
+        lastEvent(of: peer) { $0.state?.lease != nil }?.state?.lease?.upperBound
     }
 
     /// Returns the datagrams from `sender` that have reached `receiver` by this scene, in the order
     /// in which they were sent.
-    func arrived(from sender: Int, to receiver: Int) -> [Recording.Datagram] {
+    func arrivedDatagrams(from sender: Int, to receiver: Int) -> [Recording.Datagram] {
         recording.datagrams.filter {
             $0.sender + 1 == sender && $0.receiver + 1 == receiver && ($0.arrival ?? .never) <= time
         }
@@ -49,20 +49,20 @@ struct Scene {
 }
 
 /// A rule that locates the moment in a recorded run that the next passage of a lesson describes.
-struct Moment: Sendable {
+struct SceneFinder: Sendable {
     /// Returns the first matching scene after `last`, or `nil` if the run has none.
     ///
     /// `last` is the scene of the previous passage, or `nil` to search from the beginning of the
     /// run.
     let find: @Sendable (Recording, _ last: Scene?) -> Scene?
 
-    static let beginning = Moment.first { _ in true }
+    static let beginning = SceneFinder.first { _ in true }
 
     /// Returns a finder for the next event whose scene satisfies a predicate.
-    private static func first(_ matches: @escaping @Sendable (Scene) -> Bool) -> Moment {
-        Moment { recording, last in
-            recording.events.indices.dropFirst(last.map { $0.place + 1 } ?? 0).lazy
-                .map { Scene(recording: recording, place: $0) }.first(where: matches)
+    private static func first(_ matches: @escaping @Sendable (Scene) -> Bool) -> SceneFinder {
+        SceneFinder { recording, last in
+            recording.events.indices.dropFirst(last.map { $0.eventIndex + 1 } ?? 0).lazy
+                .map { Scene(recording: recording, eventIndex: $0) }.first(where: matches)
         }
     }
 
@@ -70,47 +70,49 @@ struct Moment: Sendable {
     /// not an event happens then.
     ///
     /// For the first passage, the time counts from the beginning of the recording.
-    static func after(_ duration: Duration) -> Moment {
-        Moment { recording, last in
+    static func after(_ duration: Duration) -> SceneFinder {
+        SceneFinder { recording, last in
             let time = (last?.time ?? recording.begin) + duration.microseconds
             guard time <= recording.end,
                 let index = recording.events.lastIndex(where: { $0.time <= time })
             else { return nil }
             return Scene(
-                recording: recording, place: index, delay: time - recording.events[index].time)
+                recording: recording, eventIndex: index, delay: time - recording.events[index].time)
         }
     }
 
     /// Returns a finder for the next step in which this peer logs an event of this kind.
-    static func says(_ peer: Int, _ kind: Observation.Kind) -> Moment {
-        first { $0.peer == peer && $0.event.says(kind) }
+    static func peerLogs(_ peer: Int, _ kind: Observation.Kind) -> SceneFinder {
+        first { $0.peer == peer && $0.event.hasObservation(kind) }
     }
 
-    static func anySays(_ kind: Observation.Kind) -> Moment { first { $0.event.says(kind) } }
+    static func anyPeerLogs(_ kind: Observation.Kind) -> SceneFinder {
+        first { $0.event.hasObservation(kind) }
+    }
 
     /// Returns a finder for the next event of this kind that happens to a peer or, if `peer` is
     /// `nil`, to the network.
-    static func world(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> Moment {
+    static func event(_ kind: Recording.Cause.Kind, to peer: Int? = nil) -> SceneFinder {
         first { $0.peer == peer && $0.event.cause.kind == kind }
     }
 
     /// Returns a finder for the first event after the previous passage at which this fact holds.
-    static func once(_ fact: Fact) -> Moment { first { fact.check($0) != nil } }
+    static func once(_ fact: Fact) -> SceneFinder { first { fact.check($0) != nil } }
 }
 
 /// A short label that a lesson's page writes next to the timeline of a peer.
-struct Note: ExpressibleByStringInterpolation, Sendable {
+struct TimelineLabel: ExpressibleByStringInterpolation, Sendable {
     /// The fixed text of the label, or `nil` if the label describes the peer's election timer.
     private let text: String?
 
     /// A label that says when the peer's election timer expires.
-    static let timer = Note(nil)
+    static let timer = TimelineLabel(nil)
 
     private init(_ text: String?) { self.text = text }
 
     init(stringLiteral text: String) { self.text = text }
 
-    func words(about peer: Int, in scene: Scene) -> String {
+    func resolvedText(for peer: Int, in scene: Scene) -> String {
         let state = scene.state(of: peer)
         if text == nil, state?.inspection.votes != nil { return "timer has run out" }
         // In a recording that is simplified for beginners, times count from the start of the
@@ -122,5 +124,7 @@ struct Note: ExpressibleByStringInterpolation, Sendable {
 }
 
 extension Recording.Event {
-    func says(_ kind: Observation.Kind) -> Bool { observations.contains { $0.kind == kind } }
+    func hasObservation(_ kind: Observation.Kind) -> Bool {
+        observations.contains { $0.kind == kind }
+    }
 }

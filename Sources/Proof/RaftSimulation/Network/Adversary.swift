@@ -7,7 +7,7 @@ internal import RaftServer
 /// The attacker replays datagrams, intact or altered, at any later time, to any peer and as any
 /// sender.
 struct Adversary: Sendable {
-    var heard = Archive(capacity: 48)
+    var captured = PacketArchive(capacity: 48)
 
     private enum Attack: CaseIterable {
         case replay, redirection, reflection, impersonation
@@ -19,11 +19,12 @@ struct Adversary: Sendable {
     ///
     /// The packet counts as genuine only if a peer really sent exactly those bytes to this
     /// receiver.
-    func attack(_ addresses: SimulatedAddresses, using generator: inout SeededGenerator) -> Flight?
+    func makeAttack(_ addresses: SimulatedAddresses, using generator: inout SeededGenerator)
+        -> InFlightPacket?
     {
         let size = Authenticator.signatureBytes + 1
-        guard let packet = pick(&generator), let other = pick(&generator),
-            packet.bytes.count > size,
+        guard let packet = pickCapturedPacket(&generator),
+            let other = pickCapturedPacket(&generator), packet.bytes.count > size,
             other.bytes.count > size
         else { return nil }
         var bytes = packet.bytes
@@ -39,15 +40,17 @@ struct Adversary: Sendable {
         case .truncation: bytes = Array(bytes.prefix(generator.below(bytes.count)))
         case .removalOfSignature: bytes = bytes.dropLast(size) + [UInt8(ascii: "}")]
         case .composition:
-            bytes = composed(packet, &generator)
+            bytes = inventMessage(packet, &generator)
             if !generator.oneIn(2) { bytes = Array(bytes.dropLast() + other.bytes.suffix(size)) }
         }
-        return forged(bytes, from: sender, to: receiver, addresses)
+        return makePacket(bytes, from: sender, to: receiver, addresses)
     }
 
     /// Encodes an invented message from a captured packet's sender, in the captured term or in the
     /// highest possible term.
-    private func composed(_ packet: Flight, _ generator: inout SeededGenerator) -> [UInt8] {
+    private func inventMessage(_ packet: InFlightPacket, _ generator: inout SeededGenerator)
+        -> [UInt8]
+    {
         let sender = NodeID(at: packet.sender)
         let term = generator.oneIn(2) ? Term.last : packet.envelope?.message.term ?? .zero
         let messages: [Message] = [
@@ -62,11 +65,12 @@ struct Adversary: Sendable {
         let envelope = Envelope(
             to: NodeID(at: packet.receiver), sequence: packet.envelope?.sequence ?? 0,
             message: generator.pick(messages))
-        return Wire.bytes(of: envelope, from: sender)
+        return SimulationCodec.bytes(of: envelope, from: sender)
     }
 
-    private func pick(_ generator: inout SeededGenerator) -> Flight? {
-        let packets = generator.oneIn(2) || heard.latest.isEmpty ? heard.first : heard.latest
+    private func pickCapturedPacket(_ generator: inout SeededGenerator) -> InFlightPacket? {
+        let packets =
+            generator.oneIn(2) || captured.latest.isEmpty ? captured.first : captured.latest
         return packets.isEmpty ? nil : generator.pick(packets)
     }
 
@@ -76,14 +80,16 @@ struct Adversary: Sendable {
     /// An attack can reproduce a genuine datagram in several ways. It may replay the datagram from
     /// its sender's new address, recombine two copies of one message, or forward a datagram that
     /// went to its addressee's former address.
-    private func forged(
+    private func makePacket(
         _ bytes: [UInt8], from sender: Int, to receiver: Int, _ addresses: SimulatedAddresses
-    ) -> Flight {
+    ) -> InFlightPacket {
         let input = ServerInput.datagram(IncomingDatagram(bytes, from: addresses[sender]))
-        let original = (heard.first + heard.latest).first {
+        let original = (captured.first + captured.latest).first {
             $0.sender == sender && $0.addressee == receiver && $0.bytes == bytes
         }
-        guard var original else { return Flight(sender: sender, receiver: receiver, input: input) }
+        guard var original else {
+            return InFlightPacket(sender: sender, receiver: receiver, input: input)
+        }
         original.receiver = receiver
         original.input = input
         return original
@@ -92,21 +98,21 @@ struct Adversary: Sendable {
 
 /// Keeps the first `capacity` packets and the latest `capacity` packets of a run, so that they can
 /// be replayed.
-struct Archive: Sendable {
+struct PacketArchive: Sendable {
     let capacity: Int
 
     /// The first packets that were added.
-    private(set) var first: [Flight] = []
+    private(set) var first: [InFlightPacket] = []
 
     /// A ring buffer of the most recent packets that did not fit into `first`.
-    private(set) var latest: [Flight] = []
+    private(set) var latest: [InFlightPacket] = []
 
     /// The position of the oldest packet in `latest`, which is overwritten next.
     private(set) var next = 0
 
-    var latestInOrder: [Flight] { Array(latest[next...] + latest[..<next]) }
+    var latestInOrder: [InFlightPacket] { Array(latest[next...] + latest[..<next]) }
 
-    mutating func keep(_ packet: Flight) {
+    mutating func add(_ packet: InFlightPacket) {
         guard first.count >= capacity else { return first.append(packet) }
         guard latest.count >= capacity else { return latest.append(packet) }
         latest[next] = packet

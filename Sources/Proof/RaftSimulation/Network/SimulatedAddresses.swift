@@ -43,7 +43,7 @@ struct SimulatedAddresses: Sendable {
 
     /// Returns the index of the machine that a cluster file lists under this id, if that machine
     /// exists.
-    func peer(_ id: Int, in file: SimulatedFile) -> Int? {
+    func peer(_ id: Int, in file: SimulatedClusterFile) -> Int? {
         file.hosts[id].flatMap { host in
             file.usesNames ? names[Self.name(host)] : peer(at: Self.endpoint(UInt32(host)))
         }
@@ -51,7 +51,7 @@ struct SimulatedAddresses: Sendable {
 
     /// Parses a numeric address such as `10.0.0.3:7001`, or returns `nil` if the text is a host
     /// name.
-    static func endpoint(spelled text: String) -> SocketAddress? {
+    static func endpoint(parsing text: String) -> SocketAddress? {
         let parts = text.split { $0 == "." || $0 == ":" }.compactMap { UInt32($0) }
         return parts.count == 5 ? endpoint(parts[1] << 16 | parts[2] << 8 | parts[3]) : nil
     }

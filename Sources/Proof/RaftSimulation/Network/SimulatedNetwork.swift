@@ -24,7 +24,7 @@ struct SimulatedNetwork: Sendable {
     /// The indices of a majority of the peers, between which no link is severed.
     ///
     /// These peers are sure to reach each other once the network is healed.
-    private(set) var core: [Int]
+    private(set) var connectedMajority: [Int]
 
     /// Whether datagrams are still being lost, delayed, reordered and duplicated at random.
     var isFaulty = true
@@ -35,7 +35,7 @@ struct SimulatedNetwork: Sendable {
 
     /// The vote and probe replies that were sent to each machine, which are kept for redelivery
     /// after it restarts.
-    var replies: [Archive]
+    var replies: [PacketArchive]
 
     /// The rules with which a scripted test controls the fate of individual datagrams.
     var rules: [PacketRule] = []
@@ -46,11 +46,11 @@ struct SimulatedNetwork: Sendable {
         self.generator = generator
         uplinks = settings.uplink.map { Array(repeating: $0, count: settings.peers) } ?? []
         addresses = SimulatedAddresses(peers: settings.peers)
-        replies = Array(repeating: Archive(capacity: 8), count: size)
-        core = Array(0..<settings.peers)
+        replies = Array(repeating: PacketArchive(capacity: 8), count: size)
+        connectedMajority = Array(0..<settings.peers)
         links = Array(repeating: Link(latency: settings.latency), count: size * size)
-        if settings.hasNeighbours { bringNearer(settings.latency) }
-        if settings.severedShare > 0 { sever(settings.severedShare) }
+        if settings.hasLatencyPerPair { randomizeLatencies(settings.latency) }
+        if settings.severedPercentage > 0 { severLinks(percentage: settings.severedPercentage) }
     }
 
     /// Adds a machine, with links to and from all other machines.
@@ -60,12 +60,12 @@ struct SimulatedNetwork: Sendable {
         size += 1
         links += repeatElement(link, count: size)
         addresses.add(host: host)
-        replies.append(Archive(capacity: 8))
+        replies.append(PacketArchive(capacity: 8))
     }
 
     /// Gives every pair of peers its own latency, by dividing `latency` by a random power of two up
     /// to 64.
-    private mutating func bringNearer(_ latency: ClosedRange<Int64>) {
+    private mutating func randomizeLatencies(_ latency: ClosedRange<Int64>) {
         for one in 0..<size {
             for other in 0..<one {
                 let halvings = Int64(generator.below(7))
@@ -82,17 +82,20 @@ struct SimulatedNetwork: Sendable {
 
     /// Severs about this percentage of the links, but spares the links within one randomly chosen
     /// majority.
-    private mutating func sever(_ percentage: Int) {
-        core = Array(core.shuffled(using: &generator).prefix(size / 2 + 1)).sorted()
+    private mutating func severLinks(percentage: Int) {
+        connectedMajority = Array(
+            connectedMajority.shuffled(using: &generator).prefix(size / 2 + 1)
+        ).sorted()
         for sender in 0..<size {
-            for receiver in 0..<size where !(core.contains(sender) && core.contains(receiver)) {
+            for receiver in 0..<size
+            where !(connectedMajority.contains(sender) && connectedMajority.contains(receiver)) {
                 self[sender, receiver].isSevered = generator.below(100) < percentage
             }
         }
     }
 
-    mutating func joinSevered() {
-        core = Array(0..<size)
+    mutating func restoreSeveredLinks() {
+        connectedMajority = Array(0..<size)
         for link in links.indices { links[link].isSevered = false }
     }
 
@@ -109,7 +112,7 @@ struct SimulatedNetwork: Sendable {
     }
 
     /// Ends all temporary cuts of links, although datagrams can still be lost at random.
-    mutating func mendAll() { for link in links.indices { links[link].cutUntil = .zero } }
+    mutating func endAllCuts() { for link in links.indices { links[link].cutUntil = .zero } }
 
     /// Queues a datagram of this size at its host, and returns the time at which it will have left
     /// the host.
@@ -136,17 +139,17 @@ struct SimulatedNetwork: Sendable {
             self[sender, receiver].lastArrival = arrival
             return [arrival]
         }
-        if happens(.loss, &counts) { return [] }
-        if happens(.delay, &counts) {
+        if drawFault(.loss, &counts) { return [] }
+        if drawFault(.delay, &counts) {
             arrival = arrival + generator.longTailed(from: 1_000, doublings: 10)
         }
-        if isReply, happens(.staleReply, &counts) {
+        if isReply, drawFault(.staleReply, &counts) {
             return [
                 arrival, arrival + generator.number(in: 0...(5_000 << Int64(generator.below(12)))),
             ]
         }
-        if happens(.reordering, &counts) { arrival = arrival + generator.number(in: 0...20_000) }
-        guard happens(.duplication, &counts) else { return [arrival] }
+        if drawFault(.reordering, &counts) { arrival = arrival + generator.number(in: 0...20_000) }
+        guard drawFault(.duplication, &counts) else { return [arrival] }
         return [arrival, arrival + generator.longTailed(from: 10, doublings: 17)]
     }
 
@@ -154,7 +157,7 @@ struct SimulatedNetwork: Sendable {
     /// it does.
     ///
     /// At the fault's greatest strength, the probability is one in three.
-    private mutating func happens(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
+    private mutating func drawFault(_ kind: FaultKind, _ counts: inout Counts<FaultKind>) -> Bool {
         guard generator.happens(inTenThousand: mix[kind] * 52) else { return false }
         counts[kind] += 1
         return true
@@ -200,7 +203,7 @@ struct Link: Hashable, Sendable {
 ///
 /// Besides the input for the receiver, a packet carries facts about its origin that only the
 /// simulator sees.
-struct Flight: Sendable {
+struct InFlightPacket: Sendable {
     /// The index of the sending machine, or a negative number if the sender is not one of the
     /// machines.
     let sender: Int
@@ -223,7 +226,7 @@ struct Flight: Sendable {
     var receiverIncarnation = 0
 
     /// The packet's number in the recording of the run, or `nil` if the run is not being recorded.
-    var datagram: Int?
+    var recordingNumber: Int?
 
     /// The peer id of the sender, or `nil` if the id follows from the sender's index.
     var senderID: NodeID?
@@ -232,7 +235,7 @@ struct Flight: Sendable {
     ///
     /// This is set only in runs that change their machines, if the disk has a membership record and
     /// the datagram contains a Raft message.
-    var recordedDisk: UInt64?
+    var senderDiskID: UInt64?
 
     /// The index of the machine that the packet is meant for.
     ///

@@ -8,7 +8,7 @@ struct Uplink: Hashable, Sendable {
     let longestQueue: Int64
 
     /// The time at which the last datagram in the queue will have been sent.
-    private var freeFrom = TrueTime.zero
+    private var busyUntil = TrueTime.zero
 
     /// The combined size of the Ethernet, IPv4 and UDP headers, in bytes.
     private static let headerBytes = 42
@@ -22,9 +22,9 @@ struct Uplink: Hashable, Sendable {
     ///
     /// The result is `nil` if the queue is full, so that the datagram is dropped.
     mutating func departure(of bytes: Int, at now: TrueTime) -> TrueTime? {
-        let start = max(now, freeFrom)
+        let start = max(now, busyUntil)
         guard start - now <= longestQueue else { return nil }
-        freeFrom = start + Int64(bytes + Self.headerBytes) * 8_000 / kilobitsPerSecond
-        return freeFrom
+        busyUntil = start + Int64(bytes + Self.headerBytes) * 8_000 / kilobitsPerSecond
+        return busyUntil
     }
 }

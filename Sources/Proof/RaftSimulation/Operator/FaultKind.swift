@@ -98,7 +98,7 @@ package enum FaultKind: String, Hashable, Sendable, CaseIterable, CustomStringCo
 
     /// Whether faults of this kind are scheduled at random times, instead of being triggered by an
     /// event such as a datagram or a disk flush.
-    var strikes: Bool {
+    var isScheduled: Bool {
         switch self {
         case .cut, .oneWayCut, .partition, .clog, .flapping, .drift, .pause, .crash, .tornStep,
             .wipe, .forgottenVote, .forgedRefusal, .transfer, .cooldown,
@@ -128,7 +128,7 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
     /// Runs that have every fault at once all look alike, and one fault can hide a bug that another
     /// fault would expose. Each seed therefore gets its own mix (Groce et al., "Swarm Testing",
     /// 2012).
-    mutating func draw(using generator: inout SeededGenerator) {
+    mutating func randomize(using generator: inout SeededGenerator) {
         for kind in FaultKind.allCases {
             let strength = 1 << generator.below(7)
             strengths[kind] = generator.oneIn(2) ? 0 : strength
@@ -144,10 +144,11 @@ package struct FaultMix: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The kinds of faults whose strength is above zero.
-    var kinds: [FaultKind] { FaultKind.allCases.filter { self[$0] > 0 } }
+    var enabledKinds: [FaultKind] { FaultKind.allCases.filter { self[$0] > 0 } }
 
     /// The enabled kinds of faults with their strengths, such as `loss 4, crash 16`.
     package var description: String {
-        kinds.isEmpty ? "no faults" : kinds.map { "\($0) \(self[$0])" }.joined(separator: ", ")
+        enabledKinds.isEmpty
+            ? "no faults" : enabledKinds.map { "\($0) \(self[$0])" }.joined(separator: ", ")
     }
 }

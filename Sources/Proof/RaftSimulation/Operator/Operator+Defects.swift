@@ -3,7 +3,7 @@ internal import RaftGuard
 internal import RaftService
 
 /// A way in which the service fails every time that it is started on a particular machine.
-enum Defect: Hashable {
+enum ServiceDefect: Hashable {
     case failsCheck, hangsCheck, lacksProgram
     case exits(afterMicroseconds: Int64)
 }
@@ -13,34 +13,36 @@ enum Defect: Hashable {
 extension Operator {
     /// The longest time that an attempt to run the service on a defective machine can take,
     /// including the preceding backoff, in microseconds.
-    private static let longestTry: Int64 = 40_000_000
+    private static let longestServiceAttempt: Int64 = 40_000_000
 
     /// Makes the service fail on all machines except one, and checks that the service moves to that
     /// machine.
     ///
     /// Sometimes a follower is also powered off.
-    mutating func provePlacement() {
-        guard isSound else { return }
+    mutating func verifyServiceFindsWorkingMachine() {
+        guard hasNoViolations else { return }
         for index in peers.indices { cluster.peers[index].defect = nil }
-        healEverybody()
-        guard isSound, levelLogs() else { return }
+        healAllPeers()
+        guard hasNoViolations, awaitLogConvergence() else { return }
         let working = generator.pick(peers.indices.filter { settings.priority(of: $0) > 0 })
         let others = peers.indices.filter { $0 != working }
         if peers.count > 2, generator.oneIn(3) {
             cluster.powerOff(generator.pick(others.filter { $0 != cluster.leader }))
         }
         for index in others { breakService(at: index) }
-        proveService(staysAt: working)
+        verifyService(staysAt: working)
     }
 
     private mutating func breakService(at index: Int) {
-        let exits = [10_000, 12_000_000, 25_000_000].map { Defect.exits(afterMicroseconds: $0) }
+        let exits = [10_000, 12_000_000, 25_000_000].map {
+            ServiceDefect.exits(afterMicroseconds: $0)
+        }
         let hasCheck = cluster.guardPlan.check != nil
         let defect = generator.pick(
             hasCheck ? [.failsCheck, .hangsCheck] : exits + [.lacksProgram])
         cluster.peers[index].defect = defect
         cluster.record(.custom(.trial, "has the defect \(defect)"), at: index)
-        if !hasCheck { cluster.planCommandEnd(of: index, after: 1_000) }
+        if !hasCheck { cluster.scheduleCommandEnd(of: index, after: 1_000) }
     }
 
     /// Checks that the service moves to the only machine on which it works, and then stays there
@@ -48,12 +50,12 @@ extension Operator {
     ///
     /// The service may leave only because `preempt` gives a peer of higher priority another try,
     /// and must then come back.
-    mutating func proveService(staysAt working: Int) {
+    mutating func verifyService(staysAt working: Int) {
         awaitService(at: working)
         guard cluster.run(within: 45_000_000, until: { !$0.hasWorkingService(working) }) else {
             return
         }
-        guard mayGiveWay(working), !settings.checksMachines else {
+        guard mustYieldByPriority(working), !settings.checksMachines else {
             return cluster.report("the service leaves the only machine where it works", by: working)
         }
         awaitService(at: working)
@@ -67,11 +69,11 @@ extension Operator {
     private mutating func awaitService(at working: Int) {
         let tries = settings.checksMachines ? 1 : peers.count
         let won = cluster.statistics[.won]
-        let limit = settings.checksMachines ? 4_500_000 : Self.longestTry * Int64(tries)
+        let limit = settings.checksMachines ? 4_500_000 : Self.longestServiceAttempt * Int64(tries)
         let works = cluster.run(within: limit) { $0.hasWorkingService(working) }
         let moves = cluster.statistics[.won] - won
         let hasTooManyMoves = moves > tries && !settings.preempts
-        guard isSound, !works || hasTooManyMoves else { return }
+        guard hasNoViolations, !works || hasTooManyMoves else { return }
         cluster.report(
             "only its service works, but \(works ? "needs" : "does not run after") \(moves) moves",
             by: working)

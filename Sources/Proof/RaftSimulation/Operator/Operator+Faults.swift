@@ -9,28 +9,30 @@ extension Operator {
     ///
     /// At the greatest strength, a kind of fault occurs `settings.pace` times per second on
     /// average.
-    mutating func planNext(_ kind: FaultKind) {
+    mutating func scheduleNextFault(_ kind: FaultKind) {
         let mean = 1_000_000 * FaultMix.greatestStrength / settings.mix[kind] / settings.pace
-        cluster.plan(after: Int64(1 + generator.below(2 * mean)), Self.errand { $0.strike(kind) })
+        cluster.schedule(
+            after: Int64(1 + generator.below(2 * mean)),
+            Self.makeAction { $0.injectScheduledFault(kind) })
     }
 
     /// Injects a fault of this kind at a random peer and schedules the next such fault, unless the
     /// healing has begun.
-    private mutating func strike(_ kind: FaultKind) {
+    private mutating func injectScheduledFault(_ kind: FaultKind) {
         guard cluster.isFaulty else { return }
-        if cause(kind, randomVictim()) { cluster.statistics.faults[kind] += 1 }
-        planNext(kind)
+        if injectFault(kind, at: randomVictim()) { cluster.statistics.faults[kind] += 1 }
+        scheduleNextFault(kind)
     }
 
     /// Injects a fault of this kind at the machine `victim`, and returns whether the fault should
     /// be counted as having occurred.
-    mutating func cause(_ kind: FaultKind, _ victim: Int) -> Bool {
+    mutating func injectFault(_ kind: FaultKind, at victim: Int) -> Bool {
         let isUp = peers[victim].isUp
         let isRunning = peers[victim].isRunning
         switch kind {
-        case .cut, .oneWayCut, .clog, .flapping: return strikeLink(kind, victim)
-        case .partition where peers.count > 1: strikePartition()
-        case .drift: strikeClock(victim)
+        case .cut, .oneWayCut, .clog, .flapping: return injectLinkFault(kind, at: victim)
+        case .partition where peers.count > 1: injectPartition()
+        case .drift: changeClockDrift(of: victim)
         case .pause where isRunning: cluster.suspend(victim, for: randomFaultDuration())
         case .crash where isUp:
             cluster.restart(victim, after: generator.oneIn(3) ? .host : .process)
@@ -41,27 +43,27 @@ extension Operator {
             return false
         case .wipe
         where cluster.statistics[.elections] > 0 && peers.count > 1 && generator.oneIn(2):
-            return strikeLog(victim)
-        case .wipe where cluster.mayReplaceDisk(of: victim): strikeDisk(victim)
+            return crashAndDamageLog(of: victim)
+        case .wipe where cluster.mayReplaceDisk(of: victim): crashAndWipeDisk(of: victim)
         case .forgedRefusal: return forgeRefusal(victim)
         case .transfer: return requestRandomTransfer()
         case .cooldown where isRunning:
             let duration = Duration.microseconds(generator.longTailed(from: 10_000, doublings: 6))
             cluster.handle(.event(.electionCooldown(for: duration)), at: victim)
-        case .guardCrash where peers[victim].guardian != nil: strikeGuard(victim)
-        case .guardPause: return cluster.stopGuard(of: victim, for: randomFaultDuration())
+        case .guardCrash where peers[victim].guardProcess != nil: injectGuardCrash(at: victim)
+        case .guardPause: return cluster.suspendGuard(of: victim, for: randomFaultDuration())
         case .signal where isRunning: requestShutdown(of: victim)
-        case .move where settings.usesNames && peers.count > 1: move(victim)
-        case .query where isRunning: query(victim)
+        case .move where settings.usesNames && peers.count > 1: changeAddress(of: victim)
+        case .query where isRunning: sendRandomQuery(to: victim)
         case .stranger where isRunning: deliverForeignDatagram(to: victim)
-        case .adversary where settings.hasKeys: strikeWithAdversary()
+        case .adversary where settings.hasKeys: injectAdversaryDatagrams()
         case .reload where isRunning: requestReload(of: victim)
         case .drain where isRunning && cluster.guardPlan.service != .command && generator.oneIn(2):
-            workOnService(at: cluster.leader ?? victim)
+            simulateMaintenance(at: cluster.leader ?? victim)
         case .drain where isRunning:
             cluster.sendQuery(generator.oneIn(2) ? .drain : .undrain, to: victim)
-        case .staleConfiguration: return bringStaleConfiguration(to: victim)
-        case .timingChange: return changeTiming()
+        case .staleConfiguration: return injectStaleClusterFile(at: victim)
+        case .timingChange: return continueTimingChange()
         case .partition, .pause, .crash, .tornStep, .forgottenVote, .wipe, .cooldown, .guardCrash,
             .signal, .move, .query, .stranger, .adversary, .reload, .drain:
             return false
@@ -86,26 +88,26 @@ extension Operator {
 
     private mutating func randomCrashPoint() -> CrashPoint {
         generator.oneIn(2)
-            ? .writing(cluster.randomExtent()) : .sending(generator.below(peers.count))
+            ? .writing(cluster.randomWriteExtent()) : .sending(generator.below(peers.count))
     }
 
-    private mutating func strikeClock(_ victim: Int) {
+    private mutating func changeClockDrift(of victim: Int) {
         cluster.report(cluster.checker.checkLease(of: victim, peers, at: now), by: victim)
-        cluster.peers[victim].clock.drift(to: cluster.randomDrift(), at: now)
-        if peers[victim].isRunning { cluster.planWake(of: victim) }
+        cluster.peers[victim].clock.setDrift(to: cluster.randomDrift(), at: now)
+        if peers[victim].isRunning { cluster.scheduleWakeUp(of: victim) }
     }
 
-    private mutating func strikeDisk(_ victim: Int) {
+    private mutating func crashAndWipeDisk(of victim: Int) {
         cluster.crash(victim, .host)
         cluster.replaceDisk(of: victim)
-        cluster.planRestart(of: victim)
+        cluster.scheduleRestart(of: victim)
     }
 
-    private mutating func strikeLog(_ victim: Int) -> Bool {
+    private mutating func crashAndDamageLog(of victim: Int) -> Bool {
         guard peers[victim].hasStarted else { return false }
         cluster.crash(victim, .host)
         cluster.damageLog(of: victim)
-        cluster.planRestart(of: victim)
+        cluster.scheduleRestart(of: victim)
         return true
     }
 
@@ -128,16 +130,17 @@ extension Operator {
 
     // MARK: Commands
 
-    mutating func planProposal() {
+    mutating func scheduleNextProposal() {
         let mean = 1_000_000 / settings.proposalsPerSecond
-        cluster.plan(after: Int64(1 + generator.below(2 * mean)), Self.errand { $0.propose() })
+        cluster.schedule(
+            after: Int64(1 + generator.below(2 * mean)), Self.makeAction { $0.proposeOrRead() })
     }
 
     /// Sends new commands or a read to a peer that considers itself the leader, and schedules the
     /// next such request.
-    private mutating func propose() {
+    private mutating func proposeOrRead() {
         guard cluster.isFaulty else { return }
-        planProposal()
+        scheduleNextProposal()
         let first = generator.below(peers.count)
         let order = peers.indices.map { (first + $0) % peers.count }
         guard let index = order.first(where: { peers[$0].isLeading }) else { return }
@@ -147,10 +150,10 @@ extension Operator {
     }
 
     private mutating func read(at index: Int) {
-        cluster.proposals += 1
+        cluster.lastProposalNumber += 1
         cluster.statistics[.reads] += 1
         let service = cluster.checker.service(of: index)
-        cluster.checker.clusters[service].clients.recordReadStart(cluster.ticket)
-        cluster.handle(.read(ticket: cluster.ticket), at: index)
+        cluster.checker.clusters[service].clients.recordReadStart(cluster.lastProposalTicket)
+        cluster.handle(.read(ticket: cluster.lastProposalTicket), at: index)
     }
 }

@@ -7,7 +7,7 @@ extension Operator {
     /// What happens to the peers outside the healed majority.
     ///
     /// The raw value is the text for the trace.
-    private enum Outside: String {
+    private enum UnhealedCondition: String {
         case dead = "are dead"
         /// The peers can send but not receive, and their messages must not disrupt the healed
         /// majority.
@@ -23,7 +23,7 @@ extension Operator {
     ///
     /// Until `recoveryTimeLimit` has passed, datagrams that were sent before the healing may still
     /// depose a leader.
-    private static let tenure: Int64 = 3_000_000
+    private static let stableLeaseDuration: Int64 = 3_000_000
 
     /// The time within which a healed majority must have a leader with a lease, in microseconds.
     ///
@@ -38,7 +38,7 @@ extension Operator {
     /// - After a change of the timing, the peers first honour the promises that they made under the
     ///   earlier timing.
     /// - With slow disks, an election has to wait for several flushes.
-    var bound: Int64 {
+    var recoveryTimeLimit: Int64 {
         let elections = max(5_000_000, settings.longestTimeout * 10)
         let names: Int64 = settings.usesNames ? 6_000_000 : 0
         let policy = settings.command?.exitPolicy
@@ -47,7 +47,7 @@ extension Operator {
         let waiting: Int64 = mayResign || mayWaitForHook ? 11_000_000 : 0
         let isRetimed = settings.mix[.staleConfiguration] + settings.mix[.timingChange] > 0
         let promises = isRetimed ? Timing.longestMinimumTimeout.microseconds : 0
-        return elections + names + promises + waiting + 4 * settings.voteFlush
+        return elections + names + promises + waiting + 4 * settings.extraVoteFlushDuration
     }
 
     /// Heals a majority of the peers, and checks that it elects a leader in time and that this
@@ -55,31 +55,34 @@ extension Operator {
     ///
     /// If the timeouts are too short for the network's latency, no leader is guaranteed, and only
     /// safety is checked.
-    mutating func proveLiveness() {
-        guard isSound else { return }
+    mutating func healMajorityAndVerifyLiveness() {
+        guard hasNoViolations else { return }
         cluster.isFaulty = false
         cluster.network.heal()
-        let (healed, condition) = chooseHealed()
+        let (healed, condition) = choosePeersToHeal()
         for index in peers.indices where !healed.contains(index) { exclude(index, condition) }
         for index in healed { heal(index) }
-        endWaitForUnsavedEntry()
-        guard settings.isTimingFit else { return cluster.run(for: .microseconds(bound)) }
-        let wait = awaitLeader(among: healed) { cluster in
-            condition == .severed ? cluster.anyLeader : cluster.agreedLeader(among: healed)
+        wipePeerAwaitingLostEntry()
+        guard settings.timingFitsLatency else {
+            return cluster.run(for: .microseconds(recoveryTimeLimit))
         }
-        if let wait { cluster.statistics.recoveries[Int(wait / 1_000)] += 1 }
+        let wait = awaitStableLeader(among: healed) { cluster in
+            condition == .severed
+                ? cluster.leaderWithHighestTerm : cluster.agreedLeader(among: healed)
+        }
+        if let wait { cluster.statistics.recoveryTimes[Int(wait / 1_000)] += 1 }
     }
 
     /// Heals all peers, and checks that they agree on a stable leader and that every peer may vote
     /// again.
-    mutating func healEverybody() {
-        guard isSound, settings.isTimingFit else { return }
-        cluster.network.joinSevered()
+    mutating func healAllPeers() {
+        guard hasNoViolations, settings.timingFitsLatency else { return }
+        cluster.network.restoreSeveredLinks()
         cluster.network.heal()
         cluster.record(.custom(.healing, "is healed"))
         for index in peers.indices { heal(index) }
-        endWaitForUnsavedEntry()
-        _ = awaitLeader(among: Array(peers.indices)) { cluster in
+        wipePeerAwaitingLostEntry()
+        _ = awaitStableLeader(among: Array(peers.indices)) { cluster in
             let mayVote = cluster.peers.allSatisfy {
                 $0.node.mayVote && $0.node.durable.votingRights != nil
                     && !$0.node.isBoundByEarlierPromise
@@ -94,8 +97,10 @@ extension Operator {
     /// The time limit allows for one attempt that hangs, followed by the longest backoff.
     private mutating func awaitCleanups() {
         let limit = now + 25_000_000
-        while isSound, case let pending = cluster.dirtyPeers, !pending.isEmpty {
-            guard now < limit else { return cluster.report("\(list(pending)) never clean up") }
+        while hasNoViolations, case let pending = cluster.peersNeedingCleanup, !pending.isEmpty {
+            guard now < limit else {
+                return cluster.report("\(describePeers(pending)) never clean up")
+            }
             cluster.advance()
         }
     }
@@ -105,18 +110,18 @@ extension Operator {
     ///
     /// If no such leader appears within `recoveryTimeLimit`, this method reports a violation and
     /// returns `nil`.
-    private mutating func awaitLeader(
+    private mutating func awaitStableLeader(
         among healed: [Int], _ leader: (SimulatedCluster) -> LeaderIndexAndTerm?
     ) -> Int64? {
         let start = now
-        let limit = bound
+        let limit = recoveryTimeLimit
         var current = nil as LeaderIndexAndTerm?
         var since = now
-        while isSound, current == nil || now - since < Self.tenure {
+        while hasNoViolations, current == nil || now - since < Self.stableLeaseDuration {
             let hasTimelyLeader = current != nil && since - start <= limit
             guard hasTimelyLeader || now - start <= limit else {
                 cluster.report(
-                    "\(list(healed)) are healed but have no stable leader with a lease within "
+                    "\(describePeers(healed)) are healed but have no stable leader with a lease within "
                         + "\(limit / 1_000) ms")
                 return nil
             }
@@ -130,7 +135,7 @@ extension Operator {
         return since - start
     }
 
-    private func list(_ indices: [Int]) -> String {
+    private func describePeers(_ indices: [Int]) -> String {
         "peers " + indices.map { "\(NodeID(at: $0))" }.joined(separator: ", ")
     }
 
@@ -139,24 +144,25 @@ extension Operator {
     /// The result is a majority of peers that are able to vote, or any majority in a new cluster.
     /// If there is no such majority, all peers are healed, because a peer that has forgotten its
     /// promises must hear from all other peers.
-    private mutating func chooseHealed() -> ([Int], Outside) {
+    private mutating func choosePeersToHeal() -> ([Int], UnhealedCondition) {
         let isNew = cluster.statistics[.elections] == 0
         let voters = peers.indices.filter {
             if isNew { return true }
             return peers[$0].disk.canElect && cluster.hasSettledMembers
         }
-        let core = cluster.network.core
-        if settings.severedShare > 0, core.allSatisfy(voters.contains) {
-            let text = "is healed, but for links that are severed; \(list(core)) hear each other"
+        let connectedMajority = cluster.network.connectedMajority
+        if settings.severedPercentage > 0, connectedMajority.allSatisfy(voters.contains) {
+            let text =
+                "is healed, but for links that are severed; \(describePeers(connectedMajority)) hear each other"
             cluster.record(.custom(.healing, text))
-            return (core, .severed)
+            return (connectedMajority, .severed)
         }
-        cluster.network.joinSevered()
+        cluster.network.restoreSeveredLinks()
         let healed = voters.count >= quorum ? chooseMajority(of: voters) : Array(peers.indices)
-        let condition = generator.pick([Outside.dead, .deaf, .mute])
+        let condition = generator.pick([UnhealedCondition.dead, .deaf, .mute])
         let rest =
             healed.count < peers.count
-            ? " for \(list(healed)); the others \(condition.rawValue)" : ""
+            ? " for \(describePeers(healed)); the others \(condition.rawValue)" : ""
         cluster.record(.custom(.healing, "is healed" + rest))
         return (healed, condition)
     }
@@ -197,14 +203,14 @@ extension Operator {
         cluster.peers[index].disk.isDrained = false
         cluster.peers[index].disk.isPaused = false
         cluster.checker.priorities.isDrained[index] = false
-        calmCommand(of: index)
-        if let incarnation = peers[index].guardian?.incarnation {
+        makeCommandResponsive(on: index)
+        if let incarnation = peers[index].guardProcess?.incarnation {
             cluster.resumeGuard(index, incarnation)
         }
         switch peers[index].process {
         case .running: break
         case .suspended: cluster.resume(index)
-        case .leaving, .down:
+        case .exiting, .down:
             cluster.crash(index, .process)
             cluster.killGuard(of: index)
             cluster.start(index)
@@ -215,7 +221,7 @@ extension Operator {
     /// has lost in a crash.
     ///
     /// This is the remedy that the manual gives under "Replace a disk".
-    private mutating func endWaitForUnsavedEntry() {
+    private mutating func wipePeerAwaitingLostEntry() {
         guard peers.count == 2 else { return }
         for index in peers.indices where peers[1 - index].disk.hasRecovered {
             guard let awaited = peers[index].disk.state.votingRights?.log,
@@ -229,16 +235,18 @@ extension Operator {
 
     /// Makes the service's command on a machine respond promptly to signals again, and ends any
     /// running health check or cleanup.
-    mutating func calmCommand(of index: Int) {
-        cluster.releaseShell(of: index)
+    mutating func makeCommandResponsive(on index: Int) {
+        cluster.endShellProcessNow(of: index)
         guard let command = peers[index].command else { return }
-        if command.cannotBeKilled { cluster.endCommand(index, command.run, isKilled: true) }
+        if command.cannotBeKilled {
+            cluster.endCommand(index, command.processNumber, isKilled: true)
+        }
         cluster.peers[index].command?.terminationDelay = 1_000
-        cluster.peers[index].command?.rest?.terminationDelay = 1_000
+        cluster.peers[index].command?.descendants?.terminationDelay = 1_000
     }
 
     /// Puts a peer outside the healed majority into the given condition.
-    private mutating func exclude(_ index: Int, _ condition: Outside) {
+    private mutating func exclude(_ index: Int, _ condition: UnhealedCondition) {
         cluster.peers[index].crashPoint = nil
         switch condition {
         case .dead:
@@ -259,7 +267,7 @@ extension Operator {
 extension SimulatedCluster {
     /// The peer with the highest term among the peers that consider themselves the leader, or `nil`
     /// if there is none.
-    fileprivate var anyLeader: LeaderIndexAndTerm? {
+    fileprivate var leaderWithHighestTerm: LeaderIndexAndTerm? {
         peers.indices.filter { peers[$0].isLeading }
             .map { LeaderIndexAndTerm(peer: $0, term: peers[$0].node.durable.term) }
             .max { $0.term < $1.term }

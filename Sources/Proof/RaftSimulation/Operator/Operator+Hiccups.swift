@@ -21,44 +21,44 @@ enum Hiccup: String, CaseIterable {
 // moment, but must act at once when it has proof that the leader is gone.
 extension Operator {
     /// The index of the machine on which the service works, or `nil` if it works nowhere.
-    var holder: Int? { peers.indices.first(where: cluster.hasWorkingService) }
+    var serviceHost: Int? { peers.indices.first(where: cluster.hasWorkingService) }
 
     /// Runs a new cluster without faults, and checks that its service starts.
-    mutating func startInPeace() {
+    mutating func startWithoutFaults() {
         cluster.isFaulty = false
-        cluster.keepsClients = true
+        cluster.runsClientsWithoutFaults = true
         cluster.network.heal()
-        cluster.settle()
+        cluster.reachSteadyState()
         cluster.run(for: settings.timing.electionTimeout.lowerBound)
-        if isSound, holder == nil { cluster.report("the service does not start") }
+        if hasNoViolations, serviceHost == nil { cluster.report("the service does not start") }
     }
 
     /// Checks that the service survives each kind of hiccup, and then that it moves promptly when
     /// the leader really goes away.
     ///
     /// With three or more peers, a follower is down during the hiccups in half of the runs.
-    mutating func proveHiccups() {
-        if let holder, peers.count > 2, generator.oneIn(2) {
-            cluster.crash((holder + 1) % peers.count, generator.oneIn(2) ? .host : .process)
+    mutating func verifyHiccups() {
+        if let serviceHost, peers.count > 2, generator.oneIn(2) {
+            cluster.crash((serviceHost + 1) % peers.count, generator.oneIn(2) ? .host : .process)
         }
-        for hiccup in Hiccup.allCases.shuffled(using: &generator) { survive(hiccup) }
-        guard isSound, peers.count > 2 else { return }
+        for hiccup in Hiccup.allCases.shuffled(using: &generator) { verifyServiceSurvives(hiccup) }
+        guard hasNoViolations, peers.count > 2 else { return }
         for index in peers.indices { cluster.start(index) }
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
-        guard levelLogs() else { return }
+        guard awaitLogConvergence() else { return }
         if generator.oneIn(2) {
-            proveMove(after: generator.pick([.kill, .transfer, .silence]))
+            verifyServiceMoves(after: generator.pick([.kill, .transfer, .silence]))
         } else {
-            proveWaking(Waking(using: &generator))
+            verifyWokenLeaderYields(FrozenLeaderScenario(using: &generator))
         }
     }
 
     /// Injects a hiccup, waits two to three seconds, and checks that the service was not restarted
     /// and that no election took place.
-    mutating func survive(_ hiccup: Hiccup) {
-        guard isSound, let holder else { return }
+    mutating func verifyServiceSurvives(_ hiccup: Hiccup) {
+        guard hasNoViolations, let serviceHost else { return }
         let term = cluster.highestTerm
-        let startsBefore = starts
+        let startsBefore = serviceStartCount
         let limit = settings.timing.survivableOutage.microseconds
         let outage =
             generator.oneIn(2) ? limit : generator.number(in: 0...limit >> generator.below(5))
@@ -66,14 +66,16 @@ extension Operator {
         // A health check is so short that a suspension at a random time would rarely interrupt one,
         // so sometimes wait for a check to start.
         if cluster.guardPlan.check != nil, generator.oneIn(2) {
-            cluster.run(within: 2_000_000) { $0.peers[holder].guardian?.shell != nil }
+            cluster.run(within: 2_000_000) {
+                $0.peers[serviceHost].guardProcess?.shellProcess != nil
+            }
         }
         let text = "\(hiccup.rawValue) for \(duration / 1_000) ms"
         cluster.record(.custom(.trial, "goes through \(text)"))
-        if duration > 0 { cause(hiccup, at: holder, for: duration) }
+        if duration > 0 { inject(hiccup, at: serviceHost, for: duration) }
         cluster.run(for: .microseconds(duration + generator.number(in: 2_000_000...3_000_000)))
-        guard isSound else { return }
-        if self.holder != holder || starts != startsBefore {
+        guard hasNoViolations else { return }
+        if self.serviceHost != serviceHost || serviceStartCount != startsBefore {
             cluster.report("\(text) ends the service")
         } else if cluster.highestTerm != term {
             cluster.report("\(text) causes an election")
@@ -81,9 +83,11 @@ extension Operator {
     }
 
     /// A counter that increases whenever a peer or systemd starts the service.
-    private var starts: Int { cluster.checker.commands.startOrders + cluster.statistics[.commands] }
+    private var serviceStartCount: Int {
+        cluster.checker.commands.startOrders + cluster.statistics[.commands]
+    }
 
-    private mutating func cause(_ hiccup: Hiccup, at leader: Int, for duration: Int64) {
+    private mutating func inject(_ hiccup: Hiccup, at leader: Int, for duration: Int64) {
         let end = now + duration
         switch hiccup {
         case .network:
@@ -91,7 +95,7 @@ extension Operator {
             for index in peers.indices { setLinks(of: index, fault, to: end) }
         case .machine: suspendMachine(leader, for: duration)
         case .daemon: cluster.suspend(leader, for: duration)
-        case .guardian: _ = cluster.stopGuard(of: leader, for: duration)
+        case .guardian: _ = cluster.suspendGuard(of: leader, for: duration)
         case .followers:
             for index in peers.indices where index != leader {
                 suspendMachine(index, for: duration)
@@ -101,8 +105,9 @@ extension Operator {
             if cluster.guardPlan.holdsAddress { cluster.loseNetwork(at: leader, until: end) }
         case .narrowPath:
             setLinks(of: leader, \.narrowUntil, to: end)
-            let command = cluster.newProposal() + Array(repeating: 0, count: 2 * Link.narrowBytes)
-            cluster.handle(.command(command, ticket: cluster.ticket), at: leader)
+            let command =
+                cluster.nextProposalPrefix() + Array(repeating: 0, count: 2 * Link.narrowBytes)
+            cluster.handle(.command(command, ticket: cluster.lastProposalTicket), at: leader)
         }
     }
 
@@ -125,7 +130,7 @@ extension Operator {
     private mutating func suspendMachine(_ index: Int, for duration: Int64) {
         let durations = (0..<3).map { _ in max(0, duration - generator.number(in: 0...5_000)) }
         cluster.suspend(index, for: durations[0])
-        _ = cluster.stopGuard(of: index, for: durations[1])
+        _ = cluster.suspendGuard(of: index, for: durations[1])
         cluster.suspendShellProcess(of: index, for: durations[2])
         if generator.oneIn(2) { setLinks(of: index, \.cutUntil, to: now + duration) }
     }
@@ -136,20 +141,20 @@ extension Operator {
     /// After a power loss, the limit also includes the time for the lease to expire. The limit
     /// applies even if a monitor has just asked for the lease, and the service needs up to half a
     /// second to exit.
-    mutating func proveMove(after trial: Trial) {
-        guard isSound, let old = holder else { return }
+    mutating func verifyServiceMoves(after trial: Trial) {
+        guard hasNoViolations, let old = serviceHost else { return }
         let exitDelay = generator.number(in: 0...500_000)
-        cluster.peers[old].command?.death = exitDelay
+        cluster.peers[old].command?.killDelay = exitDelay
         cluster.peers[old].command?.terminationDelay = exitDelay
         cluster.record(.custom(.trial, "goes through the trial \(trial)"))
         if generator.oneIn(2) { cluster.sendQuery(.lease, to: old) }
-        begin(trial, old)
+        startTrial(trial, leader: old)
         let lease = trial == .silence ? settings.timing.electionTimeout.lowerBound.microseconds : 0
         let limit = lease + 1_000_000
         let hasMoved = cluster.run(within: limit) { cluster in
             cluster.peers.indices.contains { $0 != old && cluster.hasWorkingService($0) }
         }
-        guard isSound, !hasMoved else { return }
+        guard hasNoViolations, !hasMoved else { return }
         cluster.report("the trial \(trial) does not move the service within \(limit / 1_000) ms")
     }
 }

@@ -6,37 +6,38 @@ internal import RaftService
 // Checks of log replication in a healthy cluster.
 extension Operator {
     /// The time within which the logs of a healthy cluster must converge, in microseconds.
-    private static let leveling: Int64 = 30_000_000
+    private static let logConvergenceTimeout: Int64 = 30_000_000
 
     /// Waits for every peer to catch up with the leader, and returns whether all did so in time.
     ///
     /// This method first proposes a command, because a follower keeps any entries beyond the
     /// leader's last entry until a new entry conflicts with them.
-    mutating func levelLogs() -> Bool {
+    mutating func awaitLogConvergence() -> Bool {
         if let leader = cluster.leader { cluster.propose(at: leader) }
-        let haveConverged = cluster.run(within: Self.leveling) { cluster in
+        let haveConverged = cluster.run(within: Self.logConvergenceTimeout) { cluster in
             guard let leader = cluster.agreedLeader?.peer else { return false }
             let last = cluster.peers[leader].node.log.last
             return cluster.peers.allSatisfy { $0.disk.log.last == last && $0.disk.canElect }
         }
-        if !haveConverged, isSound, settings.oldPeers == 0 {
-            cluster.report("the logs do not converge within \(Self.leveling / 1_000) ms")
+        if !haveConverged, hasNoViolations, settings.oldPeers == 0 {
+            cluster.report(
+                "the logs do not converge within \(Self.logConvergenceTimeout / 1_000) ms")
         }
         return haveConverged
     }
 
     /// Checks that the leader promptly commits a command that it has accepted.
-    mutating func proveCommit() {
-        guard isSound, let leader = cluster.leader else { return }
+    mutating func verifyLeaderCommits() {
+        guard hasNoViolations, let leader = cluster.leader else { return }
         let length = min(max(4, settings.longestCommand), 4_000)
-        let command = cluster.newProposal() + Array(repeating: 0, count: length - 4)
+        let command = cluster.nextProposalPrefix() + Array(repeating: 0, count: length - 4)
         let before = peers[leader].node.log.last.index
         let incarnation = peers[leader].incarnation
-        cluster.handle(.command(command, ticket: cluster.ticket), at: leader)
+        cluster.handle(.command(command, ticket: cluster.lastProposalTicket), at: leader)
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
         // A restarted daemon does not know the commit index yet, and a leader that is handing over
         // accepts no commands.
-        guard isSound, peers[leader].incarnation == incarnation,
+        guard hasNoViolations, peers[leader].incarnation == incarnation,
             peers[leader].node.log.last.index > before,
             peers[leader].node.commitIndex <= before
         else { return }
@@ -47,21 +48,22 @@ extension Operator {
 
     /// Reads each key of the store once more in the healed cluster, and then checks that the
     /// history of all operations is linearizable.
-    mutating func proveStore() {
-        guard isSound, !cluster.clients.isEmpty else { return }
-        if settings.isTimingFit, cluster.agreedLeader != nil {
-            for key in SimulatedClient.keys(of: cluster.checker.latestService) where isSound {
-                readInPeace(key)
+    mutating func verifyStore() {
+        guard hasNoViolations, !cluster.clients.isEmpty else { return }
+        if settings.timingFitsLatency, cluster.agreedLeader != nil {
+            for key in SimulatedClient.keys(of: cluster.checker.latestService) where hasNoViolations
+            {
+                readAndWait(key)
             }
         }
-        cluster.checkOperations()
+        cluster.checkStoreHistory()
     }
 
     /// Reads a key with a new client, and runs the cluster until the read has finished.
-    private mutating func readInPeace(_ key: StoreKey) {
+    private mutating func readAndWait(_ key: StoreKey) {
         let reader = cluster.clients.count
         cluster.clients.append(SimulatedClient(isService: false))
-        cluster.begin(SimulatedClient.Operation(key: key), of: reader)
-        while isSound, cluster.clients[reader].operation != nil { cluster.advance() }
+        cluster.startOperation(SimulatedClient.Operation(key: key), of: reader)
+        while hasNoViolations, cluster.clients[reader].operation != nil { cluster.advance() }
     }
 }

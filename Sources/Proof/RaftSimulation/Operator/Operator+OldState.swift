@@ -12,11 +12,11 @@ extension Operator {
 
     /// In one of four runs, tests that the peers detect either an outdated cluster file or a disk
     /// that was rolled back.
-    mutating func proveMemory() {
+    mutating func verifyOldStateIsDetected() {
         var generator = SeededGenerator(seed: settings.seed ^ 0x4D45_4D4F_0000_0000)
         switch generator.below(8) {
-        case 0: proveOldFiles(&generator)
-        case 1: proveRollback(&generator)
+        case 0: verifyOldClusterFileCannotLead(&generator)
+        case 1: verifyRollbackIsDetected(&generator)
         default: break
         }
     }
@@ -28,34 +28,37 @@ extension Operator {
     /// that peers 1 and 2 restart with the old file. They are a majority of the old three, while
     /// peers 3, 4 and 5 are a majority of the current five. If peers 1 and 2 trusted their file,
     /// both groups could elect a leader.
-    mutating func proveOldFiles(_ generator: inout SeededGenerator) {
-        healEverybody()
-        guard isSound, settings.isTimingFit, peers.count > 4, !settings.recordsMembers else {
+    mutating func verifyOldClusterFileCannotLead(_ generator: inout SeededGenerator) {
+        healAllPeers()
+        guard hasNoViolations, settings.timingFitsLatency, peers.count > 4, !settings.recordsMembers
+        else {
             return
         }
         let old = Array(peers.indices.shuffled(using: &generator).dropLast(2))
         let returning = old.prefix(old.count / 2 + 1)
         for index in returning {
-            replaceFile(of: index, by: settings.file(of: index).keeping(old.map { $0 + 1 }))
+            restart(index, withFile: settings.file(of: index).keeping(old.map { $0 + 1 }))
         }
         let end = now + Self.observationTime
-        while isSound, now < end {
+        while hasNoViolations, now < end {
             cluster.advance()
             for index in returning where peers[index].isLeading {
                 cluster.report(
                     "it leads with the configuration from before the cluster grew", by: index)
             }
         }
-        healEverybody()
+        healAllPeers()
     }
 
     /// Restores a follower's disk to its state before the last election, and checks that the
     /// follower detects the rollback.
     ///
     /// The follower must also be able to vote again once all other peers have replied to it.
-    mutating func proveRollback(_ generator: inout SeededGenerator) {
-        healEverybody()
-        guard isSound, settings.isTimingFit, let before = cluster.agreedLeader else { return }
+    mutating func verifyRollbackIsDetected(_ generator: inout SeededGenerator) {
+        healAllPeers()
+        guard hasNoViolations, settings.timingFitsLatency, let before = cluster.agreedLeader else {
+            return
+        }
         let followers = peers.indices.filter { $0 != before.peer }
         guard followers.count > 1 else { return }
         let victim = generator.pick(followers)
@@ -63,7 +66,7 @@ extension Operator {
         let successor = followers.first { $0 != victim }.map { NodeID(at: $0) }
         cluster.sendQuery(.transfer(to: successor), to: before.peer)
         cluster.run(for: .microseconds(Self.observationTime))
-        guard isSound, let after = cluster.agreedLeader, after.term > before.term,
+        guard hasNoViolations, let after = cluster.agreedLeader, after.term > before.term,
             after.peer != victim, cluster.mayReplaceDisk(of: victim)
         else { return }
         cluster.crash(victim, .host)
@@ -71,10 +74,10 @@ extension Operator {
         cluster.peers[victim].disk = snapshot
         cluster.start(victim)
         cluster.run(for: .microseconds(Self.observationTime))
-        if isSound, !peers[victim].server.peer.isRolledBack {
+        if hasNoViolations, !peers[victim].server.peer.isRolledBack {
             cluster.report(
                 "it does not notice that its disk went back to an earlier term", by: victim)
         }
-        healEverybody()
+        healAllPeers()
     }
 }

@@ -5,7 +5,7 @@ extension Operator {
     /// that peer happens to be `victim` itself.
     ///
     /// Every kind of fault except `oneWayCut` affects both directions.
-    mutating func strikeLink(_ kind: FaultKind, _ victim: Int) -> Bool {
+    mutating func injectLinkFault(_ kind: FaultKind, at victim: Int) -> Bool {
         let other = generator.below(peers.count)
         guard other != victim else { return false }
         let end = now + randomFaultDuration()
@@ -22,18 +22,18 @@ extension Operator {
                 cluster.network[sender, receiver].cutUntil = end
             }
         }
-        cluster.record(.linkStruck(kind, with: NodeID(at: other), until: end), at: victim)
+        cluster.record(.linkFault(kind, with: NodeID(at: other), until: end), at: victim)
         return true
     }
 
     /// The pattern of links that a network partition cuts.
     ///
     /// The names of the cases appear in the trace.
-    private enum Shape: CaseIterable { case halves, isolation, chain, bridge, deafness }
+    private enum PartitionShape: CaseIterable { case halves, isolation, chain, bridge, deafness }
 
-    mutating func strikePartition() {
+    mutating func injectPartition() {
         let end = now + generator.longTailed(from: 50_000, doublings: 8)
-        let shape = generator.pick(Shape.allCases)
+        let shape = generator.pick(PartitionShape.allCases)
         var order = Array(peers.indices).shuffled(using: &generator)
         // The first position is the one that is cut off, and it often goes to the leader.
         if let victim = order.firstIndex(of: randomVictim()) { order.swapAt(0, victim) }
@@ -49,7 +49,7 @@ extension Operator {
     /// Returns whether a partition of this shape leaves the link between two peers open.
     ///
     /// `sender` and `receiver` are positions in the shuffled order of the peers.
-    private func isOpen(_ shape: Shape, _ sender: Int, _ receiver: Int) -> Bool {
+    private func isOpen(_ shape: PartitionShape, _ sender: Int, _ receiver: Int) -> Bool {
         let middle = peers.count / 2
         return switch shape {
         case .halves: (sender < middle) == (receiver < middle)

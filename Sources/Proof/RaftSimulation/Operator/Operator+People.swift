@@ -8,12 +8,13 @@ internal import RaftWire
 // Faults that are caused by operators, clients, attackers and hosts outside the cluster.
 extension Operator {
     /// Makes an eavesdropper without the key send a burst of replayed, altered or forged datagrams.
-    mutating func strikeWithAdversary() {
+    mutating func injectAdversaryDatagrams() {
         let adversary = cluster.network.adversary
         let addresses = cluster.network.addresses
         for _ in 0..<(1 << generator.below(6)) {
-            guard let packet = adversary.attack(addresses, using: &generator) else { continue }
-            cluster.plan(packet, at: now + generator.longTailed(from: 10, doublings: 10))
+            guard let packet = adversary.makeAttack(addresses, using: &generator) else { continue }
+            cluster.scheduleArrival(
+                of: packet, at: now + generator.longTailed(from: 10, doublings: 10))
         }
     }
 
@@ -30,16 +31,16 @@ extension Operator {
     ///
     /// The peer may have lost its lease by then. This therefore also tests the gate, which keeps
     /// the unit from starting without a lease.
-    mutating func workOnService(at index: Int) {
+    mutating func simulateMaintenance(at index: Int) {
         cluster.sendQuery(.pause(!generator.oneIn(3)), to: index)
         for request in [UnitRequest.stop(resets: false), .start, .start] {
-            cluster.plan(after: randomFaultDuration()) {
+            cluster.schedule(after: randomFaultDuration()) {
                 if $0.isFaulty { _ = $0.handleUnitRequest(request, at: index) }
             }
         }
     }
 
-    mutating func query(_ victim: Int) {
+    mutating func sendRandomQuery(to victim: Int) {
         let query = generator.pick([
             Query.state, .lease, .leaderChanges(after: 0), .metrics(after: 0),
         ])
@@ -50,7 +51,7 @@ extension Operator {
     /// Sends `SIGHUP` to a peer so that it reloads its files, and in half of the cases changes its
     /// key file first.
     mutating func requestReload(of victim: Int) {
-        if cluster.generators.processes.oneIn(2) { cluster.keyFiles.change(of: victim) }
+        if cluster.generators.processes.oneIn(2) { cluster.keyFiles.advanceRotation(of: victim) }
         cluster.handle(.signal(.hangUp), at: victim)
     }
 
@@ -60,11 +61,12 @@ extension Operator {
         cluster.record(.custom(.stopRequest, "is asked to stop"), at: victim)
         let grace = settings.command?.plan.grace ?? .zero
         let stallCount = peers[victim].stallCount
-        cluster.expectExit(of: victim, after: grace.microseconds + cluster.hookTime, stallCount)
+        cluster.expectExit(
+            of: victim, after: grace.microseconds + cluster.longestHookDelay, stallCount)
         if generator.oneIn(2) {
-            cluster.plan(
+            cluster.schedule(
                 inIncarnationOf: victim, after: generator.longTailed(from: 1_000, doublings: 10),
-                Self.errand { $0.signalAgain(victim, stallCount) })
+                Self.makeAction { $0.sendSecondStopSignal(victim, stallCount) })
         }
         cluster.handle(.signal(generator.oneIn(2) ? .terminate : .interrupt), at: victim)
     }
@@ -74,30 +76,30 @@ extension Operator {
     ///
     /// If the peer is still handing over the leadership, the hook reports that change first, so the
     /// exit may take longer.
-    private mutating func signalAgain(_ index: Int, _ stallCount: Int) {
+    private mutating func sendSecondStopSignal(_ index: Int, _ stallCount: Int) {
         guard peers[index].isRunning else { return }
         cluster.record(.custom(.stopRequest, "is asked to stop once more"), at: index)
-        let duration = peers[index].server.peer.isReadyToExit ? 0 : cluster.hookTime
+        let duration = peers[index].server.peer.isReadyToExit ? 0 : cluster.longestHookDelay
         cluster.expectExit(of: index, after: duration, stallCount)
         cluster.handle(.signal(.terminate), at: index)
     }
 
     /// Kills a machine's guard process, and in half of the cases kills its daemon at the same
     /// instant.
-    mutating func strikeGuard(_ victim: Int) {
+    mutating func injectGuardCrash(at victim: Int) {
         cluster.record(.custom(.guardFault, "'s guard is killed"), at: victim)
-        guard peers[victim].isUp, peers[victim].process != .leaving, generator.oneIn(2) else {
+        guard peers[victim].isUp, peers[victim].process != .exiting, generator.oneIn(2) else {
             return cluster.killGuard(of: victim)
         }
-        cluster.peers[victim].guardian = nil
+        cluster.peers[victim].guardProcess = nil
         cluster.killCommand(of: victim)
         cluster.restart(victim)
     }
 
     /// Gives a machine a new address, reusing the address of a machine that is powered off if there
     /// is one.
-    mutating func move(_ victim: Int) {
-        let gone = peers.indices.first { $0 != victim && cluster.isHostGone($0) }
+    mutating func changeAddress(of victim: Int) {
+        let gone = peers.indices.first { $0 != victim && cluster.isHostDown($0) }
         cluster.network.addresses.move(victim, inPlaceOf: gone)
         cluster.record(.custom(.move, "moves to \(cluster.network.addresses[victim])"), at: victim)
     }
@@ -106,7 +108,8 @@ extension Operator {
     /// the cluster.
     mutating func deliverForeignDatagram(to victim: Int) {
         let input = ServerInput.datagram(makeForeignDatagram(for: victim))
-        cluster.peers[victim].inbox.append(Flight(sender: -1, receiver: victim, input: input))
+        cluster.peers[victim].inbox.append(
+            InFlightPacket(sender: -1, receiver: victim, input: input))
         cluster.runEventLoop(at: victim)
     }
 
@@ -121,7 +124,7 @@ extension Operator {
         ]
         let envelope = Envelope(
             to: NodeID(at: victim), sequence: 1, message: generator.pick(messages))
-        let bytes = Wire.bytes(of: envelope, from: id)
+        let bytes = SimulationCodec.bytes(of: envelope, from: id)
         let foreignAddress = SocketAddress(
             .ipv4(0xC0A8_0100 | UInt32(generator.below(256))), port: 7_001)
         switch generator.below(4) {
@@ -133,7 +136,8 @@ extension Operator {
             let speaker = (other + 1) % peers.count
             return IncomingDatagram(bytes, from: cluster.network.addresses[speaker])
         case 2:
-            let foreign = Wire.bytes(of: envelope, from: id, in: Wire.cluster + "2")
+            let foreign = SimulationCodec.bytes(
+                of: envelope, from: id, in: SimulationCodec.clusterName + "2")
             return IncomingDatagram(foreign, from: cluster.network.addresses[other])
         case _:
             let half = Array(bytes.prefix(generator.below(bytes.count)))
@@ -148,13 +152,13 @@ extension Operator {
     /// If a machine already has such a file, this method restores the correct file instead. Only
     /// one machine may have an outdated file at a time, because several could form a majority under
     /// it.
-    mutating func bringStaleConfiguration(to victim: Int) -> Bool {
+    mutating func injectStaleClusterFile(at victim: Int) -> Bool {
         if let index = peers.indices.first(where: { peers[$0].file != settings.file(of: $0) }) {
-            replaceFile(of: index, by: settings.file(of: index))
+            restart(index, withFile: settings.file(of: index))
             return false
         }
         guard peers.count > 1, peers[victim].isUp else { return false }
-        replaceFile(of: victim, by: randomFile(of: victim))
+        restart(victim, withFile: randomStaleFile(for: victim))
         return true
     }
 
@@ -165,7 +169,7 @@ extension Operator {
     /// leaving the leader for last. Once all machines have it, the operator occasionally picks a
     /// new timing. That must be rare, because each change leaves the cluster without a leader for
     /// seconds.
-    mutating func changeTiming() -> Bool {
+    mutating func continueTimingChange() -> Bool {
         guard settings.timing.electionTimeout.lowerBound <= Timing.longestMinimumTimeout else {
             return false
         }
@@ -182,17 +186,17 @@ extension Operator {
             pending = pending.filter { $0 != leader } + pending.filter { $0 == leader }
         }
         for index in pending.prefix(1 + generator.below(pending.count)) {
-            replaceFile(of: index, by: targetFile)
+            restart(index, withFile: targetFile)
             if generator.oneIn(4) { cluster.peers[index].disk.promiseDuration = nil }
         }
         return true
     }
 
-    mutating func replaceFile(of index: Int, by file: SimulatedFile) {
+    mutating func restart(_ index: Int, withFile file: SimulatedClusterFile) {
         cluster.crash(index, .process)
         cluster.peers[index].file = file
         cluster.record(.custom(.configuration, "comes back with the file \(file)"), at: index)
-        cluster.planRestart(of: index)
+        cluster.scheduleRestart(of: index)
     }
 
     /// Returns an outdated cluster file for a machine, which has either a different timing or fewer
@@ -200,7 +204,7 @@ extension Operator {
     ///
     /// The file lists at least two peers. A peer that is alone in its file needs no votes, so
     /// nothing could stop it from leading.
-    private mutating func randomFile(of victim: Int) -> SimulatedFile {
+    private mutating func randomStaleFile(for victim: Int) -> SimulatedClusterFile {
         var file = settings.file(of: victim)
         guard peers.count > 2, generator.oneIn(2) else {
             file.timing = randomOtherTiming()

@@ -13,28 +13,28 @@ extension Operator {
     /// Checks that the leadership moves up to a peer of the highest priority and stays there.
     ///
     /// Each move may take as many terms as a leadership transfer.
-    mutating func provePriorities() {
-        guard isSound, settings.isTimingFit, settings.mix[.priority] > 0,
-            settings.isPreempting, levelLogs(), var leader = cluster.agreedLeader?.peer
+    mutating func verifyPriorities() {
+        guard hasNoViolations, settings.timingFitsLatency, settings.mix[.priority] > 0,
+            settings.isPreempting, awaitLogConvergence(), var leader = cluster.agreedLeader?.peer
         else { return }
         let term = cluster.highestTerm
         var moves = 0
         var end = now + yieldTimeout
-        while isSound, now < end {
+        while hasNoViolations, now < end {
             cluster.advance()
             guard let next = cluster.agreedLeader?.peer, next != leader else { continue }
             guard settings.priority(of: next) > settings.priority(of: leader) else {
                 return cluster.report(
-                    "the leadership moved from \(name(leader)) to \(name(next)) in a healthy cluster"
+                    "the leadership moved from \(describeWithPriority(leader)) to \(describeWithPriority(next)) in a healthy cluster"
                 )
             }
             leader = next
             moves = moves + 1
             end = now + yieldTimeout
         }
-        guard isSound else { return }
+        guard hasNoViolations else { return }
         let terms = Int(cluster.highestTerm.number - term.number)
-        if mayGiveWay(leader) {
+        if mustYieldByPriority(leader) {
             cluster.report(
                 "peer \(NodeID(at: leader)) still leads although its priority is only "
                     + "\(settings.priority(of: leader))")
@@ -55,7 +55,7 @@ extension Operator {
 
     /// Returns whether this leader still has to yield to a peer of higher priority, which it could
     /// do at any moment.
-    func mayGiveWay(_ leader: Int) -> Bool {
+    func mustYieldByPriority(_ leader: Int) -> Bool {
         // A leader whose service runs as a standby does not yield to a peer whose service would
         // have to start from cold.
         let isWarm = settings.command(of: leader)?.isStandby == true
@@ -66,7 +66,7 @@ extension Operator {
         return settings.isPreempting && settings.priority(of: leader) < highest
     }
 
-    private func name(_ index: Int) -> String {
+    private func describeWithPriority(_ index: Int) -> String {
         "peer \(NodeID(at: index)) of priority \(settings.priority(of: index))"
     }
 }

@@ -8,47 +8,49 @@ extension Operator {
     /// The time that a standby may take to become ready after the healing, in microseconds.
     ///
     /// It covers the longest backoff before the standby is restarted, and the standby's warm-up.
-    private static let warming: Int64 = 25_000_000
+    private static let standbyReadyTimeout: Int64 = 25_000_000
 
     /// Checks that the service works as long as one peer's standby is ready, even if the leader's
     /// standby is still warming up.
     ///
     /// A standby is an instance of the service that is started in advance and waits for its peer to
     /// lead. When this method returns, all standbys are ready.
-    mutating func proveStandbys() {
+    mutating func verifyStandbys() {
         let eligible = peers.indices.filter {
             settings.command(of: $0)?.isStandby == true && settings.priority(of: $0) > 0
         }
-        guard isSound, settings.isTimingFit, !eligible.isEmpty, levelLogs() else { return }
+        guard hasNoViolations, settings.timingFitsLatency, !eligible.isEmpty, awaitLogConvergence()
+        else { return }
         let ready = generator.pick(eligible)
         let others = eligible.filter { $0 != ready }
-        for index in others { cluster.peers[index].holdsStandbyBack = true }
+        for index in others { cluster.peers[index].keepsStandbyWarming = true }
         awaitReadiness(of: [ready])
         if let leader = cluster.leader, let other = others.first(where: { $0 != leader }) {
             cluster.sendQuery(.transfer(to: NodeID(at: other)), to: leader)
             cluster.run(for: .microseconds(settings.limit(of: .transfer).leaderlessTime))
         }
-        awaitService()
-        for index in others { cluster.peers[index].holdsStandbyBack = false }
+        awaitServiceOnLeader()
+        for index in others { cluster.peers[index].keepsStandbyWarming = false }
         awaitReadiness(of: eligible)
-        awaitService()
+        awaitServiceOnLeader()
     }
 
     private mutating func awaitReadiness(of indices: [Int]) {
-        let isReady = cluster.run(within: Self.warming) { cluster in
+        let isReady = cluster.run(within: Self.standbyReadyTimeout) { cluster in
             indices.allSatisfy { cluster.peers[$0].node.fitness.readiness == .ready }
         }
-        if !isReady, isSound { cluster.report("a healed standby never gets ready") }
+        if !isReady, hasNoViolations { cluster.report("a healed standby never gets ready") }
     }
 
     /// Checks that the service starts working on the leader in time, unless leases are too short at
     /// this latency for it to start.
-    private mutating func awaitService() {
+    private mutating func awaitServiceOnLeader() {
         guard settings.leavesTimeForService else { return }
-        let works = cluster.run(within: bound) { cluster in
+        let works = cluster.run(within: recoveryTimeLimit) { cluster in
             cluster.agreedLeader.flatMap { cluster.peers[$0.peer].command }?.isWorking == true
         }
-        guard !works, isSound else { return }
-        cluster.report("a peer is ready, but no service works within \(bound / 1_000) ms")
+        guard !works, hasNoViolations else { return }
+        cluster.report(
+            "a peer is ready, but no service works within \(recoveryTimeLimit / 1_000) ms")
     }
 }

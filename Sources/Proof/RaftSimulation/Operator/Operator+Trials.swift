@@ -10,7 +10,7 @@ extension Operator {
 
     /// The time in microseconds after which the leader is considered to have survived a trial, if
     /// no new leader has been elected.
-    private var survival: Int64 { max(3_000_000, settings.longestTimeout) }
+    private var leaderSurvivalTime: Int64 { max(3_000_000, settings.longestTimeout) }
 
     /// Runs a trial until a new leader is elected or the old leader has survived it.
     ///
@@ -23,7 +23,7 @@ extension Operator {
     mutating func run(_ trial: Trial) -> (leaderlessTime: Int64?, elections: Int, terms: Int) {
         let elections = cluster.statistics[.elections]
         let term = cluster.highestTerm.number
-        begin(trial, cluster.leader ?? 0)
+        startTrial(trial, leader: cluster.leader ?? 0)
         let leaderlessTime = awaitElection()
         return (
             leaderlessTime, cluster.statistics[.elections] - elections,
@@ -33,7 +33,7 @@ extension Operator {
 
     /// Injects the event that a trial tests, such as a crash of the leader or a leadership
     /// transfer.
-    mutating func begin(_ trial: Trial, _ leader: Int) {
+    mutating func startTrial(_ trial: Trial, leader: Int) {
         let others = peers.indices.filter { $0 != leader }.shuffled(using: &generator)
         switch trial {
         case .firstStart: break
@@ -41,21 +41,22 @@ extension Operator {
         case .silence: cluster.crash(leader, .host)
         case .restart:
             cluster.crash(leader, .process)
-            cluster.planRestart(of: leader, after: 200_000)
+            cluster.scheduleRestart(of: leader, after: 200_000)
         case .restartAll:
             for index in peers.indices { cluster.crash(index, .process) }
-            for index in peers.indices { cluster.planRestart(of: index, after: 1_000) }
+            for index in peers.indices { cluster.scheduleRestart(of: index, after: 1_000) }
         case .transfer: cluster.sendQuery(.transfer(to: nil), to: leader)
         case .transferAfterDeath:
             cluster.crash(others[0], .process)
             cluster.run(for: .microseconds(generator.number(in: 1_000...250_000)))
             cluster.sendQuery(.transfer(to: nil), to: leader)
         case .higherTerm: depose(leader, by: others[0])
-        case .restartBesideDeaf: restart(others.dropFirst(), beside: others[0], not: leader)
-        case .reload: changeKeys()
+        case .restartBesideDeaf:
+            restartFollowers(others.dropFirst(), deafPeer: others[0], leader: leader)
+        case .reload: rotateKeys()
         case .deafLeader: for other in others { cluster.network[other, leader].cutUntil = .never }
         case .forgedRefusals:
-            bringTogether(others)
+            minimizeLatency(between: others)
             for victim in others.prefix(quorum) where peers[victim].isRunning {
                 cluster.handle(.refused(by: cluster.network.addresses[leader]), at: victim)
             }
@@ -64,11 +65,11 @@ extension Operator {
 
     /// Takes every machine through the three stages of a key rotation, reloading one machine at a
     /// time.
-    private mutating func changeKeys() {
+    private mutating func rotateKeys() {
         for _ in 0..<3 {
-            for index in peers.indices where isSound {
-                cluster.keyFiles.change(of: index)
-                while isSound, !cluster.keyFiles.isRead(by: index) {
+            for index in peers.indices where hasNoViolations {
+                cluster.keyFiles.advanceRotation(of: index)
+                while hasNoViolations, !cluster.keyFiles.isLoaded(by: index) {
                     if peers[index].isRunning { cluster.handle(.signal(.hangUp), at: index) }
                     cluster.run(for: .microseconds(generator.number(in: 10_000...500_000)))
                     if !settings.hasKeys { break }
@@ -78,7 +79,7 @@ extension Operator {
     }
 
     /// Makes the latency between the followers much lower than their latency to the leader.
-    private mutating func bringTogether(_ followers: [Int]) {
+    private mutating func minimizeLatency(between followers: [Int]) {
         for one in followers {
             for other in followers where other != one {
                 cluster.network[one, other] = Link(latency: 25...30)
@@ -88,10 +89,12 @@ extension Operator {
 
     /// Cuts the link from the leader to the peer `deaf`, and then restarts the given followers one
     /// after another.
-    private mutating func restart(_ followers: ArraySlice<Int>, beside deaf: Int, not leader: Int) {
+    private mutating func restartFollowers(
+        _ followers: ArraySlice<Int>, deafPeer deaf: Int, leader: Int
+    ) {
         cluster.network[leader, deaf].cutUntil = .never
         cluster.run(for: settings.timing.electionTimeout.upperBound * 2)
-        for follower in followers where isSound {
+        for follower in followers where hasNoViolations {
             cluster.crash(follower, .process)
             cluster.start(follower)
             cluster.run(for: settings.timing.electionTimeout.upperBound)
@@ -115,10 +118,10 @@ extension Operator {
     private mutating func awaitElection() -> Int64? {
         let start = now
         let won = cluster.statistics[.won]
-        while isSound, now - start < Self.trialTimeout {
+        while hasNoViolations, now - start < Self.trialTimeout {
             cluster.advance()
             if cluster.statistics[.won] > won { return now - start }
-            if now - start >= survival, cluster.leader != nil { return 0 }
+            if now - start >= leaderSurvivalTime, cluster.leader != nil { return 0 }
         }
         return nil
     }
@@ -127,12 +130,12 @@ extension Operator {
     /// lack of a lease renewal.
     ///
     /// The check applies only if the timing suits the network's latency.
-    private mutating func leadInPeace() {
+    private mutating func verifyLeaseIsRenewed() {
         let before = cluster.checker.commands.lateRenewals
-        cluster.runForAWhile()
+        cluster.runForAFewSeconds()
         var timing = settings.timing
         timing.leaseNotice = cluster.guardPlan.noticeBeforeEnd
-        guard isSound, cluster.checker.commands.lateRenewals > before,
+        guard hasNoViolations, cluster.checker.commands.lateRenewals > before,
             timing.fits(roundTrip: .microseconds(settings.longestRoundTrip))
         else { return }
         cluster.report("a command is stopped because of its lease in a healthy cluster")
@@ -145,7 +148,7 @@ extension Operator {
     private mutating func forgetSlowRoundTrips() {
         let end = now + Self.trialTimeout
         let usual = settings.longestRoundTrip + 10_000
-        while isSound, now < end, let leader = peers.first(where: \.isLeading)?.node {
+        while hasNoViolations, now < end, let leader = peers.first(where: \.isLeading)?.node {
             let roundTrips = leader.others.map { leader.roundTrip(to: $0)?.microseconds ?? 0 }
             guard roundTrips.contains(where: { $0 > usual }) else { return }
             cluster.run(for: .seconds(1))
@@ -154,20 +157,22 @@ extension Operator {
 
     /// Runs the trial that the seed has chosen on the healed cluster, and checks that the cluster
     /// gets a leader within the trial's limits.
-    mutating func proveTrial() {
-        guard isSound, settings.isTimingFit, let trial = settings.trial,
-            trial.applies(toPeers: peers.count), levelLogs()
+    mutating func verifyTrial() {
+        guard hasNoViolations, settings.timingFitsLatency, let trial = settings.trial,
+            trial.applies(toPeers: peers.count), awaitLogConvergence()
         else { return }
-        proveCommit()
-        leadInPeace()
+        verifyLeaderCommits()
+        verifyLeaseIsRenewed()
         if trial == .higherTerm { forgetSlowRoundTrips() }
-        guard isSound, let leader = cluster.leader, !mayGiveWay(leader) else { return }
+        guard hasNoViolations, let leader = cluster.leader, !mustYieldByPriority(leader) else {
+            return
+        }
         cluster.record(.custom(.trial, "goes through the trial \(trial)"))
         let result = run(trial)
         let limit = settings.limit(of: trial)
         let leaderlessTime = result.leaderlessTime ?? .max
         let exceedsLimit = result.terms > limit.terms || leaderlessTime > limit.leaderlessTime
-        guard isSound, exceedsLimit else { return }
+        guard hasNoViolations, exceedsLimit else { return }
         let period = result.leaderlessTime.map { "for \($0 / 1_000) ms" } ?? "at the end"
         cluster.report(
             """

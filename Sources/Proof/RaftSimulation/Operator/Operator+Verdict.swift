@@ -23,22 +23,22 @@ extension Operator {
 
     /// Makes the current faults permanent in a copy of the cluster, and checks that the health
     /// verdict does not promise more than that copy can survive.
-    mutating func proveVerdictOnFaults() {
-        inCopy { copy in
-            copy.freezeFaults()
-            copy.proveSurvival()
+    mutating func verifyVerdictUnderFaults() {
+        runOnCopy { copy in
+            copy.makeFaultsPermanent()
+            copy.verifyClaimedRedundancy()
         }
     }
 
     /// Checks that the healed cluster gets a good health verdict, and then tests the verdict again
     /// after each of two permanent faults.
-    mutating func proveVerdictOnHealth() {
-        guard isSound else { return }
+    mutating func verifyVerdictAfterHealing() {
+        guard hasNoViolations else { return }
         awaitGoodVerdict()
-        proveSurvival()
-        for _ in 0..<2 where isSound {
-            strikeForGood()
-            proveSurvival()
+        verifyClaimedRedundancy()
+        for _ in 0..<2 where hasNoViolations {
+            injectPermanentFault()
+            verifyClaimedRedundancy()
         }
     }
 
@@ -46,11 +46,11 @@ extension Operator {
     ///
     /// If the check finds a violation, the copy replaces the original, so that the trace shows what
     /// led to the violation.
-    private mutating func inCopy(_ check: (inout Operator) -> Void) {
-        guard isSound else { return }
+    private mutating func runOnCopy(_ check: (inout Operator) -> Void) {
+        guard hasNoViolations else { return }
         var copy = self
         check(&copy)
-        guard copy.isSound else {
+        guard copy.hasNoViolations else {
             self = copy
             return
         }
@@ -61,21 +61,21 @@ extension Operator {
 
     /// Makes every link that is currently cut stay cut, ends all intermittent faults, and lets the
     /// cluster adapt.
-    private mutating func freezeFaults() {
+    private mutating func makeFaultsPermanent() {
         let faulty = cluster.network
         cluster.network.heal()
         for sender in peers.indices {
             cluster.peers[sender].crashPoint = nil
-            calmCommand(of: sender)
+            makeCommandResponsive(on: sender)
             for receiver in peers.indices where !faulty[sender, receiver].isOpen(at: now) {
                 cluster.network[sender, receiver].cutUntil = .never
             }
         }
         cluster.record(.custom(.healing, "keeps its cuts for good, and gets no more faults"))
-        cluster.run(for: .microseconds(bound))
+        cluster.run(for: .microseconds(recoveryTimeLimit))
     }
 
-    private mutating func strikeForGood() {
+    private mutating func injectPermanentFault() {
         let victim = randomVictim()
         let fault = generator.pick(PermanentFault.allCases)
         let other = (victim + 1 + generator.below(max(1, peers.count - 1))) % peers.count
@@ -99,7 +99,7 @@ extension Operator {
             cluster.run(for: .microseconds(latency * 3) * RaftNode.lateRoundsBeforeWarning)
         case .dead: cluster.powerOff(victim)
         case .warming:
-            cluster.peers[victim].holdsStandbyBack = true
+            cluster.peers[victim].keepsStandbyWarming = true
             guard peers[victim].isRunning else { break }
             cluster.restart(victim, after: .host)
         }
@@ -110,14 +110,15 @@ extension Operator {
     /// limit.
     private mutating func awaitGoodVerdict() {
         for index in peers.indices {
-            cluster.correctFiles(of: index)
+            cluster.reloadValidFiles(of: index)
             cluster.peers[index].command?.standby?.isFrozen = false
         }
         // A standby may have to wait for the longest backoff before it is restarted.
         let end =
-            now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds) + bound
-        var view = examine()
-        while isSound, !view.verdict.passesCheck, now < end {
+            now + (settings.isStandby ? 25_000_000 : CommandReport.distrust.microseconds)
+            + recoveryTimeLimit
+        var view = queryClusterView()
+        while hasNoViolations, !view.verdict.passesCheck, now < end {
             // A peer finds out that its service can start again only when it leads, so the verdict
             // asks for a transfer to that peer.
             if let leader = cluster.leader,
@@ -126,30 +127,32 @@ extension Operator {
             {
                 cluster.sendQuery(.transfer(to: unable), to: leader)
             }
-            view = examine()
+            view = queryClusterView()
         }
         // A peer that runs an earlier version may catch up by only one entry per round trip, so
         // keep waiting while it makes progress.
         var before = UInt64.max
-        while isSound, !view.verdict.passesCheck, settings.oldPeers > 0, missingEntries < before {
-            before = missingEntries
-            view = examine()
+        while hasNoViolations, !view.verdict.passesCheck, settings.oldPeers > 0,
+            missingEntryCount < before
+        {
+            before = missingEntryCount
+            view = queryClusterView()
         }
-        guard isSound, !view.verdict.passesCheck else { return }
+        guard hasNoViolations, !view.verdict.passesCheck else { return }
         cluster.report("the verdict on a healthy cluster is: \(view.verdict)")
     }
 
     /// The total number of entries by which the peers' logs are shorter than the longest log.
-    private var missingEntries: UInt64 {
+    private var missingEntryCount: UInt64 {
         let ends = peers.map(\.node.log.last.index.number)
         return (ends.max() ?? 0) * UInt64(ends.count) - ends.reduce(0, +)
     }
 
     /// If the health verdict says that the cluster can lose a peer, checks that claim by powering
     /// off each peer in a separate copy of the cluster.
-    private mutating func proveSurvival() {
-        guard isSound else { return }
-        let verdict = examine().verdict
+    private mutating func verifyClaimedRedundancy() {
+        guard hasNoViolations else { return }
+        let verdict = queryClusterView().verdict
         let view = verdict.view
         // `raftctl wait --ready` also passes in a cluster that was never meant to survive the loss
         // of a peer.
@@ -163,20 +166,21 @@ extension Operator {
         cluster.statistics[isGood ? .goodVerdicts : .badVerdicts] += 1
         guard isGood else { return }
         for victim in peers.indices where peers[victim].isRunning {
-            inCopy { $0.survive(lossOf: victim, promised: verdict.summary) }
+            runOnCopy { $0.verifyServiceSurvives(lossOf: victim, promised: verdict.summary) }
         }
     }
 
     /// Powers off a machine, and checks that the service then runs steadily on one of the remaining
     /// machines.
-    private mutating func survive(lossOf victim: Int, promised outcome: String) {
+    private mutating func verifyServiceSurvives(lossOf victim: Int, promised outcome: String) {
         cluster.powerOff(victim)
         let hasCommand = settings.command != nil
         // The service must keep running for several leases in a row, so that it cannot be relying
         // on replies from the lost machine.
         let duration = max(2_000_000, 2 * settings.longestTimeout)
         var run: (holder: Int?, since: TrueTime) = (nil, now)
-        let works = cluster.run(within: settings.longestTimeout + bound + duration) { cluster in
+        let works = cluster.run(within: settings.longestTimeout + recoveryTimeLimit + duration) {
+            cluster in
             let holder = cluster.peers.indices.first { index in
                 let holdsLease =
                     cluster.peers[index].isLeading
@@ -187,7 +191,7 @@ extension Operator {
             if holder != run.holder { run = (holder, cluster.now) }
             return holder != nil && cluster.now - run.since >= duration
         }
-        guard isSound else { return }
+        guard hasNoViolations else { return }
         guard works else {
             return cluster.report(
                 "the service does not survive the loss of peer \(NodeID(at: victim)), although the "
@@ -198,11 +202,11 @@ extension Operator {
 
     /// Queries all peers as `raftctl check` does, from a machine that can reach all of them, and
     /// returns the combined reports.
-    private mutating func examine() -> ClusterView {
+    private mutating func queryClusterView() -> ClusterView {
         // Wait for all delayed datagrams to arrive, because they could make a cut link look open.
         cluster.run(for: .microseconds(max(0, cluster.network.lastFaultyArrival - now)))
         _ = queryPaths()
-        let checkDurations = peers.map { $0.firstFile.timing.electionTimeout.lowerBound * 2 }
+        let checkDurations = peers.map { $0.fileAtStart.timing.electionTimeout.lowerBound * 2 }
         cluster.run(for: checkDurations.reduce(.seconds(1), max))
         return ClusterView(of: queryPaths(), in: clientFile)
     }
@@ -213,7 +217,8 @@ extension Operator {
         peers.indices.filter { peers[$0].isRunning }.compactMap { index in
             cluster.lastReply = []
             cluster.sendQuery(.paths, to: index)
-            guard case (.state(let report), _)? = Wire.reply(in: cluster.lastReply) else {
+            guard case (.state(let report), _)? = SimulationCodec.reply(in: cluster.lastReply)
+            else {
                 return nil
             }
             return report
@@ -223,7 +228,8 @@ extension Operator {
     /// The cluster file as `raftctl` would have parsed it.
     private var clientFile: ClusterConfiguration {
         let peers = cluster.file.peers.map { #"{"id": \#($0.id), "address": "\#($0.address)"}"# }
-        let json = #"{"cluster": "\#(Wire.cluster)", "peers": [\#(peers.joined(separator: ","))]}"#
+        let json =
+            #"{"cluster": "\#(SimulationCodec.clusterName)", "peers": [\#(peers.joined(separator: ","))]}"#
         do {
             return try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
         } catch {

@@ -6,7 +6,7 @@ internal import RaftWire
 
 /// The parameters of a test in which the leader's machine is frozen, with its clock standing still,
 /// and wakes up after it has been replaced.
-struct Waking: Sendable {
+struct FrozenLeaderScenario: Sendable {
     /// A reason for a leader to stop its service.
     enum PlannedStop: CaseIterable { case transfer, shutdown }
 
@@ -19,7 +19,7 @@ struct Waking: Sendable {
 
     /// The time for which the machine stays frozen after its successor has been elected, in
     /// microseconds.
-    var afterElection: Int64 = 6_000_000
+    var frozenTimeAfterElection: Int64 = 6_000_000
 
     /// The time for which the machine's links stay cut after it has woken up, in microseconds.
     ///
@@ -36,11 +36,12 @@ struct Waking: Sendable {
     var answersClient = true
 }
 
-extension Waking {
+extension FrozenLeaderScenario {
     init(using generator: inout SeededGenerator) {
         plannedStop = generator.oneIn(3) ? generator.pick(PlannedStop.allCases) : nil
         ignoresStop = !generator.oneIn(4)
-        afterElection = generator.number(in: 20_000...generator.pick([500_000, 7_000_000]))
+        frozenTimeAfterElection = generator.number(
+            in: 20_000...generator.pick([500_000, 7_000_000]))
         cutTimeAfterWaking = generator.pick([nil, 0, generator.number(in: 0...500_000)])
         successorDelay = generator.pick([0, 1_000_000])
         answersClient = generator.oneIn(2)
@@ -64,32 +65,33 @@ extension Operator {
 
     /// Freezes the leader's machine until another peer has been elected, and checks how soon the
     /// old leader gives up the service after it wakes.
-    mutating func proveWaking(_ scenario: Waking) {
+    mutating func verifyWokenLeaderYields(_ scenario: FrozenLeaderScenario) {
         // A woken leader may answer a read from its old state until it hears of the later term.
         cluster.areClientsIdle = true
         defer { cluster.areClientsIdle = false }
         cluster.run(for: .microseconds(generator.number(in: 100_000...1_100_000)))
-        guard isSound, let old = holder else { return }
+        guard hasNoViolations, let old = serviceHost else { return }
         beginStop(of: old, scenario)
         let machine = cluster.freeze(old)
         if scenario.cutTimeAfterWaking != nil { setLinks(of: old, \.cutUntil, to: .never) }
         let isReplaced = cluster.run(within: 2 * settings.longestTimeout) { $0.leader != nil }
         guard isReplaced, let successor = cluster.leader else {
-            if isSound { cluster.report("nobody replaces a paused leader") }
+            if hasNoViolations { cluster.report("nobody replaces a paused leader") }
             return
         }
-        cluster.run(for: .microseconds(scenario.afterElection))
+        cluster.run(for: .microseconds(scenario.frozenTimeAfterElection))
         if let cut = scenario.cutTimeAfterWaking {
             setLinks(of: old, \.cutUntil, to: now + cut)
             cluster.network[successor, old].cutUntil = now + cut + scenario.successorDelay
         }
         cluster.thaw(machine, jitter: Self.wakeJitter)
         if scenario.answersClient { cluster.claimAddress(at: old) }
-        watch(woken: old, beside: successor, cutFor: scenario.cutTimeAfterWaking ?? 0)
+        checkOverlapLimits(
+            woken: old, successor: successor, cutFor: scenario.cutTimeAfterWaking ?? 0)
         cluster.peers[old].unit.ignoresStop = false
     }
 
-    private mutating func beginStop(of leader: Int, _ scenario: Waking) {
+    private mutating func beginStop(of leader: Int, _ scenario: FrozenLeaderScenario) {
         if scenario.ignoresStop {
             cluster.peers[leader].command?.terminationDelay = nil
             cluster.peers[leader].unit.ignoresStop = true
@@ -113,7 +115,7 @@ extension Operator {
     /// woken peer must then step down within 108.5 ms: 5 ms to wake up, 103 ms until its next
     /// heartbeat, and one round trip. It must remove the address within 113.5 ms, and the clients
     /// must be sending to the successor within 313.5 ms.
-    private mutating func watch(woken old: Int, beside successor: Int, cutFor cut: Int64) {
+    private mutating func checkOverlapLimits(woken old: Int, successor: Int, cutFor cut: Int64) {
         let woke = now
         // The woken leader learns of the later term from the replies to its next heartbeat.
         // Heartbeats are 2 % further apart than the configured interval, and the clock may be slow.
@@ -126,7 +128,7 @@ extension Operator {
         let serviceLimit = addressLimit + stopTimeAtLeaseEnd + Self.reactionTime
         let clientLimit = addressLimit + Self.announcementGap
         let end = woke + settings.timing.electionTimeout.lowerBound.microseconds
-        while isSound, now < end {
+        while hasNoViolations, now < end {
             let leads = peers[old].isUp && peers[old].node.isLeader
             let works = peers[old].command?.isWorking == true || peers[old].unit.hasProcesses
             let isMisled = peers[successor].address != nil && cluster.neighbourCache != successor
@@ -142,7 +144,7 @@ extension Operator {
                 cluster.report("\(text) \(limit / 1_000) ms after it has woken", by: old)
             }
         }
-        guard isSound, holder != successor else { return }
+        guard hasNoViolations, serviceHost != successor else { return }
         cluster.report("the woken leader costs its successor the service")
     }
 }

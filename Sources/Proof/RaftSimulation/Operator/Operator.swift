@@ -32,10 +32,10 @@ struct Operator: Sendable {
     }
 
     /// Whether no violation has been found yet, so that the run continues.
-    var isSound: Bool { cluster.violations.isEmpty }
+    var hasNoViolations: Bool { cluster.violations.isEmpty }
 
     /// Wraps a closure that needs an operator in an action that the cluster can schedule.
-    static func errand(_ task: @escaping @Sendable (inout Operator) -> Void)
+    static func makeAction(_ task: @escaping @Sendable (inout Operator) -> Void)
         -> SimulatedCluster.Action
     {
         { cluster in
@@ -51,7 +51,7 @@ extension Operator {
     /// first proposal.
     init(_ settings: Settings) {
         cluster = SimulatedCluster(settings)
-        for kind in settings.mix.kinds where kind.strikes { planNext(kind) }
-        if settings.proposalsPerSecond > 0, settings.storeClients == 0 { planProposal() }
+        for kind in settings.mix.enabledKinds where kind.isScheduled { scheduleNextFault(kind) }
+        if settings.proposalsPerSecond > 0, settings.storeClients == 0 { scheduleNextProposal() }
     }
 }

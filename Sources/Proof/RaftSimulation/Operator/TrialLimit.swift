@@ -10,28 +10,28 @@ extension Settings {
         // Without probing, no peer notices a missing leader before its election timeout, and two
         // peers can time out together.
         guard timing.isProbing || trial == .reload else {
-            return (6, 8 * longestTimeout + detection)
+            return (6, 8 * longestTimeout + failoverTime)
         }
         switch trial {
         case .forgedRefusals, .restartBesideDeaf, .reload: return (0, 0)
         case .kill, .silence, .restart:
             // With two peers, there is no majority until the leader returns.
             let returnTime = peers < 3 ? 2 * longestTimeout : 0
-            let usual = (trial == .silence ? silenceDetection : detection) + returnTime
-            return isGivenUp ? (3, usual + candidateTimeout) : (2, usual)
-        case .firstStart: return (2, detection)
-        case .restartAll: return (2, 2 * longestTimeout + detection)
-        case .transfer: return (2, 150_000 + elections)
+            let usual = (trial == .silence ? silentFailoverTime : failoverTime) + returnTime
+            return canCandidateTimeOut ? (3, usual + candidateTimeout) : (2, usual)
+        case .firstStart: return (2, failoverTime)
+        case .restartAll: return (2, 2 * longestTimeout + failoverTime)
+        case .transfer: return (2, 150_000 + electionTime)
         case .transferAfterDeath:
-            let failedAttempt = isOnlyOneLeft ? shortestTimeout : 0
-            return (2, 150_000 + failedAttempt + elections)
-        case .deafLeader: return (2, deafness)
+            let failedAttempt = hasAtMostTwoEligiblePeers ? shortestTimeout : 0
+            return (2, 150_000 + failedAttempt + electionTime)
+        case .deafLeader: return (2, deafLeaderFailoverTime)
         // No peer can know that the new leader is dead before its first heartbeat is late. The
         // followers notice that at different times, so two of them can compete once. The old leader
         // has voted for the dead peer, and waits for an election timeout as it does after any vote.
         case .higherTerm:
-            let wait = isOnlyOneLeft ? longestTimeout : 0
-            return (3, 50_000 + heartbeat + elections + wait)
+            let wait = hasAtMostTwoEligiblePeers ? longestTimeout : 0
+            return (3, 50_000 + heartbeat + electionTime + wait)
         }
     }
 
@@ -43,7 +43,7 @@ extension Settings {
 
     /// An upper bound in microseconds for an election with this network latency and these disks,
     /// including one split vote.
-    private var elections: Int64 { 8 * longestRoundTrip + 3 * voteFlush }
+    private var electionTime: Int64 { 8 * longestRoundTrip + 3 * extraVoteFlushDuration }
 
     /// The time in microseconds for which a candidate waits for votes that are neither granted nor
     /// refused.
@@ -53,19 +53,19 @@ extension Settings {
     ///
     /// An election can take three flushes: one for the candidate's own vote, one for a voter's new
     /// term, and one for that voter's vote.
-    private var isGivenUp: Bool { 3 * voteFlush >= candidateTimeout }
+    private var canCandidateTimeOut: Bool { 3 * extraVoteFlushDuration >= candidateTimeout }
 
     /// An upper bound in microseconds for detecting that the leader is missing and electing another
     /// leader.
-    private var detection: Int64 { 200_000 + 4 * heartbeat + elections }
+    private var failoverTime: Int64 { 200_000 + 4 * heartbeat + electionTime }
 
     /// The time to replace a leader that has gone silent, whose successor is not needed until the
     /// old lease has expired.
-    private var silenceDetection: Int64 { max(detection, shortestTimeout + elections) }
+    private var silentFailoverTime: Int64 { max(failoverTime, shortestTimeout + electionTime) }
 
     /// Whether at most two peers may lead, so that only the old leader can take over if its
     /// successor fails.
-    private var isOnlyOneLeft: Bool { (0..<peers).count { priority(of: $0) > 0 } <= 2 }
+    private var hasAtMostTwoEligiblePeers: Bool { (0..<peers).count { priority(of: $0) > 0 } <= 2 }
 
     /// The time to replace a leader that can send but no longer receive.
     ///
@@ -73,9 +73,9 @@ extension Settings {
     /// a few heartbeats, it also remembers how slow the followers were before the healing. If it
     /// steps down before the replies are overdue, the followers have to detect its absence by
     /// themselves.
-    private var deafness: Int64 {
+    private var deafLeaderFailoverTime: Int64 {
         let noticed = shortestTimeout + 80_000 + longestRoundTrip * 9 / 8
         return noticed < longestTimeout
-            ? noticed + 150_000 + heartbeat + elections : longestTimeout + detection
+            ? noticed + 150_000 + heartbeat + electionTime : longestTimeout + failoverTime
     }
 }

@@ -43,18 +43,18 @@ struct SimulatedDisk: Hashable, Sendable {
 
     /// The last position of each log that the peer backed up before a recovered cluster replaced
     /// that log.
-    private(set) var logsAside: [LogPosition] = []
+    private(set) var logBackups: [LogPosition] = []
 
-    mutating func setLogAside() { logsAside.append(log.last) }
+    mutating func backUpLog() { logBackups.append(log.last) }
 
     /// How much of a change reaches the disk when its write is interrupted.
     ///
     /// The term and the vote are written first, followed by the snapshot and the log. Each record
     /// is written atomically.
-    enum Extent: CaseIterable { case nothing, stateOnly, everything }
+    enum WriteExtent: CaseIterable { case nothing, stateOnly, everything }
 
     /// Writes a change to the disk, or only the part that `extent` specifies.
-    mutating func write(_ change: DurableChange, _ extent: Extent = .everything) {
+    mutating func write(_ change: DurableChange, _ extent: WriteExtent = .everything) {
         guard extent != .nothing else { return }
         if let state = change.state { self.state = state }
         isDrained = change.isDrained ?? isDrained
@@ -77,7 +77,7 @@ struct SimulatedDisk: Hashable, Sendable {
 
     /// Returns a violation for everything that a node believes to be saved but that is not on this
     /// disk.
-    func contradictions(of node: RaftNode) -> [String] {
+    func checkSavedState(of node: RaftNode) -> [String] {
         var violations: [String] = []
         if !node.isSavingState, node.durable != state {
             violations.append("it believes that its term and its vote are saved, but they are not")
@@ -120,14 +120,14 @@ struct SimulatedDisk: Hashable, Sendable {
 /// from peer 1.
 struct SimulatedKeyFiles: Sendable {
     /// The number of rotation stages that each machine's key file has gone through.
-    private var written: [Int]
+    private var writtenStages: [Int]
 
     /// The rotation stage that each machine's daemon has most recently loaded.
-    private var read: [Int]
+    private var loadedStages: [Int]
 
     init(peers: Int) {
-        written = Array(repeating: 0, count: peers)
-        read = written
+        writtenStages = Array(repeating: 0, count: peers)
+        loadedStages = writtenStages
     }
 
     /// A key ring whose only key is not one of the cluster's keys.
@@ -135,27 +135,29 @@ struct SimulatedKeyFiles: Sendable {
 
     /// Adds the key file of a new machine, at the rotation stage of the file that is furthest
     /// behind.
-    mutating func add() {
-        written.append(written.min() ?? 0)
-        read.append(written.min() ?? 0)
+    mutating func addMachine() {
+        writtenStages.append(writtenStages.min() ?? 0)
+        loadedStages.append(writtenStages.min() ?? 0)
     }
 
     /// Returns the keys that a machine's daemon has loaded.
     func ring(of index: Int) -> KeyRing {
-        let old = Self.key(read[index] / 3)
-        let new = Self.key(read[index] / 3 + 1)
-        return KeyRing([[old], [old, new], [new, old]][read[index] % 3])
+        let old = Self.key(loadedStages[index] / 3)
+        let new = Self.key(loadedStages[index] / 3 + 1)
+        return KeyRing([[old], [old, new], [new, old]][loadedStages[index] % 3])
     }
 
-    mutating func read(by index: Int) { read[index] = written[index] }
+    mutating func load(by index: Int) { loadedStages[index] = writtenStages[index] }
 
-    func isRead(by index: Int) -> Bool { read[index] == written[index] }
+    func isLoaded(by index: Int) -> Bool { loadedStages[index] == writtenStages[index] }
 
     /// Advances a machine's key file by one rotation stage, unless any file or daemon is still at
     /// an earlier stage.
-    mutating func change(of index: Int) {
-        guard min(written.min() ?? 0, read.min() ?? 0) == written[index] else { return }
-        written[index] += 1
+    mutating func advanceRotation(of index: Int) {
+        guard min(writtenStages.min() ?? 0, loadedStages.min() ?? 0) == writtenStages[index] else {
+            return
+        }
+        writtenStages[index] += 1
     }
 
     private static func key(_ number: Int) -> Key {

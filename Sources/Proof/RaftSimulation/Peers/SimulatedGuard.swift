@@ -5,7 +5,7 @@ internal import RaftGuard
 /// expires.
 struct SimulatedGuard: Sendable {
     /// The production logic that makes the guard's decisions.
-    var subject: Guard
+    var logic: Guard
 
     /// The serial number of this guard process.
     ///
@@ -16,14 +16,14 @@ struct SimulatedGuard: Sendable {
     let peerIncarnation: Int
 
     /// Whether the guard process is suspended, so that inputs queue up in its inbox.
-    var isStopped = false
+    var isSuspended = false
 
     /// Whether the guard holds a copy of the daemon's socket, which keeps the host from refusing
     /// datagrams after the daemon has died.
     var holdsSocket = true
 
     /// The health check or cleanup that is currently running, if any.
-    var shell: SimulatedShell?
+    var shellProcess: SimulatedShellProcess?
 
     /// The time of the most recently scheduled wake-up.
     var wakeTime = TrueTime.zero
@@ -36,10 +36,10 @@ struct SimulatedGuard: Sendable {
 /// its descendants.
 struct SimulatedCommand: Sendable {
     /// The number that identifies this run of the command among all simulated child processes.
-    let run: Int
+    let processNumber: Int
 
     /// The serial number of the guard process that started the command.
-    let guardian: Int
+    let guardIncarnation: Int
 
     /// The incarnation of the daemon whose guard started the command.
     let peerIncarnation: Int
@@ -49,10 +49,10 @@ struct SimulatedCommand: Sendable {
     var terminationDelay: Int64?
 
     /// The running descendants that the main process does not wait for, or `nil` if there are none.
-    var rest: Rest?
+    var descendants: Descendants?
 
     /// Whether the main process has ended, so that only its descendants are left.
-    var isMainGone = false
+    var hasMainProcessEnded = false
 
     /// The command's state as a standby, or `nil` if the command was started under a lease.
     var standby: SimulatedStandby?
@@ -61,14 +61,14 @@ struct SimulatedCommand: Sendable {
     var wasKilled = false
 
     /// The processes that the command's main process has started.
-    struct Rest: Sendable {
+    struct Descendants: Sendable {
         /// How many microseconds the descendants take to exit after SIGTERM, or `nil` if they
         /// ignore the signal.
         var terminationDelay: Int64?
     }
 
     /// How many microseconds the command takes to end after SIGKILL.
-    var death: Int64
+    var killDelay: Int64
 
     /// The exit status or signal with which the main process will end.
     var end = ProcessEnd.status(1)
@@ -81,15 +81,15 @@ struct SimulatedCommand: Sendable {
 
     /// Whether the command takes so long to end after SIGKILL that it is exempt from the lease
     /// checks.
-    var cannotBeKilled: Bool { death > 2_000 }
+    var cannotBeKilled: Bool { killDelay > 2_000 }
 }
 
 /// The simulated process of a health check or a cleanup, which the guard process runs.
-struct SimulatedShell: Sendable {
+struct SimulatedShellProcess: Sendable {
     let task: GuardTask
 
     /// The number that identifies this process among all simulated child processes.
-    var run: Int
+    var processNumber: Int
 
     /// The exit status or signal with which the process will end.
     var end = ProcessEnd.status(0)

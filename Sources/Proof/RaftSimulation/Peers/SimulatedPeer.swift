@@ -26,19 +26,19 @@ struct SimulatedPeer: Sendable {
     var disk: SimulatedDisk
 
     /// The `cluster.json` that is currently on the machine.
-    var file: SimulatedFile
+    var file: SimulatedClusterFile
 
     /// The `cluster.json` with which the daemon was last started.
-    var firstFile: SimulatedFile
+    var fileAtStart: SimulatedClusterFile
 
     /// The lines that the daemons on this machine have logged, which are kept only if
     /// `Settings.changesMachines` is set.
     var log: [LogLine] = []
 
-    var process = Process.running
+    var process = ProcessState.running
 
     /// The packets that have arrived but that the daemon has not read yet.
-    var inbox: [Flight] = []
+    var inbox: [InFlightPacket] = []
 
     /// Whether a daemon has ever been started on this machine.
     var hasStarted = true
@@ -62,10 +62,10 @@ struct SimulatedPeer: Sendable {
     var isInEventLoop = false
 
     /// The packets that have been handed to the event loop for its next step.
-    var reading: [Flight] = []
+    var packetsBeingRead: [InFlightPacket] = []
 
     /// The change that the disk is currently writing, or `nil` if no write is in progress.
-    var written: DurableChange?
+    var writeInProgress: DurableChange?
 
     /// The outcome of a finished disk write that the event loop has not seen yet, if any.
     var writeOutcome: WriteOutcome?
@@ -96,7 +96,7 @@ struct SimulatedPeer: Sendable {
     /// The point in its next step at which the daemon will crash, or `nil` if no crash is planned.
     var crashPoint: CrashPoint?
 
-    var guardian: SimulatedGuard?
+    var guardProcess: SimulatedGuard?
 
     /// The daemon's end of the connection to its guard process.
     var supervisor = GuardSupervisor(GuardPlan(), at: .zero)
@@ -122,11 +122,11 @@ struct SimulatedPeer: Sendable {
 
     /// The way in which the service fails on this machine even after the cluster is healed, or
     /// `nil` if the service works.
-    var defect: Defect?
+    var defect: ServiceDefect?
 
     /// Whether this machine's standby keeps warming up after the cluster is healed, and so never
     /// requests the leadership.
-    var holdsStandbyBack = false
+    var keepsStandbyWarming = false
 
     /// The process number of the running leader-change hook, if any.
     var hook: Int?
@@ -140,14 +140,14 @@ struct SimulatedPeer: Sendable {
     var stallCount = 0
 
     /// The state of the daemon's process.
-    enum Process: Hashable, Sendable {
+    enum ProcessState: Hashable, Sendable {
         /// The daemon handles events as they arrive.
         case running
         /// The daemon is suspended, while its clock keeps running and datagrams pile up in its
         /// socket.
         case suspended
         /// The daemon has taken its last step, and is waiting for its guard process to exit.
-        case leaving
+        case exiting
         /// The daemon is dead, and senders get a "connection refused" error if its host is still
         /// up.
         case down(isHostUp: Bool)
@@ -167,9 +167,9 @@ struct SimulatedPeer: Sendable {
 
     @inline(__always) var isRunning: Bool { process == .running }
 
-    var hasKeys: Bool { firstFile.keys != .none }
+    var hasKeys: Bool { fileAtStart.keys != .none }
 
-    @inline(__always) var isCleaningUp: Bool { guardian?.shell?.task == .cleanup }
+    @inline(__always) var isCleaningUp: Bool { guardProcess?.shellProcess?.task == .cleanup }
 
     /// Returns whether the disk holds everything that this message promises, such as the term, the
     /// vote and the acknowledged entries.
@@ -207,7 +207,7 @@ struct SimulatedPeer: Sendable {
 enum CrashPoint: Hashable, Sendable {
     /// The daemon crashes while it saves the step's changes, of which only this much reaches the
     /// disk.
-    case writing(SimulatedDisk.Extent)
+    case writing(SimulatedDisk.WriteExtent)
     /// The daemon crashes after it has sent this many of the step's datagrams.
     case sending(Int)
     /// The whole host crashes right after the peer has granted a vote, and its disk is replaced by

@@ -51,7 +51,7 @@ enum SimulatedStateMachine: StoreProvider {
 /// A simple state machine that keeps the last command's index and a digest of all commands.
 struct Ledger: StateMachine {
     /// The log index of the last applied command.
-    private(set) var last: UInt64 = 0
+    private(set) var lastIndex: UInt64 = 0
 
     private(set) var digest: UInt64 = 0xCBF2_9CE4_8422_2325
 
@@ -59,21 +59,21 @@ struct Ledger: StateMachine {
 
     init?(snapshot: [UInt8]) {
         guard snapshot.count == 16 else { return nil }
-        last = Self.number(snapshot[..<8])
+        lastIndex = Self.number(snapshot[..<8])
         digest = Self.number(snapshot[8...])
     }
 
     mutating func apply(_ command: [UInt8], at position: LogPosition) -> [UInt8] {
-        last = position.index.number
+        lastIndex = position.index.number
         let content = command.prefix(16) + command.suffix(16)
-        digest = content.reduce(digest ^ last ^ UInt64(command.count) << 32) {
+        digest = content.reduce(digest ^ lastIndex ^ UInt64(command.count) << 32) {
             ($0 ^ UInt64($1)) &* 0x100_0000_01B3
         }
         return snapshot()
     }
 
     func snapshot() -> [UInt8] {
-        (0..<16).map { UInt8(truncatingIfNeeded: ($0 < 8 ? last : digest) >> ($0 % 8 * 8)) }
+        (0..<16).map { UInt8(truncatingIfNeeded: ($0 < 8 ? lastIndex : digest) >> ($0 % 8 * 8)) }
     }
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {

@@ -5,19 +5,19 @@ internal import RaftService
 /// The processor time that a simulated peer needs for a step, during which it takes no other step.
 struct StepCost: Hashable, Sendable {
     /// The fixed cost of a step, in microseconds.
-    let step: Int64
+    let perStep: Int64
 
     /// The cost of each input and each outgoing datagram, in microseconds.
-    let item: Int64
+    let perItem: Int64
 
     /// The cost of each KiB of commands that is applied to the state machine, in microseconds.
-    let kibibyte: Int64
+    let perKibibyte: Int64
 
     /// Returns the time that a step with this many inputs and this output takes, in microseconds.
     func time(forInputs inputs: Int, _ output: ServiceOutput) -> Int64 {
         let actions = output.actions.peer
         let items = inputs + output.requests.count + actions.datagrams.count
         let bytes = actions.applied.reduce(0) { $0 + $1.command.count }
-        return step + item * Int64(items) + kibibyte * Int64(bytes) / 1_024
+        return perStep + perItem * Int64(items) + perKibibyte * Int64(bytes) / 1_024
     }
 }

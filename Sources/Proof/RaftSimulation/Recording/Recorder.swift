@@ -8,11 +8,11 @@ struct Recorder: Sendable {
     private(set) var recording: Recording
 
     /// The index of the datagram that the next step reads, or `nil` if that step has another cause.
-    private var arriving: Int?
+    private var datagramBeingRead: Int?
 
     /// The index of each peer's most recent event, which counts as the cause of whatever the peer
     /// sends next.
-    private var newest: [Int: Int] = [:]
+    private var latestEventIndices: [Int: Int] = [:]
 
     /// The most recently recorded state of each peer, by machine index.
     private var states: [Int: Recording.State] = [:]
@@ -20,7 +20,7 @@ struct Recorder: Sendable {
     init(of settings: Settings) { recording = Recording(of: settings) }
 
     private mutating func add(_ event: Recording.Event) {
-        if let peer = event.peer { newest[peer] = recording.events.count }
+        if let peer = event.peer { latestEventIndices[peer] = recording.events.count }
         recording.events.append(event)
     }
 
@@ -29,8 +29,8 @@ struct Recorder: Sendable {
     /// Records that the next step reads the datagram with this index, unless the index is `nil`.
     mutating func recordRead(of datagram: Int?) {
         guard let datagram else { return }
-        arriving = datagram
-        recording.datagrams[datagram].reading = recording.events.count
+        datagramBeingRead = datagram
+        recording.datagrams[datagram].receivingEvent = recording.events.count
     }
 
     /// Records a step of a peer, together with its cause and the peer's resulting state.
@@ -40,9 +40,9 @@ struct Recorder: Sendable {
         of index: Int, by input: ServiceInput, _ steps: [NodeStep], to node: RaftNode,
         _ clock: SimulatedClock, at now: TrueTime
     ) {
-        guard steps.contains(where: \.isShown) || arriving != nil else { return }
+        guard steps.contains(where: \.isWorthRecording) || datagramBeingRead != nil else { return }
         let cause = cause(of: input, steps)
-        arriving = nil
+        datagramBeingRead = nil
         var state = Recording.State(of: node, clock, at: now)
         state.runsCommand = states[index]?.runsCommand
         state.store = states[index]?.store
@@ -51,7 +51,7 @@ struct Recorder: Sendable {
     }
 
     private func cause(of input: ServiceInput, _ steps: [NodeStep]) -> Recording.Cause {
-        if let arriving { return .datagram(arriving) }
+        if let datagramBeingRead { return .datagram(datagramBeingRead) }
         if case .peer(.tick) = input { return .input(.clock) }
         return switch steps.last?.event {
         case .clockAdvanced: .input(.clock)
@@ -76,7 +76,8 @@ struct Recorder: Sendable {
         recording.datagrams.append(
             Recording.Datagram(
                 sender: sender, receiver: receiver, content: String(decoding: bytes, as: UTF8.self),
-                departure: now, cause: newest[sender], arrival: arrival, isCut: isCut))
+                departure: now, sendingEvent: latestEventIndices[sender], arrival: arrival,
+                isCut: isCut))
         return recording.datagrams.count - 1
     }
 
@@ -96,11 +97,11 @@ struct Recorder: Sendable {
     /// Records an external event that affects a peer or, if `peer` is `nil`, the network.
     mutating func recordEvent(_ event: WorldEvent, affecting peer: Int?, at now: TrueTime) {
         var state: Recording.State?
-        if let peer, event.account.kind == .command {
+        if let peer, event.kindAndText.kind == .command {
             states[peer]?.runsCommand = event != .commandEnded
             state = states[peer]
         }
-        arriving = nil
+        datagramBeingRead = nil
         add(Recording.Event(time: now, peer: peer, cause: .world(event), state: state))
     }
 
@@ -115,7 +116,7 @@ struct Recorder: Sendable {
 
     /// Attaches an observation to the peer's most recent event.
     mutating func addObservation(_ observation: Observation, by peer: Int) {
-        guard let event = newest[peer] else { return }
+        guard let event = latestEventIndices[peer] else { return }
         recording.events[event].observations.append(observation)
     }
 }
@@ -135,7 +136,7 @@ extension Recording.State {
 extension NodeStep {
     /// Whether this step belongs in a recording, which omits completed disk writes unless they made
     /// the node log something.
-    fileprivate var isShown: Bool {
+    fileprivate var isWorthRecording: Bool {
         if case .persisted = event { !output.observations.isEmpty } else { true }
     }
 }

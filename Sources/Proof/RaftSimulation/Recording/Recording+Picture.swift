@@ -3,8 +3,8 @@ internal import Raft
 extension Recording {
     /// An SVG image of the run, with a timeline for each peer that is coloured by role and labelled
     /// with the terms that the peer led.
-    package var picture: String {
-        let lanes = peers.indices.flatMap { lane(of: $0) }
+    package var svgImage: String {
+        let lanes = peers.indices.flatMap { timelineElements(of: $0) }
         return """
             <svg xmlns="http://www.w3.org/2000/svg" width="\(Self.width + 80)" \
             height="\(y(of: peers.count) + 10)">
@@ -28,7 +28,7 @@ extension Recording {
     private func y(of index: Int) -> Int { 50 + 30 * index }
 
     /// Returns the SVG elements for a peer's name and timeline.
-    private func lane(of index: Int) -> [String] {
+    private func timelineElements(of index: Int) -> [String] {
         var elements = [#"<text x="10" y="\#(y(of: index) + 4)">peer \#(peers[index])</text>"#]
         var start = TrueTime.zero
         var style = String?.none

@@ -28,8 +28,8 @@ extension Recording {
         for index in plain.events.indices { plain.events[index].state?.simplify(hasTimers) }
         plain.datagrams = shown.map { number in
             var datagram = datagrams[number]
-            datagram.cause = datagram.cause.flatMap { newIndices[$0] }
-            datagram.reading = datagram.reading.flatMap { newIndices[$0] }
+            datagram.sendingEvent = datagram.sendingEvent.flatMap { newIndices[$0] }
+            datagram.receivingEvent = datagram.receivingEvent.flatMap { newIndices[$0] }
             return datagram
         }
         return plain
@@ -49,8 +49,8 @@ extension Recording.Event {
     fileprivate func plain(reading shown: [Int], hasTimers: Bool) -> Recording.Event? {
         var event = self
         event.observations.removeAll { !Self.plainKinds.contains($0.kind) }
-        let showsPreVoteAsTimeout = says(.preVoteStarted) && hasTimers
-        if says(.electionStarted) || showsPreVoteAsTimeout {
+        let showsPreVoteAsTimeout = hasObservation(.preVoteStarted) && hasTimers
+        if hasObservation(.electionStarted) || showsPreVoteAsTimeout {
             event.cause = .input(.timeout)
         } else if case .datagram(let number) = cause {
             guard let index = shown.firstIndex(of: number) else { return nil }
@@ -74,10 +74,10 @@ extension Recording.State {
 
 extension Recording.Datagram {
     /// Returns whether this datagram is a request or a reply of the RPC with this name.
-    func isOf(_ rpc: String) -> Bool { content.contains(#""rpc":"\#(rpc)""#) }
+    func isRPC(_ rpc: String) -> Bool { content.contains(#""rpc":"\#(rpc)""#) }
 
     fileprivate var isPlain: Bool {
-        if isOf("AppendEntries") { return true }
-        return isOf("RequestVote") && !content.contains(#""preVote":true"#)
+        if isRPC("AppendEntries") { return true }
+        return isRPC("RequestVote") && !content.contains(#""preVote":true"#)
     }
 }

@@ -98,7 +98,7 @@ package struct Recording: Hashable, Sendable {
 
         /// The index of the event that sent the datagram, or `nil` if the recording has no such
         /// event.
-        var cause: Int?
+        var sendingEvent: Int?
 
         /// The time at which the datagram reaches the receiver's host, or `nil` if the network
         /// loses it.
@@ -109,7 +109,7 @@ package struct Recording: Hashable, Sendable {
 
         /// The index of the event in which the receiver read the datagram, or `nil` if it was never
         /// read.
-        var reading: Int?
+        var receivingEvent: Int?
     }
 
     init(of settings: Settings) {
@@ -148,7 +148,7 @@ extension Recording.Cause {
         switch self {
         case .datagram: .datagram
         case .input(let kind): kind
-        case .world(let event): event.account.kind
+        case .world(let event): event.kindAndText.kind
         }
     }
 }

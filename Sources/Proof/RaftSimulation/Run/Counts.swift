@@ -14,7 +14,7 @@ struct Counts<Kind: Hashable & Sendable>: Hashable, Sendable {
 
     /// Sets the counts from a string in the format of `text`, and returns whether the whole string
     /// was valid.
-    mutating func read(_ text: Substring, _ kind: (String) -> Kind?) -> Bool {
+    mutating func parse(_ text: Substring, _ kind: (String) -> Kind?) -> Bool {
         text.split(separator: ",").allSatisfy { pair in
             let parts = pair.split(separator: "=").map(String.init)
             guard parts.count == 2, let kind = kind(parts[0]), let count = Int(parts[1]) else {

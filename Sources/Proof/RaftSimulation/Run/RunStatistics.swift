@@ -5,19 +5,19 @@ package struct RunStatistics: Hashable, Sendable {
     var faults = Counts<FaultKind>()
 
     /// The number of completed membership changes of each kind.
-    var changes = Counts<ChangeKind>()
+    var changes = Counts<MembershipChangeKind>()
 
     private var counts = Counts<Count>()
 
     /// A histogram of the times from the loss of a leader to the next successful election, in
     /// milliseconds.
-    var vacancies = Counts<Int>()
+    var leaderlessTimes = Counts<Int>()
 
     /// A histogram of the times that a healed majority took to agree on a leader, in milliseconds.
-    var recoveries = Counts<Int>()
+    var recoveryTimes = Counts<Int>()
 
     /// The time at which the cluster lost its leader, or `nil` if a leader has been elected since.
-    private var vacantSince: TrueTime? = .zero
+    private var leaderlessSince: TrueTime? = .zero
 
     /// The kinds of events that are counted, with the names and in the order in which the summary
     /// prints them.
@@ -72,8 +72,8 @@ package struct RunStatistics: Hashable, Sendable {
         faults.add(other.faults)
         changes.add(other.changes)
         counts.add(other.counts)
-        vacancies.add(other.vacancies)
-        recoveries.add(other.recoveries)
+        leaderlessTimes.add(other.leaderlessTimes)
+        recoveryTimes.add(other.recoveryTimes)
     }
 
     /// Updates the counts of elections, terms and leadership transfers for something that a peer
@@ -84,8 +84,8 @@ package struct RunStatistics: Hashable, Sendable {
         case .lost: self[.split] += 1
         case .won:
             self[.won] += 1
-            if let since = vacantSince { vacancies[Int((now - since) / 1_000)] += 1 }
-            vacantSince = nil
+            if let since = leaderlessSince { leaderlessTimes[Int((now - since) / 1_000)] += 1 }
+            leaderlessSince = nil
         case nil: break
         }
         if case .electionStarted(let term, _) = observation {
@@ -96,24 +96,24 @@ package struct RunStatistics: Hashable, Sendable {
     }
 
     /// Starts measuring a period without a leader, unless such a period has already begun.
-    mutating func recordLeaderLoss(at now: TrueTime) { vacantSince = vacantSince ?? now }
+    mutating func recordLeaderLoss(at now: TrueTime) { leaderlessSince = leaderlessSince ?? now }
 
     /// The statistics as text for people to read, with one statistic per line.
     package var summary: String {
         var lines = Count.allCases.map { row($0.rawValue, self[$0]) }
         lines += [
-            "time without a leader: " + vacancies.summary,
-            "time to an agreed leader after healing: " + recoveries.summary, "faults:",
+            "time without a leader: " + leaderlessTimes.summary,
+            "time to an agreed leader after healing: " + recoveryTimes.summary, "faults:",
         ]
         lines += FaultKind.allCases.map { row("  \($0)", faults[$0]) }
         if changeCount > 0 {
             lines.append(row("changes of the members", changeCount))
-            lines += ChangeKind.allCases.map { row("  \($0.rawValue)", changes[$0]) }
+            lines += MembershipChangeKind.allCases.map { row("  \($0.rawValue)", changes[$0]) }
         }
         return lines.map { $0 + "\n" }.joined()
     }
 
-    package var changeCount: Int { ChangeKind.allCases.reduce(0) { $0 + changes[$1] } }
+    package var changeCount: Int { MembershipChangeKind.allCases.reduce(0) { $0 + changes[$1] } }
 
     /// Formats one line of the summary, so that the numbers of all lines end in the same column.
     private func row(_ name: String, _ number: Int) -> String {
@@ -122,7 +122,7 @@ package struct RunStatistics: Hashable, Sendable {
 
     /// All statistics encoded in one line of text, for passing to another process.
     package var line: String {
-        [counts.text, faults.text, vacancies.text, recoveries.text, changes.text].joined(
+        [counts.text, faults.text, leaderlessTimes.text, recoveryTimes.text, changes.text].joined(
             separator: ";")
     }
 
@@ -130,10 +130,10 @@ package struct RunStatistics: Hashable, Sendable {
     /// other format.
     package init?(line: String) {
         let parts = line.split(separator: ";", omittingEmptySubsequences: false)
-        guard parts.count == 5, counts.read(parts[0], Count.init),
-            faults.read(parts[1], FaultKind.init),
-            vacancies.read(parts[2], Int.init), recoveries.read(parts[3], Int.init),
-            changes.read(parts[4], ChangeKind.init)
+        guard parts.count == 5, counts.parse(parts[0], Count.init),
+            faults.parse(parts[1], FaultKind.init),
+            leaderlessTimes.parse(parts[2], Int.init), recoveryTimes.parse(parts[3], Int.init),
+            changes.parse(parts[4], MembershipChangeKind.init)
         else { return nil }
     }
 }

@@ -12,11 +12,11 @@ extension Settings {
         // The mix has its own generator, so that adding a kind of fault changes no other draw.
         var mixGenerator = SeededGenerator(seed: seed ^ 0x4D49_5800_0000_0000)
         var generator = SeededGenerator(seed: seed ^ 0x5357_4152_4D00_0000)
-        settings.mix.draw(using: &mixGenerator)
+        settings.mix.randomize(using: &mixGenerator)
         settings.latency = randomLatency(&generator)
-        settings.hasNeighbours = generator.oneIn(2)
-        settings.severedShare = generator.oneIn(4) ? 25 * (1 + generator.below(3)) : 0
-        settings.flush = generator.oneIn(4) ? 100 << Int64(generator.below(9)) : 0
+        settings.hasLatencyPerPair = generator.oneIn(2)
+        settings.severedPercentage = generator.oneIn(4) ? 25 * (1 + generator.below(3)) : 0
+        settings.flushDuration = generator.oneIn(4) ? 100 << Int64(generator.below(9)) : 0
         settings.proposalsPerSecond = generator.oneIn(3) ? generator.below(64) : generator.below(8)
         settings.longestCommand = 4 << generator.below(11)
         settings.startsLate = generator.oneIn(4)
@@ -30,7 +30,7 @@ extension Settings {
         if settings.mix[.priority] > 0 { settings.drawPriorities() }
         var diskGenerator = SeededGenerator(seed: seed ^ 0x4449_534B_0000_0000)
         if diskGenerator.oneIn(16) {
-            settings.voteFlush = diskGenerator.number(in: 300_000...2_000_000)
+            settings.extraVoteFlushDuration = diskGenerator.number(in: 300_000...2_000_000)
         }
         if diskGenerator.oneIn(2) { settings.wakeDelay = 50 << Int64(diskGenerator.below(10)) }
         var logGenerator = SeededGenerator(seed: seed ^ 0x4C4F_4700_0000_0000)
@@ -61,7 +61,7 @@ extension Settings {
         var generator = SeededGenerator(seed: seed ^ 0x494E_4954_0000_0000)
         settings.useTimeout(Timing.recommendedTimeout)
         settings.latency = generator.pick([50...250, 100...1_000, 2_000...5_000])
-        settings.flush = generator.pick([0, 300, 3_000])
+        settings.flushDuration = generator.pick([0, 300, 3_000])
         settings.hasKeys = generator.oneIn(2)
         settings.usesNames = generator.oneIn(3)
         settings.storeClients = generator.below(2)
@@ -76,10 +76,10 @@ extension Settings {
     /// another machine when it fails.
     ///
     /// The leader resigns when its service exits, or the health check runs on every machine.
-    static func resigning(peers: Int, seed: UInt64) -> Settings {
+    static func withFailingService(peers: Int, seed: UInt64) -> Settings {
         var settings = installed(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4252_4F4B_0000_0000)
-        settings.mix.draw(using: &generator)
+        settings.mix.randomize(using: &generator)
         settings.drawPriorities()
         settings.isPreempting = generator.oneIn(2)
         settings.storeClients = 0
@@ -106,7 +106,7 @@ extension Settings {
     ///
     /// The cluster has a command and drifting clocks, and in most runs also store clients. The
     /// machines are close to each other, so that a change takes little simulated time.
-    static func changing(peers: Int, seed: UInt64) -> Settings {
+    static func withMembershipChanges(peers: Int, seed: UInt64) -> Settings {
         var settings = Settings(peers: peers, seed: seed)
         var generator = SeededGenerator(seed: seed ^ 0x4348_414E_4745_0000)
         settings.changesMachines = true
@@ -114,7 +114,7 @@ extension Settings {
             settings.mix[kind] = 1 << generator.below(5)
         }
         settings.latency = generator.pick([50...250, 100...1_000, 2_000...5_000])
-        settings.flush = generator.pick([0, 300, 3_000])
+        settings.flushDuration = generator.pick([0, 300, 3_000])
         settings.leastLogBytes = generator.pick([500, 5_000, 1 << 20])
         settings.hasGuards = true
         settings.command = CommandSettings(name: "command", exitPolicy: .restart)
@@ -159,7 +159,7 @@ extension Settings {
     package mutating func useStandbys() {
         requireCommand(hasCheck: false)
         command?.isStandby = true
-        coldPeers = seed % 4 == 3 && peers > 1 ? 1 : 0
+        peersWithoutStandby = seed % 4 == 3 && peers > 1 ? 1 : 0
     }
 
     /// Gives the service a floating address.
@@ -246,13 +246,13 @@ extension Settings {
 
     /// The longest round-trip time without faults, including a disk flush at each end, in
     /// microseconds.
-    var longestRoundTrip: Int64 { 2 * (latency.upperBound + flush) }
+    var longestRoundTrip: Int64 { 2 * (latency.upperBound + flushDuration) }
 
     /// Whether a lease lasts long enough at this network latency for the service to start.
     var leavesTimeForService: Bool {
         var timing = timing
         timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd + .milliseconds(40)
-        return isTimingFit && timing.fits(roundTrip: .microseconds(longestRoundTrip))
+        return timingFitsLatency && timing.fits(roundTrip: .microseconds(longestRoundTrip))
     }
 
     /// Whether the timing suits the network latency, so that a leader is heard in time and can keep
@@ -260,7 +260,7 @@ extension Settings {
     ///
     /// The condition is stricter with standbys. A standby that loses its lease has to warm up
     /// again, so its leader would keep handing over.
-    var isTimingFit: Bool {
+    var timingFitsLatency: Bool {
         if isStandby {
             var timing = timing
             timing.leaseNotice = guardPlan(at: timing).noticeBeforeEnd

@@ -44,13 +44,13 @@ package struct Settings: Hashable, Sendable {
     var uplink: Uplink?
 
     /// Whether each pair of peers has its own latency, which can be much lower than `latency`.
-    var hasNeighbours = false
+    var hasLatencyPerPair = false
 
     /// The percentage of links that are severed from the start of the run, where each direction
     /// counts as a separate link.
     ///
     /// The links within one majority of the peers are never severed.
-    var severedShare = 0
+    var severedPercentage = 0
 
     /// The longest time that a busy daemon takes to notice a datagram, a client's request or a
     /// finished disk write, in microseconds.
@@ -59,13 +59,13 @@ package struct Settings: Hashable, Sendable {
     var wakeDelay: Int64 = 0
 
     /// The duration of each disk flush, in microseconds.
-    var flush: Int64 = 0
+    var flushDuration: Int64 = 0
 
     /// The extra time for flushing the term and the vote, in microseconds.
     ///
     /// This models slow disks in a cluster with few proposals. If every flush took that long, the
     /// leader would miss heartbeats with each entry.
-    var voteFlush: Int64 = 0
+    var extraVoteFlushDuration: Int64 = 0
 
     /// The maximum size of a proposed command in bytes, although most commands have only four
     /// bytes.
@@ -123,10 +123,10 @@ package struct Settings: Hashable, Sendable {
 
     /// The number of peers, counted from the first, that run the command without `--standby`
     /// although the other peers use that option.
-    var coldPeers = 0
+    var peersWithoutStandby = 0
 
     /// The indices of the machines on which no service command is configured.
-    var commandless: Set<Int> = []
+    var machinesWithoutCommand: Set<Int> = []
 
     /// Whether the disks have ids, so that the peers keep a membership record.
     ///
@@ -188,8 +188,8 @@ package struct Settings: Hashable, Sendable {
     ///
     /// The file has the timing of the machine at `index`, or the default `timing` if `index` is
     /// `nil`.
-    func file(of index: Int?) -> SimulatedFile {
-        var file = SimulatedFile(ids: 1...peers)
+    func file(of index: Int?) -> SimulatedClusterFile {
+        var file = SimulatedClusterFile(ids: 1...peers)
         file.usesNames = usesNames
         file.keys = hasKeys ? .required : .none
         file.timing = index.map(timing(of:)) ?? timing
@@ -211,8 +211,8 @@ package struct Settings: Hashable, Sendable {
     ///
     /// A peer that simulates an old version never runs the command as a standby.
     func command(of index: Int) -> CommandSettings? {
-        var command = commandless.contains(index) ? nil : command
-        if index < max(coldPeers, oldPeers) { command?.isStandby = false }
+        var command = machinesWithoutCommand.contains(index) ? nil : command
+        if index < max(peersWithoutStandby, oldPeers) { command?.isStandby = false }
         return command
     }
 

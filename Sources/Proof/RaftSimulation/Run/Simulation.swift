@@ -38,7 +38,7 @@ package struct Simulation: Hashable, Sendable {
     /// Creates a run with five seconds of faults, after which the service fails on all machines
     /// except one.
     package init(defectsAmong peers: Int, seed: UInt64) {
-        settings = .resigning(peers: peers, seed: seed)
+        settings = .withFailingService(peers: peers, seed: seed)
         faultyMilliseconds = 5_000
         hasDefects = true
     }
@@ -60,7 +60,7 @@ package struct Simulation: Hashable, Sendable {
 
     /// Creates a run with this many membership changes, amid the faults that the seed determines.
     package init(peers: Int, seed: UInt64, changes: Int) {
-        settings = .changing(peers: peers, seed: seed)
+        settings = .withMembershipChanges(peers: peers, seed: seed)
         faultyMilliseconds = 0
         self.changes = changes
     }
@@ -81,31 +81,31 @@ package struct Simulation: Hashable, Sendable {
     private func runScenario() -> SimulatedCluster {
         if let changes { return changeMembers(changes) }
         if hasHiccups { return testHiccups() }
-        return checksVerdict ? testVerdict() : strikeAndHeal()
+        return checksVerdict ? testVerdict() : injectFaultsAndHeal()
     }
 
-    private func strikeAndHeal() -> SimulatedCluster {
+    private func injectFaultsAndHeal() -> SimulatedCluster {
         var run = Operator(settings)
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
-        run.proveLiveness()
-        run.healEverybody()
-        run.proveStandbys()
+        run.healMajorityAndVerifyLiveness()
+        run.healAllPeers()
+        run.verifyStandbys()
         guard !hasDefects else {
-            for _ in 0..<2 { run.provePlacement() }
+            for _ in 0..<2 { run.verifyServiceFindsWorkingMachine() }
             return run.cluster
         }
-        run.provePriorities()
-        run.proveTrial()
-        run.proveMemory()
-        run.proveStore()
+        run.verifyPriorities()
+        run.verifyTrial()
+        run.verifyOldStateIsDetected()
+        run.verifyStore()
         return run.cluster
     }
 
     private func testHiccups() -> SimulatedCluster {
         var run = Operator(settings)
-        run.startInPeace()
-        run.proveHiccups()
-        run.cluster.checkOperations()
+        run.startWithoutFaults()
+        run.verifyHiccups()
+        run.cluster.checkStoreHistory()
         return run.cluster
     }
 
@@ -115,23 +115,23 @@ package struct Simulation: Hashable, Sendable {
         // could be good.
         if !settings.leavesTimeForService {
             settings.latency = 50...250
-            settings.flush = 0
+            settings.flushDuration = 0
         }
         if !settings.leavesTimeForService { settings.timing = Timing() }
         var run = Operator(settings)
         run.cluster.run(for: .milliseconds(faultyMilliseconds))
         run.cluster.isFaulty = false
-        run.proveVerdictOnFaults()
-        run.healEverybody()
-        run.proveVerdictOnHealth()
+        run.verifyVerdictUnderFaults()
+        run.healAllPeers()
+        run.verifyVerdictAfterHealing()
         return run.cluster
     }
 
     private func changeMembers(_ count: Int) -> SimulatedCluster {
         var run = MembersOperator(settings)
         run.bootstrapCluster()
-        for _ in 0..<count where run.isSound { run.makeRandomChange() }
-        run.cluster.checkOperations()
+        for _ in 0..<count where run.hasNoViolations { run.makeRandomChange() }
+        run.cluster.checkStoreHistory()
         return run.cluster
     }
 
@@ -143,29 +143,29 @@ package struct Simulation: Hashable, Sendable {
     /// called with each simpler run that still fails. A run without a violation is returned
     /// unchanged.
     package func shrunk(report: (Simulation) -> Void = { _ in }) -> Simulation {
-        guard isBroken else { return self }
+        guard hasViolation else { return self }
         var best = self
-        while let simpler = best.simpler.first(where: \.isBroken) {
-            best = simpler
+        while let simplerVariants = best.simplerVariants.first(where: \.hasViolation) {
+            best = simplerVariants
             report(best)
         }
         return best
     }
 
-    private var isBroken: Bool { !run().violations.isEmpty }
+    private var hasViolation: Bool { !run().violations.isEmpty }
 
     /// The runs that are one step simpler than this run.
     ///
     /// They differ only in ways that the flags of `raftsim` can express, so that a command line can
     /// reproduce each of them.
-    private var simpler: [Simulation] {
+    private var simplerVariants: [Simulation] {
         var candidates: [Simulation] = []
         for divisor in [Int64(2), 4, 8] where faultyMilliseconds >= divisor && !hasDefects {
             var shorter = self
             shorter.faultyMilliseconds -= faultyMilliseconds / divisor
             candidates.append(shorter)
         }
-        for kind in settings.mix.kinds {
+        for kind in settings.mix.enabledKinds {
             var calmer = self
             calmer.settings.mix[kind] = 0
             candidates.append(calmer)

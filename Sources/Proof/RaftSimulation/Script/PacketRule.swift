@@ -35,7 +35,7 @@ struct PacketRule: Sendable {
 extension SimulatedNetwork {
     /// Returns a packet's arrival times after applying the first rule that matches it, and removes
     /// that rule.
-    mutating func applyRules(to packet: Flight, _ times: [TrueTime]) -> [TrueTime] {
+    mutating func applyRules(to packet: InFlightPacket, _ times: [TrueTime]) -> [TrueTime] {
         let index = rules.firstIndex { rule in
             rule.sender == packet.sender && rule.receiver == packet.receiver
                 && packet.envelope.map { rule.kind.includes($0.message) } == true

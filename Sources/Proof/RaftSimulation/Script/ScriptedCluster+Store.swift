@@ -21,7 +21,7 @@ extension ScriptedCluster {
         cluster.trace.recorder?.recordRead(of: call)
         set(key, to: value, at: leader, token: Term(token))
         run(for: .milliseconds(2))
-        guard let outcome = replay(at: leader).outcome else { return }
+        guard let outcome = rebuildStore(of: leader).outcome else { return }
         let event: WorldEvent =
             if let problem = outcome.problem {
                 .custom(.fenced, "'s store refuses the write: \(problem.message)")
@@ -37,18 +37,18 @@ extension ScriptedCluster {
     mutating func set(_ key: String, to value: String, at peer: Int, token: Term? = nil) {
         guard let name = StoreKey(Array(key.utf8)) else { preconditionFailure("no key: \(key)") }
         let request = StoreTransaction(term: token, changes: [.put(name, value: Array(value.utf8))])
-        let command = cluster.newProposal() + request.encoded
-        cluster.handle(.command(command, ticket: cluster.proposals), at: index(peer))
+        let command = cluster.nextProposalPrefix() + request.encoded
+        cluster.handle(.command(command, ticket: cluster.lastProposalNumber), at: index(peer))
     }
 
     /// Runs the cluster for this many milliseconds, and records the contents of each peer's store
     /// once per millisecond.
-    mutating func watchStores(forMilliseconds count: Int) {
+    mutating func runRecordingStores(forMilliseconds count: Int) {
         for _ in 0..<count {
             run(for: .microseconds(700))
             for peer in 1...cluster.peers.count {
-                let store = replay(at: peer).store
-                let pairs = store.keys().map { words(for: $0, store.entries[$0]?.value ?? []) }
+                let store = rebuildStore(of: peer).store
+                let pairs = store.keys().map { describeEntry($0, store.entries[$0]?.value ?? []) }
                 guard !pairs.isEmpty else { continue }
                 let peerIndex = index(peer)
                 let now = cluster.now
@@ -62,12 +62,14 @@ extension ScriptedCluster {
     /// Returns a description, such as `x=1`, of the first change in each entry of a peer's log.
     func commands(of peer: Int) -> [String] {
         node(peer).log.entries.map { entry in
-            guard case .put(let key, let value)? = entry.request?.changes.first else { return "" }
-            return words(for: key, value)
+            guard case .put(let key, let value)? = entry.storeTransaction?.changes.first else {
+                return ""
+            }
+            return describeEntry(key, value)
         }
     }
 
-    private func words(for key: StoreKey, _ value: [UInt8]) -> String {
+    private func describeEntry(_ key: StoreKey, _ value: [UInt8]) -> String {
         "\(key)=\(String(decoding: value, as: UTF8.self))"
     }
 
@@ -90,12 +92,14 @@ extension ScriptedCluster {
 
     /// Rebuilds a peer's store from the log entries that the peer has applied, and returns it with
     /// the outcome of the last transaction.
-    private func replay(at peer: Int) -> (store: Store, outcome: StoreOutcome?) {
-        let applied = cluster.peers[index(peer)].server.peer.stateMachine?.ledger?.last ?? 0
+    private func rebuildStore(of peer: Int) -> (store: Store, outcome: StoreOutcome?) {
+        let applied = cluster.peers[index(peer)].server.peer.stateMachine?.ledger?.lastIndex ?? 0
         var store = Store()
         var outcome: StoreOutcome?
         for entry in node(peer).log.entries where entry.index.number <= applied {
-            if let request = entry.request { outcome = store.apply(request, at: entry.position) }
+            if let storeTransaction = entry.storeTransaction {
+                outcome = store.apply(storeTransaction, at: entry.position)
+            }
         }
         return (store, outcome)
     }
@@ -105,5 +109,7 @@ extension LogEntry {
     /// The store transaction in this entry's command, or `nil` if there is none.
     ///
     /// It follows one byte for the kind of entry and four bytes for the proposal number.
-    fileprivate var request: StoreTransaction? { StoreTransaction(Array(command.dropFirst(5))) }
+    fileprivate var storeTransaction: StoreTransaction? {
+        StoreTransaction(Array(command.dropFirst(5)))
+    }
 }

@@ -101,14 +101,14 @@ extension ScriptedCluster {
     mutating func wipe(_ peer: Int) { cluster.replaceDisk(of: index(peer)) }
 
     /// Suspends a peer's daemon for a while, after which it reads the datagrams that have piled up.
-    mutating func stop(_ peer: Int, for duration: Duration) {
+    mutating func suspend(_ peer: Int, for duration: Duration) {
         cluster.suspend(index(peer), for: duration.microseconds)
     }
 
     /// Freezes a peer's whole machine for a while, including the guard process and the service.
     mutating func freeze(_ peer: Int, for duration: Duration) {
-        stop(peer, for: duration)
-        _ = cluster.stopGuard(of: index(peer), for: duration.microseconds)
+        suspend(peer, for: duration)
+        _ = cluster.suspendGuard(of: index(peer), for: duration.microseconds)
     }
 
     /// Makes the next flush of a peer's disk take this long, which delays everything that has to
@@ -123,22 +123,22 @@ extension ScriptedCluster {
     mutating func cut(from sender: Int, to receiver: Int) { cut([(sender, receiver)]) }
 
     /// Cuts all links to and from a peer.
-    mutating func isolate(_ peer: Int) { cut(pairs.filter { $0 == peer || $1 == peer }) }
+    mutating func isolate(_ peer: Int) { cut(allLinks.filter { $0 == peer || $1 == peer }) }
 
     /// Restores all links.
     mutating func heal() {
         cluster.network.heal()
-        cluster.trace.recorder?.recordEvent(.linksMended, affecting: nil, at: cluster.now)
+        cluster.trace.recorder?.recordEvent(.linksRestored, affecting: nil, at: cluster.now)
     }
 
     /// Leaves only the given pairs of peers connected, in both directions, and cuts all other
     /// links.
     mutating func connectOnly(_ open: [(Int, Int)]) {
         heal()
-        cut(pairs.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
+        cut(allLinks.filter { pair in !open.contains { $0 == pair || $0 == (pair.1, pair.0) } })
     }
 
-    private var pairs: [(Int, Int)] {
+    private var allLinks: [(Int, Int)] {
         let peers = 1...cluster.peers.count
         return peers.flatMap { one in peers.filter { $0 != one }.map { (one, $0) } }
     }
@@ -152,7 +152,7 @@ extension ScriptedCluster {
     mutating func propose(at peer: Int) { cluster.propose(at: index(peer)) }
 
     /// Keeps a peer from starting elections for a while, although it can still vote.
-    mutating func coolDown(_ peer: Int, for duration: Duration) {
+    mutating func delayElections(of peer: Int, for duration: Duration) {
         cluster.handle(.event(.electionCooldown(for: duration)), at: index(peer))
     }
 
@@ -171,12 +171,12 @@ extension ScriptedCluster {
     }
 
     /// Tells `peer` that the host of `other` has refused a datagram, whether or not that is true.
-    mutating func refuse(_ peer: Int, at other: Int) {
+    mutating func reportRefusal(to peer: Int, by other: Int) {
         cluster.handle(.refused(by: cluster.network.addresses[index(other)]), at: index(peer))
     }
 
     /// Applies a fault to the next datagram of this kind from `sender` to `receiver`.
-    mutating func next(
+    mutating func interceptNext(
         _ kind: DatagramKind, from sender: Int, to receiver: Int, _ fate: PacketFate
     ) {
         cluster.network.rules.append(
@@ -187,7 +187,7 @@ extension ScriptedCluster {
     mutating func deliver(_ message: Message, from sender: Int, to receiver: Int) {
         let sequence = node(receiver).sequence(at: cluster.clock(index(receiver)))
         let envelope = Envelope(to: id(receiver), sequence: sequence, message: message)
-        let bytes = Wire.bytes(of: envelope, from: id(sender))
+        let bytes = SimulationCodec.bytes(of: envelope, from: id(sender))
         let source = cluster.network.addresses[index(sender)]
         cluster.handle(.datagram(IncomingDatagram(bytes, from: source)), at: index(receiver))
     }

@@ -16,8 +16,8 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     ///
     /// The constant minimizes the nodes' jitter, and makes a run independent of the number of
     /// earlier draws.
-    static let none: SeededGenerator = {
-        var inStep = SplitMix64(seed: number)
+    static let constantForStarts: SeededGenerator = {
+        var inStep = SplitMix64(seed: constantSeed)
         return SeededGenerator(seed: 0, constant: inStep.next())
     }()
 
@@ -25,9 +25,9 @@ struct SeededGenerator: RandomNumberGenerator, Hashable, Sendable {
     /// test.
     ///
     /// In each step, the server draws the seed for its node from this generator.
-    static let noneInSteps = SeededGenerator(seed: 0, constant: number)
+    static let constantForSteps = SeededGenerator(seed: 0, constant: constantSeed)
 
-    private static let number: UInt64 = 32
+    private static let constantSeed: UInt64 = 32
 
     mutating func next() -> UInt64 { constant ?? source.next() }
 

@@ -59,7 +59,7 @@ struct SimulatedClock: Hashable, Sendable {
     }
 
     /// Changes the clock's rate from now on, without changing its current reading.
-    mutating func drift(to partsPerMillion: Int64, at now: TrueTime) {
+    mutating func setDrift(to partsPerMillion: Int64, at now: TrueTime) {
         precondition(abs(partsPerMillion) <= Self.greatestDrift, "clocks agree within 1 %")
         reading = Int64(instant(at: now).microseconds)
         anchor = now

@@ -35,7 +35,7 @@ struct EventQueue<Element: Sendable>: Sendable {
     /// Most new events are due soon, so inserting them moves few entries.
     private var entries: [(time: TrueTime, element: Element)] = []
 
-    mutating func plan(_ element: Element, at time: TrueTime) {
+    mutating func schedule(_ element: Element, at time: TrueTime) {
         var start = 0
         var end = entries.count
         while start < end {
@@ -56,7 +56,7 @@ struct EventQueue<Element: Sendable>: Sendable {
     var nextTime: TrueTime? { entries.last?.time }
 
     /// Removes and returns the earliest event, or returns `nil` if no event is due by `end`.
-    mutating func next(by end: TrueTime = .never) -> (time: TrueTime, element: Element)? {
+    mutating func popNext(dueBy end: TrueTime = .never) -> (time: TrueTime, element: Element)? {
         guard let nextTime, nextTime <= end else { return nil }
         return entries.removeLast()
     }

@@ -32,15 +32,15 @@ package struct Trace: Sendable {
     /// The peer id of each machine, by machine index.
     var ids: [NodeID] = []
 
-    private let isWhole: Bool
+    private let keepsAllLines: Bool
 
     init(_ settings: Settings) {
         recorder = settings.recordsDatagrams ? Recorder(of: settings) : nil
-        isWhole = settings.recordsDatagrams || settings.keepsWholeTrace
+        keepsAllLines = settings.recordsDatagrams || settings.keepsWholeTrace
     }
 
     /// The minimum number of recent lines to keep.
-    static let lastPart = 200
+    static let minimumLineCount = 200
 
     /// Adds an external event that affects the given peer or, if `peer` is `nil`, the network.
     mutating func add(_ event: WorldEvent, by peer: Int?, at time: TrueTime) {
@@ -56,17 +56,17 @@ package struct Trace: Sendable {
 
     private mutating func add(_ line: Line) {
         lines.append(line)
-        guard !isWhole, lines.count >= 2 * Self.lastPart else { return }
-        lines.removeFirst(Self.lastPart)
+        guard !keepsAllLines, lines.count >= 2 * Self.minimumLineCount else { return }
+        lines.removeFirst(Self.minimumLineCount)
     }
 
-    func subject(_ index: Int) -> String { Self.subject(ids[index], at: index) }
+    func peerName(_ index: Int) -> String { Self.peerName(ids[index], at: index) }
 
     /// Returns a peer's name for the trace, which includes the number of its machine if that
     /// differs from its id.
     ///
     /// Examples are `peer 2` and `peer 3 (machine 7)`.
-    fileprivate static func subject(_ id: NodeID, at index: Int) -> String {
+    fileprivate static func peerName(_ id: NodeID, at index: Int) -> String {
         "peer \(id)" + (id.index == index ? "" : " (machine \(index + 1))")
     }
 
@@ -91,7 +91,7 @@ extension Trace.Line: CustomStringConvertible {
     /// The name of the peer that the line is about, or "the network".
     var subject: String {
         guard let peer, let id else { return "the network" }
-        return Trace.subject(id, at: peer)
+        return Trace.peerName(id, at: peer)
     }
 }
 
@@ -102,9 +102,9 @@ extension Trace.Occurrence: CustomStringConvertible {
         case .observed(let observation): "\(observation)"
         case .world(let event):
             if case .lastWillSent = event {
-                event.account.words
+                event.kindAndText.words
             } else {
-                "* \(event.account.words)"
+                "* \(event.kindAndText.words)"
             }
         }
     }

@@ -5,11 +5,11 @@ enum WorldEvent: Hashable, Sendable {
     case started(isEmpty: Bool)
     case killed, lostPower, paused, resumed
     case wiped, diskFailed
-    case linkStruck(FaultKind, with: NodeID, until: TrueTime)
+    case linkFault(FaultKind, with: NodeID, until: TrueTime)
     case partitioned(String, until: TrueTime)
     /// Links have been cut, each of which is given as the indices of its sender and its receiver.
     case linksCut([SIMD2<Int>])
-    case linksMended
+    case linksRestored
     /// The guard process of a dead leader has ordered this peer to take over.
     case lastWillSent(to: NodeID)
     /// The service's command has started on the leader of this term.
@@ -19,7 +19,7 @@ enum WorldEvent: Hashable, Sendable {
     case custom(Recording.Cause.Kind, String)
 
     /// The event's kind in a recording, and its text in a trace.
-    var account: (kind: Recording.Cause.Kind, words: String) {
+    var kindAndText: (kind: Recording.Cause.Kind, words: String) {
         switch self {
         case .started(let isEmpty): (.started, isEmpty ? "starts with an empty disk" : "starts")
         case .killed: (.killed, "is killed")
@@ -28,11 +28,11 @@ enum WorldEvent: Hashable, Sendable {
         case .resumed: (.resumed, "resumes, and reads what queued up")
         case .wiped: (.wiped, "gets a new, empty disk")
         case .diskFailed: (.diskFailed, "cannot write to its disk, and ends")
-        case .linkStruck(let fault, let peer, let end):
+        case .linkFault(let fault, let peer, let end):
             (.linkFault, "has a \(fault) to peer \(peer) until \(end)")
         case .partitioned(let shape, let end): (.partition, "falls apart (\(shape)) until \(end)")
         case .linksCut: (.linksCut, "loses links")
-        case .linksMended: (.linksMended, "has all its links again")
+        case .linksRestored: (.linksMended, "has all its links again")
         case .lastWillSent(let peer): (.willSent, "'s guard orders peer \(peer) to take over")
         case .commandStarted(let term): (.command, "'s command starts in term \(term)")
         case .commandEnded: (.command, "'s command has ended")

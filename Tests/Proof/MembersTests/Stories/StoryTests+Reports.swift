@@ -49,7 +49,7 @@ extension StoryTests {
 
     @Test("a peer without the command is not chosen, and hands over if it leads all the same")
     func peerWithoutCommand() throws {
-        try begin(three) { $0.commandless = [3] }
+        try begin(three) { $0.machinesWithoutCommand = [3] }
         change(to: file(1...4))
         try settle(on: file(1...4))
         for _ in 0..<6 {

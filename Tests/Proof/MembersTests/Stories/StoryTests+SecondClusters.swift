@@ -187,7 +187,7 @@ extension StoryTests {
         world.start(1...3, with: three)
         world.run(for: .seconds(1))
         try settle(on: three)
-        #expect([2, 3].map { world[$0].directory.logsAside } == volumes.map { [$0.log.last] })
+        #expect([2, 3].map { world[$0].directory.logBackups } == volumes.map { [$0.log.last] })
     }
 
     @Test("without bootstrap, newcomers that reach no member found nothing, and join later")

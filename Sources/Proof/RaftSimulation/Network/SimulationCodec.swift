@@ -4,10 +4,10 @@ internal import RaftWire
 /// Encodes and decodes datagrams for the simulator's own use, such as for its clients and checkers.
 ///
 /// The simulated peers use their own codecs.
-enum Wire {
-    static let cluster = "simulation"
+enum SimulationCodec {
+    static let clusterName = "simulation"
 
-    private static let codec = DatagramCodec(cluster: cluster)
+    private static let codec = DatagramCodec(cluster: clusterName)
 
     /// Returns the Raft message in a datagram, or `nil` if the datagram contains none.
     static func envelope(in bytes: [UInt8]) -> Envelope? {
@@ -30,12 +30,12 @@ enum Wire {
     /// `nil`.
     static func bytes(
         of envelope: Envelope, from sender: NodeID, configuration: ConfigurationDigest? = nil,
-        in cluster: String = cluster
+        in clusterName: String = clusterName
     ) -> [UInt8] {
         let datagram = Datagram.peer(
             from: sender, to: envelope.to, sequence: envelope.sequence, envelope.message,
             configuration: configuration)
-        return bytes(of: datagram, DatagramCodec(cluster: cluster))
+        return bytes(of: datagram, DatagramCodec(cluster: clusterName))
     }
 
     /// Decodes a reply to a client, with the sequence number of its request.

@@ -7,7 +7,7 @@ internal import RaftServer
 /// If datagrams are signed, a message must also have been sent to the receiver's current
 /// incarnation. The receiver must accept it at most once, and never after a message from a later
 /// incarnation of the sender.
-struct BeliefChecker: Sendable {
+struct AcceptedMessageChecker: Sendable {
     private let hasKeys: Bool
 
     /// The peer id of each machine and whether the machine accepts only signed datagrams, by
@@ -17,7 +17,7 @@ struct BeliefChecker: Sendable {
     private var machines: [Int: (id: NodeID, hasKeys: Bool)] = [:]
 
     /// The serial numbers of the signed datagrams that have been accepted.
-    private var believed: Set<Int> = []
+    private var acceptedSerials: Set<Int> = []
 
     /// The latest incarnation of a sender from which a message was accepted, keyed by receiver and
     /// then by sender.
@@ -31,7 +31,7 @@ struct BeliefChecker: Sendable {
     /// Checks that the messages that a node received from a packet are what the packet's sender put
     /// into it.
     mutating func checkReceived(
-        _ events: [Event], of index: Int, in incarnation: Int, from packet: Flight
+        _ events: [Event], of index: Int, in incarnation: Int, from packet: InFlightPacket
     )
         -> [String]
     {
@@ -43,7 +43,7 @@ struct BeliefChecker: Sendable {
         for case .received(let message, let sender, let sequence) in events {
             let received = Envelope(
                 to: machines[index]?.id ?? NodeID(at: index), sequence: sequence,
-                message: message.unjoined(to: packet.envelope?.message))
+                message: message.unmerged(matching: packet.envelope?.message))
             let actualSender = packet.senderID ?? NodeID(at: packet.sender)
             guard sender == actualSender, received == packet.envelope else {
                 violations.append("it accepts a message that peer \(sender) did not send to it")
@@ -68,13 +68,15 @@ struct BeliefChecker: Sendable {
 
     /// Checks that an accepted signed datagram is not a duplicate or a replay from an earlier
     /// incarnation.
-    private mutating func checkForReplay(_ packet: Flight, of index: Int, in incarnation: Int)
+    private mutating func checkForReplay(
+        _ packet: InFlightPacket, of index: Int, in incarnation: Int
+    )
         -> [String]
     {
         let sender = packet.sender
         let latest = incarnations[index]?[packet.sender] ?? 0
         var violations: [String] = []
-        if !believed.insert(packet.serial).inserted {
+        if !acceptedSerials.insert(packet.serial).inserted {
             violations.append("it accepts a datagram twice")
         }
         if packet.receiverIncarnation != incarnation {
@@ -90,7 +92,7 @@ struct BeliefChecker: Sendable {
     }
 
     /// Records a machine's peer id, and whether the machine accepts only signed datagrams.
-    mutating func register(_ id: NodeID, _ keys: SimulatedFile.Keys, of index: Int) {
+    mutating func register(_ id: NodeID, _ keys: SimulatedClusterFile.KeyPolicy, of index: Int) {
         machines[index] = (id, keys == .required || keys == .foreign)
     }
 
@@ -108,7 +110,7 @@ extension Message {
     ///
     /// The result contains only the entries after `sent.previous`. If this message does not contain
     /// that entry, it is returned unchanged.
-    fileprivate func unjoined(to sent: Message?) -> Message {
+    fileprivate func unmerged(matching sent: Message?) -> Message {
         guard case .appendEntries(let joined) = self, case .appendEntries(let sent)? = sent,
             let offset = joined.entries.firstIndex(where: { $0.position == sent.previous })
         else { return self }

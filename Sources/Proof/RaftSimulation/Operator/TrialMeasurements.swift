@@ -3,10 +3,10 @@ internal import RaftWire
 
 /// The measurements from repeating one `Trial` in many healthy clusters of the same size and
 /// network latency.
-package struct TrialStudy: Hashable, Sendable {
+package struct TrialMeasurements: Hashable, Sendable {
     /// The time without a leader in each run that ended with a leader, in microseconds and in the
     /// order of the seeds.
-    private(set) var vacancies: [Int64] = []
+    private(set) var leaderlessTimes: [Int64] = []
 
     /// The number of elections in each run, in the order of the seeds.
     package private(set) var elections: [Int] = []
@@ -16,27 +16,30 @@ package struct TrialStudy: Hashable, Sendable {
     /// The round-trip time varies by up to 2.5 %. All times are in microseconds, as in
     /// ``Settings``.
     package init(
-        _ trial: Trial, peers: Int, roundTrip: Int64, flush: Int64 = 0, datagramCost: Int64 = 0,
+        _ trial: Trial, peers: Int, roundTrip: Int64, flush flushDuration: Int64 = 0,
+        datagramCost: Int64 = 0,
         runs: UInt64
     ) {
         for seed in 0..<runs {
             var settings = Settings(peers: peers, seed: seed)
             settings.latency = max(1, roundTrip * 39 / 80)...max(1, roundTrip * 41 / 80)
-            settings.flush = flush
+            settings.flushDuration = flushDuration
             settings.datagramCost = datagramCost
             var run = Operator(settings)
-            if trial != .firstStart { run.cluster.settle(under: Int(seed % UInt64(peers))) }
+            if trial != .firstStart {
+                run.cluster.reachSteadyState(withLeader: Int(seed % UInt64(peers)))
+            }
             let result = run.run(trial)
-            if let leaderlessTime = result.leaderlessTime { vacancies.append(leaderlessTime) }
+            if let leaderlessTime = result.leaderlessTime { leaderlessTimes.append(leaderlessTime) }
             elections.append(result.elections)
         }
     }
 
     /// The number of runs that ended without a leader.
-    package var failures: Int { elections.count - vacancies.count }
+    package var failures: Int { elections.count - leaderlessTimes.count }
 
     /// The mean time without a leader, in microseconds.
-    package var mean: Int64 { vacancies.reduce(0, +) / Int64(max(1, vacancies.count)) }
+    package var mean: Int64 { leaderlessTimes.reduce(0, +) / Int64(max(1, leaderlessTimes.count)) }
 
     /// Returns the time without a leader, in microseconds, that the given fraction of the runs did
     /// not exceed.
@@ -44,7 +47,9 @@ package struct TrialStudy: Hashable, Sendable {
     /// `fraction` is between 0 and 1. Only runs that ended with a leader count, and the result is
     /// zero if there are none.
     package func quantile(_ fraction: Double) -> Int64 {
-        vacancies.sorted().prefix(Int((Double(vacancies.count) * fraction).rounded(.up))).last ?? 0
+        leaderlessTimes.sorted().prefix(
+            Int((Double(leaderlessTimes.count) * fraction).rounded(.up))
+        ).last ?? 0
     }
 }
 
@@ -54,20 +59,20 @@ extension SimulatedCluster {
     ///
     /// Otherwise the first peer would always lead. That would bias the measurements, because the
     /// successor depends on which peer led before.
-    fileprivate mutating func settle(under index: Int) {
-        settle()
+    fileprivate mutating func reachSteadyState(withLeader index: Int) {
+        reachSteadyState()
         guard let leader, leader != index else { return }
         sendQuery(.transfer(to: peers[index].node.id), to: leader)
-        runForAWhile()
+        runForAFewSeconds()
     }
 
     /// Runs until the peers agree on a leader, and then for a few more seconds.
-    mutating func settle() {
+    mutating func reachSteadyState() {
         run(within: 60_000_000) { $0.agreedLeader != nil }
-        runForAWhile()
+        runForAFewSeconds()
     }
 
-    mutating func runForAWhile() {
+    mutating func runForAFewSeconds() {
         run(for: .microseconds(generators.faults.number(in: 3_000_000...4_000_000)))
     }
 }

@@ -1,7 +1,7 @@
 /// A scenario that changes the members of a simulated cluster, either on purpose or through a loss.
 ///
 /// The raw value is the name that appears in summaries and traces.
-enum ChangeKind: String, Hashable, Sendable, CaseIterable {
+enum MembershipChangeKind: String, Hashable, Sendable, CaseIterable {
     /// Peer ids are added and removed.
     ///
     /// The new peers may be a majority, and the operator may return to the previous cluster file.
@@ -37,7 +37,7 @@ enum ChangeKind: String, Hashable, Sendable, CaseIterable {
 
     /// The relative frequency with which this kind of change is chosen, and the minimum number of
     /// members that it needs.
-    var demands: (weight: Int, members: Int) {
+    var selectionRule: (weight: Int, members: Int) {
         switch self {
         case .ids: (10, 1)
         case .disk: (4, 2)

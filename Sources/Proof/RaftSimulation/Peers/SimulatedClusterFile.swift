@@ -2,7 +2,7 @@ internal import Raft
 internal import RaftServer
 
 /// The `cluster.json` of one machine.
-struct SimulatedFile: Hashable, Sendable {
+struct SimulatedClusterFile: Hashable, Sendable {
     /// The host number for each peer id, from which the peer's address or host name is derived.
     var hosts: [Int: Int]
 
@@ -17,10 +17,10 @@ struct SimulatedFile: Hashable, Sendable {
     var timing = Timing()
 
     /// The policy for signing datagrams, which a daemon reads only when it starts.
-    var keys = Keys.none
+    var keys = KeyPolicy.none
 
     /// Whether a peer signs its datagrams and requires signatures from others.
-    enum Keys: CaseIterable {
+    enum KeyPolicy: CaseIterable {
         case none
         /// The peer signs its datagrams, but also accepts unsigned ones.
         case optional
@@ -51,14 +51,14 @@ struct SimulatedFile: Hashable, Sendable {
     func lists(_ id: NodeID) -> Bool { hosts[Int(id.number)] != nil }
 
     /// Returns a copy of this cluster file that lists only the given peer ids.
-    func keeping(_ ids: some Sequence<Int>) -> SimulatedFile {
+    func keeping(_ ids: some Sequence<Int>) -> SimulatedClusterFile {
         var file = self
         file.hosts = hosts.filter { ids.contains($0.key) }
         return file
     }
 
     /// Returns a copy of this cluster file in which the given peer id is on the given host.
-    func putting(_ id: Int, on host: Int) -> SimulatedFile {
+    func putting(_ id: Int, on host: Int) -> SimulatedClusterFile {
         var file = self
         file.hosts[id] = host
         return file
@@ -66,12 +66,12 @@ struct SimulatedFile: Hashable, Sendable {
 
     /// Returns whether a daemon that was started with the cluster file `other` must restart to use
     /// this file.
-    func needsRestart(after other: SimulatedFile) -> Bool {
+    func needsRestart(after other: SimulatedClusterFile) -> Bool {
         timing != other.timing || keys != other.keys
     }
 }
 
-extension SimulatedFile: CustomStringConvertible {
+extension SimulatedClusterFile: CustomStringConvertible {
     /// A summary of the file for the trace, such as `1, 2, 3 at 13` if peer 3 is on host 13.
     var description: String {
         let peers = ids.map { id in
