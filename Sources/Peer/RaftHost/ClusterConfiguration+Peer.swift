@@ -14,7 +14,7 @@ extension ClusterConfiguration {
     /// Its address then comes from the membership record in its data directory. The result is `nil`
     /// if the file lists the peer, or if the directory has no address for a peer of this cluster.
     package func includingOwner(of directory: String) -> (id: NodeID, file: ClusterConfiguration)? {
-        guard let (owner, bytes) = Storage.examineRecord(directory, in: LocalFileSystem()),
+        guard let (owner, bytes) = Storage.readMembershipRecord(directory, in: LocalFileSystem()),
             owner.cluster == cluster, peer(owner.id) == nil,
             let member = MembershipRecord(bytes: bytes)?[owner.id],
             let address = try? PeerAddress(member.address)
@@ -25,7 +25,7 @@ extension ClusterConfiguration {
     /// Returns the id of the peer that owns a data directory, or `nil` if the directory does not
     /// belong to a peer of this cluster.
     package func owner(of directory: String) -> NodeID? {
-        Storage.examineOwner(directory, in: LocalFileSystem()).flatMap {
+        Storage.readOwner(directory, in: LocalFileSystem()).flatMap {
             $0.cluster == cluster ? $0.id : nil
         }
     }
@@ -34,7 +34,8 @@ extension ClusterConfiguration {
     ///
     /// The result is empty if the directory has no such record.
     package static func recordedPeers(in directory: String) -> [PeerAddress] {
-        guard let (owner, bytes) = Storage.examineRecord(directory, in: LocalFileSystem()) else {
+        guard let (owner, bytes) = Storage.readMembershipRecord(directory, in: LocalFileSystem())
+        else {
             return []
         }
         return MembershipRecord(bytes: bytes)?.addresses(excluding: owner.id) ?? []
@@ -45,7 +46,7 @@ extension ClusterConfiguration {
     ///
     /// The membership record in the data directory takes precedence over the cluster file.
     package func isOnlyMember(_ id: NodeID, in directory: String) -> Bool {
-        let bytes = Storage.examineRecord(directory, in: LocalFileSystem())?.record
+        let bytes = Storage.readMembershipRecord(directory, in: LocalFileSystem())?.record
         return bytes.flatMap(MembershipRecord.init).map { $0.ids == [id] } ?? (peers.count == 1)
     }
 
@@ -56,7 +57,7 @@ extension ClusterConfiguration {
     /// Returns whether a data directory contains a membership record, in which case an outdated
     /// cluster file is harmless.
     package static func hasMembershipRecord(in directory: String) -> Bool {
-        Storage.examineRecord(directory, in: LocalFileSystem()) != nil
+        Storage.readMembershipRecord(directory, in: LocalFileSystem()) != nil
     }
 
     /// Compares the configuration that a peer started with to a reloaded one, and returns the

@@ -167,9 +167,9 @@ private final class DiskJobRunner: @unchecked Sendable {
             let answer = save(record: record, settingLogAside: setsLogAside)
             return DiskThread.Report(result: answer, events: [], isInspection: false)
         case .inspect:
-            if blockedChange == nil { storage.inspect() }
+            if blockedChange == nil { storage.checkAndRestoreFiles() }
             if .now >= lastWrite + Self.probeInterval {
-                storage.probe()
+                storage.probeDisk()
                 lastWrite = .now
             }
             let answer = blockedChange.take().flatMap { save($0) }
@@ -206,8 +206,9 @@ private final class DiskJobRunner: @unchecked Sendable {
 
     /// Returns the changes in the disk's health that have not been reported to the server yet.
     private func collectEvents(measuringSpace: Bool = true) -> [DiskEvent] {
-        var events: [DiskEvent] = storage.rewritten.isEmpty ? [] : [.rewritten(storage.rewritten)]
-        storage.rewritten = []
+        var events: [DiskEvent] =
+            storage.rewrittenFiles.isEmpty ? [] : [.rewritten(storage.rewrittenFiles)]
+        storage.rewrittenFiles = []
         if storage.saveBlocker != reportedWriteError {
             reportedWriteError = storage.saveBlocker
             events.append(
@@ -215,7 +216,7 @@ private final class DiskJobRunner: @unchecked Sendable {
                     ?? .writable)
         }
         guard measuringSpace || storage.isFull else { return events }
-        let currentSpace = storage.room.map { LowDiskSpace(free: $0.free, log: $0.log) }
+        let currentSpace = storage.lowDiskSpace.map { LowDiskSpace(free: $0.free, log: $0.log) }
         if currentSpace != reportedSpace { events.append(.lowSpace(currentSpace)) }
         reportedSpace = currentSpace
         return events

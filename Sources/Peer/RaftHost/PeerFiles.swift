@@ -27,21 +27,21 @@ package struct PeerFiles: ~Copyable {
         _ id: NodeID, of configuration: ClusterConfiguration, directory: String, keys: KeyRing?,
         lockTimeout: Duration
     ) throws(HostFailure) {
-        let owner = Owner(cluster: configuration.cluster, id: id)
+        let owner = DataDirectoryOwner(cluster: configuration.cluster, id: id)
         let storage = try Self.openStorage(directory, owner, lockTimeout)
-        let record = storage.record.flatMap(MembershipRecord.init)
-        let isRecordUnreadable = storage.record != nil && record == nil
+        let membershipRecord = storage.membershipRecord.flatMap(MembershipRecord.init)
+        let isRecordUnreadable = storage.membershipRecord != nil && membershipRecord == nil
         // A membership record without a disk id comes from a different directory than the saved
         // state.
-        let isRecordMisplaced = record != nil && storage.disk == nil
+        let isRecordMisplaced = membershipRecord != nil && storage.diskID == nil
         guard !isRecordUnreadable, !isRecordMisplaced else {
             throw .storage(.damaged(file: "\(directory)/identity", offset: 0, .members))
         }
         // A damaged log cannot be repaired from other peers if this peer is the only member.
-        if let damage = storage.damage, configuration.isOnlyMember(id, in: directory) {
-            throw .storage(damage)
+        if let logDamage = storage.logDamage, configuration.isOnlyMember(id, in: directory) {
+            throw .storage(logDamage)
         }
-        self.record = record
+        self.record = membershipRecord
         self.id = id
         self.configuration = configuration
         self.keys = keys.map { KeySettings($0, unsigned: configuration.unsigned) }
@@ -56,13 +56,13 @@ package struct PeerFiles: ~Copyable {
             isPreempting: configuration.isPreempting,
             isDrained: storage.isDrained, keys: keys)
         if record != nil { settings.peers = configuration.listedPeers.map(ClusterFile.Peer.init) }
-        settings.disk = storage.disk
+        settings.disk = storage.diskID
         settings.record = record
         settings.mayBootstrap = configuration.mayBootstrap
-        settings.memory = storage.memory
+        settings.memory = storage.clusterMemory
         settings.isPaused = storage.isPaused
         settings.promiseDuration = storage.promiseDuration
-        settings.logDamage = storage.damage?.problem
+        settings.logDamage = storage.logDamage?.problem
         return settings
     }
 
@@ -108,7 +108,7 @@ package struct PeerFiles: ~Copyable {
     ///
     /// If the Raft log is damaged, nothing is written to the directory.
     private static func openStorage(
-        _ directory: String, _ owner: Owner, _ lockTimeout: Duration
+        _ directory: String, _ owner: DataDirectoryOwner, _ lockTimeout: Duration
     ) throws(HostFailure) -> Storage {
         do throws(StorageError) {
             return try retrying(for: lockTimeout) { error in

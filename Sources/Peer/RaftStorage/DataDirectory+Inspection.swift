@@ -10,11 +10,11 @@ extension DataDirectory {
     /// counts as nearly full when less than four times the size of the log file is free. A snapshot
     /// is no larger than the log, so this margin leaves the server time to decide whether to take
     /// one.
-    package var room: (free: Int, log: Int)? {
-        guard let logFile, let free = place.directory.freeBytes, free < 4 * logFile.capacity else {
+    package var lowDiskSpace: (free: Int, log: Int)? {
+        guard let logFile, let free = opener.directory.freeBytes, free < 4 * logFile.capacity else {
             return nil
         }
-        return (free, logFile.size)
+        return (free, logFile.usedSize)
     }
 
     /// Checks that a change could be saved now, and rewrites from memory any files that have been
@@ -22,23 +22,23 @@ extension DataDirectory {
     ///
     /// The result is stored in ``saveBlocker``. If nothing is wrong, this method only queries
     /// metadata, and neither reads nor writes the contents of a file.
-    package mutating func inspect() {
-        if let denial {
-            saveBlocker = .failed(denial)
+    package mutating func checkAndRestoreFiles() {
+        if let writeAccessError {
+            saveBlocker = .failed(writeAccessError)
             return
         }
         restoreFiles()
-        guard saveBlocker == nil, damage == nil else { return }
-        try? restoreMemory()
+        guard saveBlocker == nil, logDamage == nil else { return }
+        try? restorePeersFile()
     }
 
     /// Rewrites and flushes the file `peers`, so that even an idle peer notices when its disk
     /// hangs.
     ///
     /// This file is used because no vote or acknowledged entry depends on it.
-    package mutating func probe() {
-        guard saveBlocker == nil, damage == nil, memory != ClusterMemory() else { return }
-        try? peersFile.write(memory, flushing: true)
+    package mutating func probeDisk() {
+        guard saveBlocker == nil, logDamage == nil, clusterMemory != ClusterMemory() else { return }
+        try? peersFile.write(clusterMemory, flushing: true)
     }
 
     /// The error that prevents the files `state` and `log` from being opened for writing.
@@ -46,12 +46,12 @@ extension DataDirectory {
     /// The value is `nil` if the files can be opened, or if they are missing. Checking the mount
     /// flags instead would not be enough: after an error, ext4 refuses writes without setting a
     /// flag.
-    private var denial: SystemError? {
+    private var writeAccessError: SystemError? {
         do throws(SystemError) {
-            for name in [FileName.state, .log] { _ = try place.directory.open(name.rawValue) }
+            for name in [FileName.state, .log] { _ = try opener.directory.open(name.rawValue) }
             return nil
         } catch {
-            return error.isDenial || error.number == .inputOutput ? error : nil
+            return error.isAccessFailure || error.number == .inputOutput ? error : nil
         }
     }
 
@@ -64,16 +64,17 @@ extension DataDirectory {
     /// is treated as if it had been lost just after the save.
     mutating func restoreFiles(afterAppending: Bool = false) {
         if afterAppending, let logFile,
-            (try? isInPlace(.log, logFile.handle, logFile.capacity, logFile.watch)) == true
+            (try? isIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector))
+                == true
         {
             return
         }
         do throws(StorageError) {
             let lost = try withStorageErrors { () throws(SystemError) in try lostFiles() }
             if !lost.isEmpty { try reclaimDirectory() }
-            stale.formUnion(lost)
+            staleFiles.formUnion(lost)
             try withStorageErrors { () throws(SystemError) in try rewriteStaleFiles() }
-            rewritten += lost.map(\.rawValue)
+            rewrittenFiles += lost.map(\.rawValue)
             saveBlocker = nil
         } catch {
             saveBlocker = error
@@ -83,13 +84,17 @@ extension DataDirectory {
     /// Returns the files that have been removed, replaced by another file, or truncated.
     private func lostFiles() throws(SystemError) -> [FileName] {
         var lost: [FileName] = []
-        if try status(of: .identity)?.size != IdentityImage.size(with: record) {
+        if try status(of: .identity)?.size != IdentityFileFormat.size(with: membershipRecord) {
             lost.append(.identity)
         }
-        if try !isInPlace(.state, stateFile.handle, StateImage.size, stateFile.watch) {
+        if try !isIntact(
+            .state, stateFile.handle, StateFileFormat.size, stateFile.truncationDetector)
+        {
             lost.append(.state)
         }
-        if let logFile, try !isInPlace(.log, logFile.handle, logFile.capacity, logFile.watch) {
+        if let logFile,
+            try !isIntact(.log, logFile.handle, logFile.capacity, logFile.truncationDetector)
+        {
             lost.append(.log)
         }
         return lost
@@ -97,15 +102,15 @@ extension DataDirectory {
 
     /// Returns whether the path of `name` still leads to the open `file`, and that file has not
     /// been truncated below `size` bytes.
-    private func isInPlace(
-        _ name: FileName, _ file: OpenFile, _ size: Int, _ detector: CutWatch
+    private func isIntact(
+        _ name: FileName, _ file: OpenFile, _ size: Int, _ detector: TruncationDetector
     ) throws(SystemError) -> Bool {
-        guard !detector.wasCut, let found = try status(of: name) else { return false }
+        guard !detector.wasTruncated, let found = try status(of: name) else { return false }
         return try found.id == file.status().id && found.size >= size
     }
 
     private func status(of name: FileName) throws(SystemError) -> FileStatus? {
-        try place.files.status(of: place.path(of: name))
+        try opener.files.status(of: opener.path(of: name))
     }
 
     /// Recreates and locks the data directory if it has been deleted, and checks that its path does
@@ -115,7 +120,7 @@ extension DataDirectory {
     /// later, and they would be an outdated copy if the peer had saved anything elsewhere in the
     /// meantime.
     private mutating func reclaimDirectory() throws(StorageError) {
-        var opener = self.place
+        var opener = self.opener
         let isAtPath = try withStorageErrors { () throws(SystemError) in
             try opener.files.status(of: opener.path)?.id == opener.directory.status().id
         }
@@ -123,14 +128,14 @@ extension DataDirectory {
             guard try opener.read(.state) == nil else { throw .moved(directory: opener.path) }
             opener = try DirectoryOpener(opener.path, of: opener.owner, in: opener.files)
             try withStorageErrors { () throws(SystemError) in
-                try Path(opener.path).flushParents(in: opener.files)
+                try DirectoryPath(opener.path).flushParents(in: opener.files)
             }
         }
         if let found = try opener.read(.identity) {
             let header = FileHeader(kind: .identity, owner: opener.owner)
             _ = try header.version(in: found.bytes[...], of: opener.path(of: .identity))
         }
-        self.place = opener
+        self.opener = opener
     }
 
     /// Rewrites the stale files from the data in memory.
@@ -139,40 +144,42 @@ extension DataDirectory {
     /// written, the next start therefore sees a damaged directory, and does not treat it as a
     /// new one.
     private mutating func rewriteStaleFiles() throws(SystemError) {
-        guard !stale.isEmpty else { return }
+        guard !staleFiles.isEmpty else { return }
         // A deleted log file keeps its disk space for as long as it is open.
         if let log = logFile?.handle, try !log.status().isLinked { try log.truncate(to: 0) }
-        if stale.contains(.identity) {
-            _ = try replace(.identity, by: IdentityImage(owner: place.owner).encoded(with: record))
+        if staleFiles.contains(.identity) {
+            _ = try replace(
+                .identity,
+                by: IdentityFileFormat(owner: opener.owner).encoded(with: membershipRecord))
         }
-        if stale.contains(.state) {
-            let image = stateFile.image
+        if staleFiles.contains(.state) {
+            let format = stateFile.format
             let newest = stateFile.newest
-            let handle = try replace(.state, by: image.file(with: newest))
-            stateFile = StateFile(handle: handle, image: image, newest: newest)
+            let handle = try replace(.state, by: format.encodeFile(with: newest))
+            stateFile = StateFile(handle: handle, format: format, newest: newest)
         }
-        if stale.contains(.log), logFile != nil {
+        if staleFiles.contains(.log), logFile != nil {
             if let spaceError = try replaceLog(with: snapshot, log) { throw spaceError }
-            try promiseLog()
+            try saveLogSizeIfGrown()
         }
-        stale = []
+        staleFiles = []
     }
 
     /// Replaces a file atomically with these bytes, and returns the new file once it is on the
     /// disk.
     func replace(_ name: FileName, by bytes: [UInt8]) throws(SystemError) -> OpenFile {
-        let file = try place.directory.make(name.unfinished, of: bytes)
-        try place.directory.finish(name)
+        let file = try opener.directory.createAndFlush(name.temporaryName, contents: bytes)
+        try opener.directory.commitTemporaryFile(name)
         return file
     }
 
     /// Writes the file `peers` again if it has been removed.
     ///
     /// The caller may ignore a failure, because no vote or acknowledged entry depends on this file.
-    private mutating func restoreMemory() throws(SystemError) {
-        let memory = memory
-        guard memory != ClusterMemory(), try status(of: .peers) == nil else { return }
-        peersFile = PeersFile(in: place.directory, of: place.owner)
-        try peersFile.write(memory)
+    private mutating func restorePeersFile() throws(SystemError) {
+        let clusterMemory = clusterMemory
+        guard clusterMemory != ClusterMemory(), try status(of: .peers) == nil else { return }
+        peersFile = PeersFile(in: opener.directory, of: opener.owner)
+        try peersFile.write(clusterMemory)
     }
 }

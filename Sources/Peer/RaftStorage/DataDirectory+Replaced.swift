@@ -13,13 +13,13 @@ extension DataDirectory {
     /// - Returns: The path of the copy, or `nil` if the log is empty.
     func copyLog() throws(StorageError) -> String? {
         guard log.last != .zero else { return nil }
-        let bytes = LogImage(owner: place.owner).copy(of: snapshot, log)
+        let bytes = LogFileFormat(owner: opener.owner).encodeCopy(of: snapshot, log)
         return try withStorageErrors { () throws(SystemError) in
-            let name = try keep(bytes)
+            let name = try findOrWriteLogCopy(bytes)
             // Flush even if the copy already existed, because the process that wrote it may have
             // been killed before it reached this flush.
-            try place.directory.flush()
-            return "\(place.path)/\(name)"
+            try opener.directory.flush()
+            return "\(opener.path)/\(name)"
         }
     }
 
@@ -27,21 +27,21 @@ extension DataDirectory {
     ///
     /// If there is no such file, this method writes one under the first unused name:
     /// `log.replaced`, `log.replaced.2`, and so on.
-    private func keep(_ bytes: [UInt8]) throws(SystemError) -> String {
+    private func findOrWriteLogCopy(_ bytes: [UInt8]) throws(SystemError) -> String {
         var name = FileName.replacedLog.rawValue
         var number = 1
-        while let earlier = try place.directory.open(name) {
+        while let earlier = try opener.directory.open(name) {
             if try earlier.read(atMost: bytes.count + 1) == bytes { return name }
             number += 1
             name = "\(FileName.replacedLog.rawValue).\(number)"
         }
-        let unfinished = FileName.replacedLog.unfinished
+        let temporaryName = FileName.replacedLog.temporaryName
         do throws(SystemError) {
-            _ = try place.directory.make(unfinished, of: bytes)
-            try place.directory.rename(unfinished, to: name)
+            _ = try opener.directory.createAndFlush(temporaryName, contents: bytes)
+            try opener.directory.rename(temporaryName, to: name)
         } catch {
             // A partial copy would occupy the last free space of a full disk.
-            try? place.directory.remove(unfinished)
+            try? opener.directory.remove(temporaryName)
             throw error
         }
         return name

@@ -8,7 +8,7 @@ extension Storage {
     /// The file descriptor that holds the lock on the data directory.
     ///
     /// A process that inherits a copy of this descriptor holds the lock too.
-    package var lockDescriptor: CInt { firstDirectory.lockDescriptor }
+    package var lockDescriptor: CInt { originalDirectory.lockDescriptor }
 }
 
 /// The directory in which a peer keeps its term, its vote, its log and its snapshot across
@@ -55,7 +55,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///
     /// The value is `nil` if the log is intact. The first change to the log renames the damaged
     /// file to `log.damaged`, starts a new log, and clears this property.
-    package private(set) var damage: StorageError?
+    package private(set) var logDamage: StorageError?
 
     package var state: DurableState { stateFile.newest.state }
 
@@ -72,18 +72,18 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// same peer.
     ///
     /// The value is `nil` if no id has been saved.
-    package var disk: UInt64? { stateFile.newest.disk }
+    package var diskID: UInt64? { stateFile.newest.diskID }
 
     /// The encoded membership record, which lists the members of the cluster.
     ///
     /// This module does not interpret the bytes. The value is `nil` until the cluster records its
     /// members.
-    package internal(set) var record: [UInt8]?
+    package internal(set) var membershipRecord: [UInt8]?
 
     /// What the peer remembers about the other peers, as saved in the file `peers`.
     ///
     /// The value is empty if the peer has never heard from a leader.
-    package var memory: ClusterMemory { peersFile.newest.memory }
+    package var clusterMemory: ClusterMemory { peersFile.newest.memory }
 
     /// Whether the last save failed because the disk had no space for the log.
     ///
@@ -101,18 +101,18 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// The names of the files that were lost while the peer ran and have been written again.
     ///
     /// The caller clears the list when it has reported them.
-    package var rewritten: [String] = []
+    package var rewrittenFiles: [String] = []
 
     /// The open directory with its path and its owner.
     ///
     /// The directory stays locked for as long as this value exists.
-    var place: DirectoryOpener<Files>
+    var opener: DirectoryOpener<Files>
 
     /// The directory that was opened when the peer started.
     ///
     /// It is kept so that its descriptor stays valid even if the directory is deleted and has to be
     /// recreated.
-    let firstDirectory: Files.OpenDirectory
+    let originalDirectory: Files.OpenDirectory
 
     var stateFile: StateFile<OpenFile>
 
@@ -125,22 +125,22 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
 
     /// The files that must be rewritten from memory, because they were lost or a write to them was
     /// denied.
-    var stale: Set<FileName> = []
+    var staleFiles: Set<FileName> = []
 
     /// The error of a write that left the contents of the files unknown, which every later save
     /// throws again.
-    private var failure: StorageError?
+    private var permanentFailure: StorageError?
 
     init(
-        _ opener: DirectoryOpener<Files>, _ record: [UInt8]?, state: StateFile<OpenFile>,
+        _ opener: DirectoryOpener<Files>, _ membershipRecord: [UInt8]?, state: StateFile<OpenFile>,
         log: LogFile<OpenFile>?,
-        damage: StorageError?, repairs: [RepairNote]
+        logDamage: StorageError?, repairs: [RepairNote]
     ) {
         peersFile = PeersFile(in: opener.directory, of: opener.owner)
-        firstDirectory = opener.directory
-        self.place = opener
-        self.record = record
-        self.damage = damage
+        originalDirectory = opener.directory
+        self.opener = opener
+        self.membershipRecord = membershipRecord
+        self.logDamage = logDamage
         self.repairs = repairs
         stateFile = state
         logFile = log
@@ -154,12 +154,13 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// A damaged log normally throws an error. If `keepingDamagedLog` is true, the directory is
     /// opened anyway, nothing is written to it, and ``logDamage`` describes the problem.
     package static func open(
-        _ path: String, of owner: Owner, in files: Files, keepingDamagedLog: Bool = false,
+        _ path: String, of owner: DataDirectoryOwner, in files: Files,
+        keepingDamagedLog: Bool = false,
         newDisk: UInt64? = nil
     ) throws(StorageError) -> Self {
         let opener = try DirectoryOpener(path, of: owner, in: files)
         let isNew = try opener.read(.identity) == nil
-        if isNew { try opener.make() }
+        if isNew { try opener.createFiles() }
         return try opener.load(isNew: isNew, keepingDamagedLog: keepingDamagedLog, newDisk: newDisk)
     }
 
@@ -171,9 +172,9 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     ///   reopening the directory shows what is on the disk.
     @_specialize(where Files == LocalFileSystem)
     package mutating func save(_ durableChange: DurableChange) throws(StorageError) {
-        if let failure { throw failure }
+        if let permanentFailure { throw permanentFailure }
         isFull = false
-        if saveBlocker != nil { inspect() }
+        if saveBlocker != nil { checkAndRestoreFiles() }
         if let saveBlocker { throw saveBlocker }
         let previousRevision = stateFile.newest
         let spaceError: SystemError?
@@ -182,7 +183,7 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         } catch {
             throw recordWriteFailure(error)
         }
-        restoreFiles(afterAppending: stale.isEmpty && stateFile.newest == previousRevision)
+        restoreFiles(afterAppending: staleFiles.isEmpty && stateFile.newest == previousRevision)
         if let saveBlocker { throw saveBlocker }
         isFull = spaceError != nil
         if let spaceError { throw .failed(spaceError) }
@@ -204,13 +205,13 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// - Returns: The path of the copy, or `nil` if no copy was requested or the log is empty.
     @discardableResult
     package mutating func save(
-        record: [UInt8], settingLogAside: Bool = false
+        record membershipRecord: [UInt8], settingLogAside: Bool = false
     ) throws(StorageError) -> String? {
         if let saveBlocker { throw saveBlocker }
         let copy = settingLogAside ? try copyLog() : nil
-        let bytes = IdentityImage(owner: place.owner).encoded(with: record)
+        let bytes = IdentityFileFormat(owner: opener.owner).encoded(with: membershipRecord)
         try withStorageErrors { () throws(SystemError) in _ = try replace(.identity, by: bytes) }
-        self.record = record
+        self.membershipRecord = membershipRecord
         return copy
     }
 
@@ -221,11 +222,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// memory later. Any other failure is permanent.
     private mutating func recordWriteFailure(_ error: SystemError) -> StorageError {
         let failure = StorageError.failed(error)
-        if error.isDenial || error.isOutOfDescriptors {
-            stale.formUnion([.state, .log])
+        if error.isAccessFailure || error.isOutOfDescriptors {
+            staleFiles.formUnion([.state, .log])
             saveBlocker = failure
         } else {
-            self.failure = failure
+            self.permanentFailure = failure
         }
         return failure
     }
@@ -241,18 +242,18 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
         let isDrained = durableChange.isDrained ?? isDrained
         let promiseDuration = durableChange.promiseDuration
         let isPaused = durableChange.isPaused
-        let isRepair = damage != nil && durableChange.log != nil
+        let isRepair = logDamage != nil && durableChange.log != nil
         let changesStateFile =
             state != self.state || isDrained != self.isDrained || promiseDuration != nil
             || isPaused != nil
         if changesStateFile || isRepair {
             try stateFile.write(
                 state, isDrained: isDrained, promiseDuration: promiseDuration, isPaused: isPaused,
-                log: extent)
+                log: logExtent)
         }
         if isRepair { try setDamagedLogAside() }
         let spaceError = try writeLog(durableChange)
-        try promiseLog()
+        try saveLogSizeIfGrown()
         return spaceError
     }
 
@@ -262,28 +263,28 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// - Returns: The error if the disk has no space for the log, or `nil` if everything was
     ///   written.
     private mutating func writeLog(_ change: DurableChange) throws(SystemError) -> SystemError? {
-        let needsNewFile = logFile?.isOutgrown(by: change) ?? (change.log != nil)
+        let needsNewFile = logFile?.needsReplacement(for: change) ?? (change.log != nil)
         if needsNewFile {
             return try replaceLog(with: change.snapshot ?? snapshot, log.applying(change))
         }
         guard let entries = change.log else { return nil }
-        let directory = place.directory
+        let directory = opener.directory
         return try logFile?.append(entries, in: directory)
     }
 
     /// How many bytes of the log are on the disk.
     ///
     /// If the log is damaged, this is the extent that was last saved in the file `state`.
-    var extent: LogExtent { logFile?.extent ?? stateFile.newest.log }
+    var logExtent: LogExtent { logFile?.extent ?? stateFile.newest.log }
 
     /// Saves the size of the log file in `state` if the entries now extend beyond the size that was
     /// last saved.
     ///
     /// Every acknowledged entry therefore lies within the saved size. If a truncation removes such
     /// an entry, the next start notices that the file is shorter than `state` says.
-    mutating func promiseLog() throws(SystemError) {
-        guard extent.end > stateFile.newest.log.size else { return }
-        try stateFile.write(state, isDrained: isDrained, log: extent)
+    mutating func saveLogSizeIfGrown() throws(SystemError) {
+        guard logExtent.end > stateFile.newest.log.size else { return }
+        try stateFile.write(state, isDrained: isDrained, log: logExtent)
     }
 
     /// Renames the damaged log to `log.damaged`.
@@ -291,11 +292,11 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     /// If the peer crashes before it has written a new log, the next start treats the missing log
     /// as damaged too.
     private mutating func setDamagedLogAside() throws(SystemError) {
-        if try place.directory.open(FileName.log.rawValue) != nil {
-            try place.directory.rename(FileName.log.rawValue, to: FileName.damagedLog.rawValue)
+        if try opener.directory.open(FileName.log.rawValue) != nil {
+            try opener.directory.rename(FileName.log.rawValue, to: FileName.damagedLog.rawValue)
         }
-        try place.directory.flush()
-        damage = nil
+        try opener.directory.flush()
+        logDamage = nil
     }
 
     /// Writes a new log file with this snapshot and log, and renames it over the old file once it
@@ -306,19 +307,19 @@ package struct DataDirectory<Files: FileSystem>: ~Copyable {
     mutating func replaceLog(
         with snapshot: Snapshot?, _ log: Log
     ) throws(SystemError) -> SystemError? {
-        let directory = place.directory
+        let directory = opener.directory
         let next: LogFile<OpenFile>
         do throws(SystemError) {
             next = try LogFile(
-                filling: directory.create(FileName.log.unfinished), with: snapshot, log,
-                after: extent.size, of: place.owner, freeBytes: directory.freeBytes)
+                filling: directory.create(FileName.log.temporaryName), with: snapshot, log,
+                after: logExtent.size, of: opener.owner, freeBytes: directory.freeBytes)
         } catch {
             guard error.isOutOfSpace || error.isOutOfDescriptors else { throw error }
             // The partial file is never read, so it is enough to free its space.
-            try? directory.open(FileName.log.unfinished)?.truncate(to: 0)
+            try? directory.open(FileName.log.temporaryName)?.truncate(to: 0)
             return error
         }
-        try directory.finish(.log)
+        try directory.commitTemporaryFile(.log)
         logFile = next
         return nil
     }

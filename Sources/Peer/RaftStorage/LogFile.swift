@@ -24,24 +24,24 @@ struct LogFile<Handle: File> {
     private(set) var log: Log
 
     /// The offset in the file at which the last batch ends.
-    private(set) var size: Int
+    private(set) var usedSize: Int
     /// The size of the file in bytes, including the preallocated zeros after the last batch.
     private(set) var capacity: Int
 
-    private(set) var watch = CutWatch()
+    private(set) var truncationDetector = TruncationDetector()
 
-    var batchBytes: Int { size - layout.start }
+    var batchBytes: Int { usedSize - layout.firstBatchOffset }
 
     var extent: LogExtent {
-        LogExtent(end: layout.precedingBytes + size, size: layout.precedingBytes + capacity)
+        LogExtent(end: layout.precedingBytes + usedSize, size: layout.precedingBytes + capacity)
     }
 
-    init(_ handle: Handle, _ recovery: LogImage.Recovery, capacity: Int) {
+    init(_ handle: Handle, _ recovery: LogFileFormat.RecoveredLog, capacity: Int) {
         self.handle = handle
         layout = recovery.layout
         snapshot = recovery.snapshot
         log = recovery.log
-        size = recovery.end
+        usedSize = recovery.end
         self.capacity = capacity
     }
 
@@ -50,7 +50,7 @@ struct LogFile<Handle: File> {
     /// A peer that has never had an entry keeps format version 1, which older releases can read.
     init(
         filling handle: Handle, with snapshot: Snapshot?, _ log: Log, after precedingBytes: Int,
-        of owner: Owner, freeBytes: Int?
+        of owner: DataDirectoryOwner, freeBytes: Int?
     ) throws(SystemError) {
         self.handle = handle
         self.snapshot = snapshot
@@ -58,8 +58,8 @@ struct LogFile<Handle: File> {
         let hasNeverHadEntries = log.last == .zero && precedingBytes <= FileHeader.size
         var bytes: [UInt8]
         if hasNeverHadEntries {
-            bytes = LogImage(owner: owner).blank
-            layout = LogLayout(original: owner)
+            bytes = LogFileFormat(owner: owner).initialContents
+            layout = LogLayout(version1For: owner)
         } else {
             let header = LogLayout.header(for: snapshot, after: precedingBytes, of: owner)
             bytes = header.bytes
@@ -68,16 +68,18 @@ struct LogFile<Handle: File> {
         var written = 0
         // A snapshot can be as large as 64 MiB, so it is written directly instead of being copied
         // into `bytes`.
-        if let data = snapshot?.data, layout.start > bytes.count {
+        if let data = snapshot?.data, layout.firstBatchOffset > bytes.count {
             try handle.write(bytes, at: 0)
             try handle.write(data, at: bytes.count)
             bytes = []
-            written = layout.start
+            written = layout.firstBatchOffset
         }
         LogBatch.append(log.entries, to: &bytes, after: written, layout)
-        size = written + bytes.count
-        capacity = size
-        if layout.hasRoom { capacity += Self.room(behind: size, (freeBytes ?? .max) - size) }
+        usedSize = written + bytes.count
+        capacity = usedSize
+        if layout.hasPreallocatedSpace {
+            capacity += Self.preallocationSize(forLogSize: usedSize, (freeBytes ?? .max) - usedSize)
+        }
         bytes.pad(to: capacity - written)
         try handle.write(bytes, at: written)
         try handle.flush()
@@ -88,7 +90,7 @@ struct LogFile<Handle: File> {
     ///
     /// The result is only a small share of the disk's free space, because the next snapshot needs
     /// that space.
-    private static func room(behind size: Int, _ freeBytes: Int) -> Int {
+    private static func preallocationSize(forLogSize size: Int, _ freeBytes: Int) -> Int {
         max(min(size / 4, 1 << 20, freeBytes / 16), 1 << 12)
     }
 
@@ -96,16 +98,16 @@ struct LogFile<Handle: File> {
     /// writing zeros.
     ///
     /// For batches this large, writing the zeros costs more time than it saves.
-    private static var largeBatch: Int { 1 << 15 }
+    private static var largeBatchSize: Int { 1 << 15 }
 
     /// Returns whether this change must be saved in a new log file instead of being appended.
     ///
     /// A new snapshot always needs a new file. New entries need one if this file has format version
     /// 1.
-    func isOutgrown(by change: DurableChange) -> Bool {
+    func needsReplacement(for change: DurableChange) -> Bool {
         if change.snapshot != nil { return true }
         let addsEntries = change.log?.entries.isEmpty == false
-        return addsEntries && !layout.hasRoom
+        return addsEntries && !layout.hasPreallocatedSpace
     }
 
     /// Appends a change as one batch, and waits until it is on the disk.
@@ -117,58 +119,61 @@ struct LogFile<Handle: File> {
     ) throws(SystemError) -> SystemError? {
         let changesNothing = change.entries.isEmpty && change.start > log.last.index
         guard !changesNothing else { return nil }
-        let bytes = LogBatch.encode(change, at: size, layout)
-        let end = size + bytes.count
+        let bytes = LogBatch.encode(change, at: usedSize, layout)
+        let end = usedSize + bytes.count
         var newFileSize = end
-        if layout.hasRoom, end > capacity {
+        if layout.hasPreallocatedSpace, end > capacity {
             // Take the size of the batch into account too. Otherwise a short log of large batches
             // would have to grow with every batch.
-            newFileSize += Self.room(
-                behind: max(end, 64 * bytes.count), (directory.freeBytes ?? .max) - bytes.count)
+            newFileSize += Self.preallocationSize(
+                forLogSize: max(end, 64 * bytes.count), (directory.freeBytes ?? .max) - bytes.count)
         }
-        var detector = watch
-        defer { self.watch = detector }
+        var detector = truncationDetector
+        defer { self.truncationDetector = detector }
         do throws(SystemError) {
             if end < capacity {
-                try handle.write(bytes, at: size)
+                try handle.write(bytes, at: usedSize)
             } else {
-                try detector.around(handle, of: capacity) { () throws(SystemError) in
+                try detector.monitorWrite(to: handle, expectedSize: capacity) {
+                    () throws(SystemError) in
                     try grow(to: newFileSize, with: bytes)
                 }
             }
         } catch {
             guard error.isOutOfSpace else { throw error }
-            try detector.around(handle, of: capacity) { () throws(SystemError) in
-                try removeRest(of: newFileSize - size)
+            try detector.monitorWrite(to: handle, expectedSize: capacity) {
+                () throws(SystemError) in
+                try erasePartialWrite(of: newFileSize - usedSize)
             }
             return error
         }
         try handle.flush()
         log.apply(change)
         capacity = max(capacity, newFileSize)
-        size = end
+        usedSize = end
         return nil
     }
 
     /// Writes a batch, and extends the file to `fileSize` bytes with preallocated space.
     private func grow(to fileSize: Int, with batch: [UInt8]) throws(SystemError) {
         // For a stream of large batches, writing zeros would double the amount of data written.
-        guard batch.count >= Self.largeBatch, fileSize > size + batch.count,
+        guard batch.count >= Self.largeBatchSize, fileSize > usedSize + batch.count,
             handle.reserve(upTo: fileSize)
         else {
             var bytes = batch
-            bytes.pad(to: fileSize - size)
-            return try handle.write(bytes, at: size)
+            bytes.pad(to: fileSize - usedSize)
+            return try handle.write(bytes, at: usedSize)
         }
-        try handle.write(batch, at: size)
-        try handle.writeSize(fileSize)
+        try handle.write(batch, at: usedSize)
+        try handle.writeFinalZero(fileSize: fileSize)
     }
 
     /// Erases whatever a failed write of `count` bytes has left after the last batch, so that a
     /// shorter batch can follow.
-    private func removeRest(of count: Int) throws(SystemError) {
+    private func erasePartialWrite(of count: Int) throws(SystemError) {
         try handle.truncate(to: capacity)
-        try handle.write([UInt8](repeating: 0, count: min(count, capacity - size)), at: size)
+        try handle.write(
+            [UInt8](repeating: 0, count: min(count, capacity - usedSize)), at: usedSize)
         try handle.flush()
     }
 }
@@ -178,5 +183,5 @@ extension File {
     /// the size of the file.
     ///
     /// Many releases of ZFS do not save a size that was only set with `fallocate`.
-    func writeSize(_ size: Int) throws(SystemError) { try write([0], at: size - 1) }
+    func writeFinalZero(fileSize size: Int) throws(SystemError) { try write([0], at: size - 1) }
 }

@@ -8,19 +8,19 @@ import Raft
 /// write.
 struct PeersFile<Folder: Directory> {
     private let directory: Folder
-    private let image: PeersImage
+    private let format: PeersFileFormat
     private var handle: Folder.OpenFile?
 
     /// The revision of the file that was written last.
-    private(set) var newest: PeersImage.Revision
+    private(set) var newest: PeersFileFormat.Revision
 
     /// Opens the file `peers` in this directory, and treats a missing or unreadable file as empty.
-    init(in directory: Folder, of owner: Owner) {
+    init(in directory: Folder, of owner: DataDirectoryOwner) {
         self.directory = directory
-        image = PeersImage(owner: owner)
+        format = PeersFileFormat(owner: owner)
         handle = (try? directory.open(FileName.peers.rawValue)) ?? nil
-        let bytes = (try? handle?.read(atMost: 2 * PeersImage.slotSize)) ?? []
-        newest = image.newest(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
+        let bytes = (try? handle?.read(atMost: 2 * PeersFileFormat.slotSize)) ?? []
+        newest = format.newest(in: bytes) ?? .init(sequence: 0, memory: ClusterMemory())
     }
 
     /// Writes a new revision over the older of the two revisions in the file.
@@ -31,8 +31,8 @@ struct PeersFile<Folder: Directory> {
         let isNew = handle == nil
         if isNew { handle = try directory.create(FileName.peers.rawValue) }
         guard let file = handle else { return }
-        let next = PeersImage.Revision(sequence: newest.sequence + 1, memory: memory)
-        try file.write(image.slot(with: next), at: PeersImage.offset(of: next))
+        let next = PeersFileFormat.Revision(sequence: newest.sequence + 1, memory: memory)
+        try file.write(format.encodeSlot(with: next), at: PeersFileFormat.offset(of: next))
         if flushing || memory.members != newest.memory.members { try file.flush() }
         if isNew { try directory.flush() }
         newest = next
@@ -42,16 +42,16 @@ struct PeersFile<Folder: Directory> {
 /// Encodes and decodes the file `peers`, which has two slots that are written alternately.
 ///
 /// Each slot holds a complete `ClusterMemory`.
-struct PeersImage {
+struct PeersFileFormat {
     /// The size of a slot in bytes.
     ///
     /// Each slot has its own page, so that writing one slot never touches the other.
     static let slotSize = 4096
 
     /// The size in bytes of the fields that precede the variable-length lists in a slot.
-    private static let headSize = FileHeader.size + 40
+    private static let fixedFieldsSize = FileHeader.size + 40
 
-    let owner: Owner
+    let owner: DataDirectoryOwner
 
     /// One version of the contents of the file `peers`, with a sequence number that identifies the
     /// newer of two versions.
@@ -62,7 +62,7 @@ struct PeersImage {
 
     static func offset(of revision: Revision) -> Int { Int(revision.sequence % 2) * slotSize }
 
-    func slot(with revision: Revision) -> [UInt8] {
+    func encodeSlot(with revision: Revision) -> [UInt8] {
         let memory = revision.memory
         var bytes = FileHeader(kind: .peers, owner: owner).encoded
         bytes.append(number: revision.sequence)
@@ -88,21 +88,21 @@ struct PeersImage {
     }
 
     private func revision(in slot: ArraySlice<UInt8>) -> Revision? {
-        guard slot.count >= Self.headSize,
+        guard slot.count >= Self.fixedFieldsSize,
             slot.starts(with: FileHeader(kind: .peers, owner: owner).encoded)
         else { return nil }
         let members = Int(slot.number(at: 128) as UInt32)
         let answers = Int(slot.number(at: 132) as UInt32)
-        let end = Self.headSize + 8 * members + 16 * answers
+        let end = Self.fixedFieldsSize + 8 * members + 16 * answers
         guard end + 4 <= slot.count, slot.prefix(end + 4).hasValidChecksum,
-            slot.number(at: 96) <= FormatLimits.position,
-            ([104, 112, 120] + stride(from: Self.headSize, to: end, by: 8))
-                .allSatisfy({ slot.number(at: $0) <= FormatLimits.number })
+            slot.number(at: 96) <= FormatLimits.maximumPosition,
+            ([104, 112, 120] + stride(from: Self.fixedFieldsSize, to: end, by: 8))
+                .allSatisfy({ slot.number(at: $0) <= FormatLimits.maximumNumber })
         else { return nil }
         func id(_ offset: Int) -> NodeID { NodeID(slot.number(at: offset)) }
-        let answersStart = Self.headSize + 8 * members
+        let answersStart = Self.fixedFieldsSize + 8 * members
         let memory = ClusterMemory(
-            members: (0..<members).map { id(Self.headSize + 8 * $0) },
+            members: (0..<members).map { id(Self.fixedFieldsSize + 8 * $0) },
             lastReplies: (0..<answers).map { index in
                 let offset = answersStart + 16 * index
                 return .init(id(offset), in: Term(slot.number(at: offset + 8)))

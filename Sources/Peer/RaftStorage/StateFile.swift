@@ -7,12 +7,12 @@ import Raft
 /// `StateFileFormat` explains how the file survives crashes and damage.
 struct StateFile<Handle: File> {
     let handle: Handle
-    let image: StateImage
+    let format: StateFileFormat
 
     /// The revision of the file that was written last.
     private(set) var newest: StateRevision
 
-    var watch = CutWatch()
+    var truncationDetector = TruncationDetector()
 
     /// Writes a new revision over the older of the two revisions in the file, and waits until it is
     /// on the disk.
@@ -27,13 +27,14 @@ struct StateFile<Handle: File> {
             sequence: newest.sequence + 1, state: state, isDrained: isDrained,
             isPaused: isPaused ?? newest.isPaused,
             promiseDuration: promiseDuration ?? newest.promiseDuration,
-            logEnd: log.end, logSize: log.size, disk: newest.disk ?? newDisk)
-        let slot = image.slot(with: next)
-        let offset = StateImage.offset(of: next)
-        if offset + slot.count < StateImage.size {
+            logEnd: log.end, logSize: log.size, diskID: newest.diskID ?? newDisk)
+        let slot = format.encodeSlot(with: next)
+        let offset = StateFileFormat.offset(of: next)
+        if offset + slot.count < StateFileFormat.size {
             try handle.write(slot, at: offset)
         } else {
-            try watch.around(handle, of: StateImage.size) { [handle] () throws(SystemError) in
+            try truncationDetector.monitorWrite(to: handle, expectedSize: StateFileFormat.size) {
+                [handle] () throws(SystemError) in
                 try handle.write(slot, at: offset)
             }
         }
@@ -82,11 +83,11 @@ struct StateRevision: Hashable {
     ///
     /// The value is `nil` if no id is saved. An older release erases the id, and a new one is then
     /// drawn at the next start.
-    var disk: UInt64?
+    var diskID: UInt64?
 
     var log: LogExtent { LogExtent(end: logEnd, size: max(logEnd, logSize)) }
 
-    func encoded(for owner: Owner) -> [UInt8] {
+    func encoded(for owner: DataDirectoryOwner) -> [UInt8] {
         var bytes = FileHeader(kind: .state, owner: owner).encoded
         bytes.append(number: sequence)
         bytes.append(number: state.term.number)
@@ -104,7 +105,7 @@ struct StateRevision: Hashable {
         bytes.append(number: UInt16(clamping: promiseDuration?.milliseconds ?? 0))
         bytes.appendChecksum()
         // Each of these two fields has its own checksum. Older releases fill them with zeros.
-        for number in [UInt64(logSize), disk ?? 0] {
+        for number in [UInt64(logSize), diskID ?? 0] {
             var addition: [UInt8] = []
             addition.append(number: number)
             addition.appendChecksum()
@@ -124,12 +125,12 @@ extension StateRevision {
         else { return nil }
         logSize = Int(clamping: additions[0].number(at: 0) as UInt64)
         let disk: UInt64 = additions[1].number(at: 0)
-        self.disk = disk == 0 ? nil : disk
+        self.diskID = disk == 0 ? nil : disk
         sequence = copy.number(at: 96)
         let numbers: [UInt64] = [104, 112, 120, 128, 136].map(copy.number) + [disk]
         let positions: [UInt64] = [sequence, copy.number(at: 144), UInt64(logSize)]
-        guard numbers.allSatisfy({ $0 <= FormatLimits.number }),
-            positions.allSatisfy({ $0 <= FormatLimits.position })
+        guard numbers.allSatisfy({ $0 <= FormatLimits.maximumNumber }),
+            positions.allSatisfy({ $0 <= FormatLimits.maximumPosition })
         else { return nil }
         let flags: UInt16 = copy.number(at: 152)
         let position = LogPosition(
@@ -166,7 +167,7 @@ extension StateRevision {
 /// - If both copies in slot 0 are unreadable, the peer refuses to start, because it cannot know
 ///   what it has promised. If it assumed an interrupted write and fell back to revision 7, it could
 ///   also vote for peer 3, and term 5 could have two leaders.
-struct StateImage {
+struct StateFileFormat {
     /// The size of a slot in bytes.
     ///
     /// Each slot has its own page, so that writing one slot never touches the other.
@@ -182,27 +183,28 @@ struct StateImage {
     /// a vote from being saved.
     static let size = 2 * slotSize
 
-    let owner: Owner
+    let owner: DataDirectoryOwner
 
     /// The contents of the file `state` for a peer that has never run, with an empty state in both
     /// slots.
-    var blank: [UInt8] {
+    var initialContents: [UInt8] {
         [0, 1].flatMap { sequence in
-            slot(with: StateRevision(sequence: sequence, state: .empty, logEnd: FileHeader.size))
+            encodeSlot(
+                with: StateRevision(sequence: sequence, state: .empty, logEnd: FileHeader.size))
         }
     }
 
     /// Encodes a complete file whose newest revision is `revision`.
     ///
     /// The other slot gets the same contents under the previous sequence number.
-    func file(with revision: StateRevision) -> [UInt8] {
+    func encodeFile(with revision: StateRevision) -> [UInt8] {
         var earlier = revision
         earlier.sequence -= 1
         return [earlier, revision].sorted { Self.offset(of: $0) < Self.offset(of: $1) }.flatMap(
-            slot)
+            encodeSlot)
     }
 
-    func slot(with revision: StateRevision) -> [UInt8] {
+    func encodeSlot(with revision: StateRevision) -> [UInt8] {
         var copy = revision.encoded(for: owner)
         copy.pad(to: Self.copySpacing)
         return copy + copy
@@ -241,7 +243,7 @@ struct StateImage {
 
     /// Returns whether any readable copy has a term, a vote or voting rights, which shows that the
     /// peer has run before.
-    func holdsPromises(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
+    func hasNonEmptyState(_ bytes: [UInt8], of file: String) throws(StorageError) -> Bool {
         for offset in stride(from: 0, to: bytes.count, by: Self.copySpacing) {
             let revision = try readCopy(at: offset, of: bytes, file)
             if let revision, revision.state != .empty { return true }
@@ -253,7 +255,7 @@ struct StateImage {
         at offset: Int, of bytes: [UInt8], _ file: String
     ) throws(StorageError) -> StateRevision? {
         let copy = bytes[offset...].prefix(StateRevision.size)
-        guard try FileHeader(kind: .state, owner: owner).isWhole(in: copy, of: file),
+        guard try FileHeader(kind: .state, owner: owner).matches(copy, of: file),
             let revision = StateRevision(copy: copy),
             Self.offset(of: revision) == offset / Self.slotSize * Self.slotSize
         else { return nil }

@@ -6,12 +6,12 @@ package enum StorageError: Error, Hashable, Sendable {
     case damaged(file: String, offset: Int, Damage)
 
     /// A file belongs to another peer or to another cluster.
-    case foreign(file: String, owner: Owner, expected: Owner)
+    case foreign(file: String, owner: DataDirectoryOwner, expected: DataDirectoryOwner)
 
     /// A newer release wrote the file in a format that this program cannot read.
     ///
     /// `known` is the latest format version that this program supports.
-    case newer(file: String, version: UInt32, known: UInt32)
+    case newerFormat(file: String, version: UInt32, known: UInt32)
 
     /// Another process holds the lock on the data directory.
     case locked(directory: String)
@@ -60,7 +60,7 @@ package enum StorageError: Error, Hashable, Sendable {
 extension StorageError {
     package var exitStatus: ExitStatus {
         switch self {
-        case .damaged, .foreign, .newer: .badConfiguration
+        case .damaged, .foreign, .newerFormat: .badConfiguration
         case .failed, .moved: .diskFailed
         case .locked: .systemCallFailed
         }
@@ -78,7 +78,7 @@ extension StorageError: CustomStringConvertible {
         case .damaged(let file, let offset, let damage): "\(file), byte \(offset): \(damage)"
         case .foreign(let file, let owner, let expected):
             "\(file) belongs to \(owner), not to \(expected)"
-        case .newer(let file, let version, let known):
+        case .newerFormat(let file, let version, let known):
             "\(file) has format version \(version), and this program knows up to \(known)"
         case .locked(let directory): "\(directory) is in use by another process"
         case .moved(let directory): "\(directory) was moved or unmounted"
@@ -101,7 +101,7 @@ extension StorageError: CustomStringConvertible {
         case .foreign(_, let owner, let expected) where owner.cluster == expected.cluster:
             "a peer keeps its id, and needs a data directory of its own"
         case .foreign: "give each peer a data directory of its own"
-        case .newer: "start the newer program"
+        case .newerFormat: "start the newer program"
         case .locked: "stop that one first, or give this peer another data directory"
         case .moved: "put it back"
         case .failed(let error): Self.advice(after: error.number)
@@ -149,7 +149,7 @@ extension SystemError {
 
     /// Whether the files have been removed or made unwritable, which an operator can undo while the
     /// peer runs.
-    var isDenial: Bool {
+    var isAccessFailure: Bool {
         [.readOnlyFileSystem, .notFound, .accessDenied, .notPermitted].contains(number)
     }
 }

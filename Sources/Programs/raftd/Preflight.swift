@@ -28,7 +28,9 @@ struct Preflight {
     /// The resolved addresses of the peers that the cluster file lists by host name.
     var resolved: [PeerAddress: [SocketAddress]] = [:]
 
-    var owner: Owner { Owner(cluster: run.configuration.cluster, id: run.id) }
+    var owner: DataDirectoryOwner {
+        DataDirectoryOwner(cluster: run.configuration.cluster, id: run.id)
+    }
 
     /// Runs all checks.
     init(_ run: RunOptions) {
@@ -124,7 +126,7 @@ struct Preflight {
             case .idle: checklist.add(.good, "\(name): that of \(owner)")
             case .inUse: checklist.addSignOfRunningPeer("\(name): in use, \(owner) is running")
             }
-            checkMembers(Storage.examineMemory(path, of: owner, in: LocalFileSystem()))
+            checkMembers(Storage.readClusterMemory(path, of: owner, in: LocalFileSystem()))
             return occupancy == .inUse
         } catch {
             let isRepairable =
@@ -141,7 +143,7 @@ struct Preflight {
     private mutating func checkRoom() {
         let path = run.options.directory
         let existing = FileUtilities.exists(path) ? path : path.nearestParent
-        guard let room = Storage.examineRoom(existing, in: LocalFileSystem()),
+        guard let room = Storage.spaceAvailableForLog(existing, in: LocalFileSystem()),
             room >> 20 < Self.mebibytesNeeded
         else { return }
         checklist.add(

@@ -39,7 +39,8 @@ struct Lab: ~Copyable {
     init(_ options: Options) throws {
         peers = options.peers
         storage = try Storage.open(
-            options.directory, of: Owner(cluster: "lab", id: options.id), in: LocalFileSystem())
+            options.directory, of: DataDirectoryOwner(cluster: "lab", id: options.id),
+            in: LocalFileSystem())
         var settings = ServerSettings(
             cluster: "lab", id: options.id,
             peers: peers.indices.map { index in

@@ -65,8 +65,9 @@ final class AbsurdFileTests {
     @Test("a memory of the others with an absurd number is ignored", arguments: [96, 104, 136])
     func peers(offset: Int) throws {
         let disk = try disk("peers", at: offset, in: [0..<144, 4_096..<4_240])
-        let memory = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk)).memory
-        #expect(memory == ClusterMemory())
+        let clusterMemory = try DataDirectory.open(path, of: owner, in: SimulatedFiles(disk: disk))
+            .clusterMemory
+        #expect(clusterMemory == ClusterMemory())
     }
 
     @Test("a file of 2 GiB is damage", arguments: ["identity", "state", "log"])

@@ -51,7 +51,7 @@ struct CrashTests {
             let files = SimulatedFiles(disk: disk)
             var storage = try DataDirectory.open(path, of: owner, in: files, newDisk: 8)
             for record in records { try storage.save(record: record) }
-            return (storage.record, storage.disk)
+            return (storage.membershipRecord, storage.diskID)
         }
         var generator = SplitMix64(seed: 3)
         let earlier = SimulatedDisk()

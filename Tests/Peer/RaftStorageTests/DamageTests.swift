@@ -14,7 +14,7 @@ struct DamageTests {
     }()
 
     private static let stateBytes = disk.contents(of: "\(path)/state") ?? []
-    private static let state = StateImage(owner: owner)
+    private static let state = StateFileFormat(owner: owner)
 
     @Test("whichever bit of the state is flipped, the newest record is read back")
     func flippedState() throws {
@@ -59,7 +59,7 @@ struct DamageTests {
 
     @Test("a state file of the wrong size is refused")
     func prefixesOfState() {
-        for size in 0..<StateImage.size {
+        for size in 0..<StateFileFormat.size {
             #expect(throws: StorageError.damaged(file: "state", offset: 0, .size(size))) {
                 try Self.state.recover(Array(Self.stateBytes.prefix(size)), of: "state")
             }
@@ -72,7 +72,9 @@ struct DamageTests {
     @Test("the maximum sequence number counts as damage, even with a valid checksum")
     func lastNumber() {
         let record = StateRevision(sequence: .max, state: .empty, logEnd: FileHeader.size)
-        let slots = Self.state.blank.prefix(StateImage.slotSize) + Self.state.slot(with: record)
+        let slots =
+            Self.state.initialContents.prefix(StateFileFormat.slotSize)
+            + Self.state.encodeSlot(with: record)
         #expect(throws: StorageError.damaged(file: "state", offset: 4096, .revision)) {
             try Self.state.recover(Array(slots), of: "state")
         }

@@ -13,7 +13,9 @@ struct DirectoryTests {
         return disk.image
     }
 
-    private func open(_ image: DiskImage, _ owner: Owner = owner) throws -> [RepairNote] {
+    private func open(_ image: DiskImage, _ owner: DataDirectoryOwner = owner) throws
+        -> [RepairNote]
+    {
         let files = SimulatedFiles(disk: SimulatedDisk(image))
         return try DataDirectory.open(path, of: owner, in: files).repairs
     }
@@ -77,7 +79,7 @@ struct DirectoryTests {
 
     @Test("creating a directory is reported once")
     func made() throws {
-        #expect(try open(DiskImage()) == [.made(directory: path)])
+        #expect(try open(DiskImage()) == [.createdDirectory(directory: path)])
         #expect(try open(disk([])) == [])
     }
 
@@ -95,9 +97,10 @@ struct DirectoryTests {
     @Test(
         "another peer's directory, and another cluster's, are refused with status 78",
         arguments: [
-            Owner(cluster: "demo", id: NodeID(1)), Owner(cluster: "other", id: NodeID(0)),
+            DataDirectoryOwner(cluster: "demo", id: NodeID(1)),
+            DataDirectoryOwner(cluster: "other", id: NodeID(0)),
         ])
-    func foreign(_ other: Owner) {
+    func foreign(_ other: DataDirectoryOwner) {
         let refusal = StorageError.foreign(
             file: "\(path)/identity", owner: owner, expected: other)
         #expect(throws: refusal) { try open(disk(), other) }
@@ -106,9 +109,12 @@ struct DirectoryTests {
 
     @Test("a file of another peer is refused as well", arguments: ["state", "log"])
     func foreignFile(name: String) throws {
-        let other = Owner(cluster: "demo", id: NodeID(1))
+        let other = DataDirectoryOwner(cluster: "demo", id: NodeID(1))
         var image = disk()
-        let bytes = name == "state" ? StateImage(owner: other).blank : LogImage(owner: other).blank
+        let bytes =
+            name == "state"
+            ? StateFileFormat(owner: other).initialContents
+            : LogFileFormat(owner: other).initialContents
         image.replace("\(path)/\(name)", with: bytes)
         let refusal = StorageError.foreign(
             file: "\(path)/\(name)", owner: other, expected: owner)
@@ -125,7 +131,7 @@ struct DirectoryTests {
         var header = Array(bytes.prefix(FileHeader.size - 4))
         header.appendChecksum()
         image.replace("\(path)/\(name)", with: header + bytes.dropFirst(FileHeader.size))
-        let refusal = StorageError.newer(
+        let refusal = StorageError.newerFormat(
             file: "\(path)/\(name)", version: version, known: version - 1)
         #expect(throws: refusal) { try open(image) }
         #expect(refusal.exitStatus == .badConfiguration)
@@ -145,7 +151,7 @@ struct DirectoryTests {
     @Test("a zeroed state file counts as damage, not as empty state")
     func zeroedState() {
         var image = disk()
-        image.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateImage.size))
+        image.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateFileFormat.size))
         #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
             try open(image)
         }
@@ -205,7 +211,7 @@ struct DirectoryTests {
         /// Where the last record of a log ends.
         func end(_ image: DiskImage) throws -> Int {
             let log = try #require(image.contents(of: "\(path)/log"))
-            return try LogImage(owner: owner).recover(log, of: "log", promised: 0).end
+            return try LogFileFormat(owner: owner).recover(log, of: "log", savedEnd: 0).end
         }
         let start = try end(disk([entries[0]]))
         let last = try end(image)

@@ -13,15 +13,15 @@ struct ExaminationTests {
     }
 
     private func examine(
-        _ files: SimulatedFiles, _ owner: Owner = owner
-    ) throws(StorageError) -> Occupancy {
+        _ files: SimulatedFiles, _ owner: DataDirectoryOwner = owner
+    ) throws(StorageError) -> DataDirectoryStatus {
         try DataDirectory.examine(path, of: owner, in: files)
     }
 
     /// Examines the directory after `change` has modified it.
     private func examine(
         _ change: (inout DiskImage) -> Void
-    ) throws(StorageError) -> Occupancy {
+    ) throws(StorageError) -> DataDirectoryStatus {
         var image = files().disk.image
         change(&image)
         return try examine(SimulatedFiles(disk: SimulatedDisk(image)))
@@ -44,16 +44,17 @@ struct ExaminationTests {
     @Test("an empty directory is reported as blank")
     func blank() throws {
         let files = SimulatedFiles(disk: SimulatedDisk())
-        try Path(path).make(in: files)
+        try DirectoryPath(path).createWithParents(in: files)
         #expect(try examine(files) == .blank)
     }
 
     @Test(
         "another peer's or cluster's directory is refused, even while it is in use",
         arguments: [
-            Owner(cluster: "demo", id: NodeID(1)), Owner(cluster: "other", id: NodeID(0)),
+            DataDirectoryOwner(cluster: "demo", id: NodeID(1)),
+            DataDirectoryOwner(cluster: "other", id: NodeID(0)),
         ])
-    func foreign(_ other: Owner) throws {
+    func foreign(_ other: DataDirectoryOwner) throws {
         let files = files()
         let refusal = StorageError.foreign(
             file: "\(path)/identity", owner: owner, expected: other)
@@ -74,7 +75,8 @@ struct ExaminationTests {
     func damaged() {
         #expect(throws: StorageError.damaged(file: "\(path)/state", offset: 0, .revision)) {
             try examine {
-                $0.replace("\(path)/state", with: [UInt8](repeating: 0, count: StateImage.size))
+                $0.replace(
+                    "\(path)/state", with: [UInt8](repeating: 0, count: StateFileFormat.size))
             }
         }
     }

@@ -6,7 +6,7 @@ import Testing
 /// The tables of the article on crash safety, byte by byte.
 @Suite("The format")
 struct FormatTests {
-    private let owner = Owner(cluster: "demo", id: NodeID(0x0102))
+    private let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(0x0102))
 
     @Test("CRC-32C gives the values of RFC 3720")
     func checksum() {
@@ -22,7 +22,8 @@ struct FormatTests {
         for start in 0..<9 {
             for end in start...bytes.count {
                 let part = bytes[start..<end]
-                #expect(Checksum.of(part, after: 7) == Checksum.portable(of: part, after: 7))
+                #expect(
+                    Checksum.of(part, after: 7) == Checksum.portableChecksum(of: part, after: 7))
             }
         }
     }
@@ -46,7 +47,7 @@ struct FormatTests {
                 floor: Term(5), log: LogPosition(term: Term(6), index: LogIndex(7))))
         var record = StateRevision(sequence: 2, state: state, logEnd: 0x0809)
         record.logSize = 0x0A0B
-        record.disk = 0x0C0D
+        record.diskID = 0x0C0D
         let bytes = record.encoded(for: owner)
         #expect(bytes.count == 184)
         #expect(Array(bytes[172..<180]) == [0x0D, 0x0C, 0, 0, 0, 0, 0, 0])
@@ -55,7 +56,7 @@ struct FormatTests {
         #expect(bytes[168...].number(at: 0) == Checksum.of(bytes[160..<168]))
         // An earlier program writes zeros after the first checksum.
         let earlier = Array(bytes[..<160]) + [UInt8](repeating: 0, count: 24)
-        #expect(StateRevision(copy: earlier[...])?.disk == nil)
+        #expect(StateRevision(copy: earlier[...])?.diskID == nil)
         #expect(StateRevision(copy: earlier[...])?.log == LogExtent(end: 0x0809, size: 0x0809))
         #expect(Array(bytes[..<96]) == FileHeader(kind: .state, owner: owner).encoded)
         let numbers = stride(from: 96, to: 152, by: 8).map { bytes[...].number(at: $0) as UInt64 }
@@ -103,7 +104,7 @@ struct FormatTests {
     func log() {
         let entry = LogEntry(term: Term(9), index: LogIndex(3), command: [0xAA, 0xBB])
         let change = LogChange(start: LogIndex(3), entries: [entry])
-        let bytes = LogBatch.encode(change, at: 96, LogLayout(original: owner))
+        let bytes = LogBatch.encode(change, at: 96, LogLayout(version1For: owner))
         #expect(Array(bytes[..<8]) == Array("RAFT".utf8) + [14, 0, 0, 0])
         #expect(Array(bytes[8..<24]) == [96] + [0, 0, 0, 0, 0, 0, 0, 3] + [0, 0, 0, 0, 0, 0, 0])
         #expect(bytes[24...].number(at: 0) == Checksum.of(bytes[32...]))
@@ -126,7 +127,7 @@ struct FormatTests {
         #expect(bytes[124...].number(at: 0) == Checksum.of(bytes[132...]))
         #expect(bytes[128...].number(at: 0) == Checksum.of(bytes[..<128]))
         #expect(Array(bytes[132...]) == [0xAA, 0xBB])
-        #expect(layout.start == 134)
-        #expect(layout.seal == Checksum.of(bytes[..<132]))
+        #expect(layout.firstBatchOffset == 134)
+        #expect(layout.headerChecksum == Checksum.of(bytes[..<132]))
     }
 }

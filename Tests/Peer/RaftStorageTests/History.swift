@@ -3,7 +3,7 @@ import Raft
 
 @testable import RaftStorage
 
-let owner = Owner(cluster: "demo", id: NodeID(0))
+let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(0))
 let path = "/var/raft-data/demo/0"
 
 /// A peer's durable state.

@@ -34,7 +34,7 @@ final class InspectionTests {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
         let count = disk.calls.count
-        storage.inspect()
+        storage.checkAndRestoreFiles()
         #expect(Array(disk.calls[count...]) == ["open state", "open log"])
     }
 
@@ -44,7 +44,7 @@ final class InspectionTests {
         var storage = try running(on: disk)
         try storage.save(ClusterMemory(members: [NodeID(1), NodeID(2)]))
         let count = disk.calls.count
-        storage.probe()
+        storage.probeDisk()
         #expect(Array(disk.calls[count...]) == ["write peers", "flush peers"])
     }
 
@@ -56,9 +56,9 @@ final class InspectionTests {
         var storage = try running(on: disk)
         for name in names { disk.image.remove(name, from: path) }
         if !isIdle { try storage.save(Self.change) }
-        if isIdle || !names.contains("log") { storage.inspect() }
-        let rewritten = storage.rewritten
-        #expect(rewritten == names)
+        if isIdle || !names.contains("log") { storage.checkAndRestoreFiles() }
+        let rewrittenFiles = storage.rewrittenFiles
+        #expect(rewrittenFiles == names)
         #expect(try readBack(disk) == (isIdle ? Self.before : Self.after))
     }
 
@@ -107,7 +107,7 @@ final class InspectionTests {
                 if delay == 0 { cut(&disk.image) }
                 if delay > 0 { disk.interference = (disk.calls.count + delay - 1, cut) }
                 try storage.save(change)
-                storage.inspect()
+                storage.checkAndRestoreFiles()
                 #expect(try readBack(disk) == expected, "change \(index), call \(delay)")
             }
         }
@@ -118,15 +118,15 @@ final class InspectionTests {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
         disk.isReadOnly = true
-        if isIdle { storage.inspect() }
+        if isIdle { storage.checkAndRestoreFiles() }
         for _ in 1...2 { #expect(throws: StorageError.self) { try storage.save(Self.change) } }
         let saveBlocker = storage.saveBlocker
         #expect(
             saveBlocker == .failed(SystemError(call: "open state", number: .readOnlyFileSystem)))
         disk.isReadOnly = false
         try storage.save(Self.change)
-        let rewritten = storage.rewritten
-        #expect(rewritten == [])
+        let rewrittenFiles = storage.rewrittenFiles
+        #expect(rewrittenFiles == [])
         #expect(try readBack(disk) == Self.after)
     }
 
@@ -136,7 +136,7 @@ final class InspectionTests {
             var storage = try running(on: disk)
             for name in ["identity", "state", "log"] { disk.image.remove(name, from: path) }
             let count = disk.calls.count
-            storage.inspect()
+            storage.checkAndRestoreFiles()
             return count
         }
         let whole = SimulatedDisk()
@@ -161,11 +161,11 @@ final class InspectionTests {
             try FileManager.default.removeItem(atPath: root)
             try storage.save(Self.change)
             #expect(try Storage.examine("\(root)/data", of: owner, in: LocalFileSystem()) == .inUse)
-            storage.inspect()
+            storage.checkAndRestoreFiles()
         }
         let storage = try openStorage("\(root)/data")
         #expect(Memory(storage) == Self.after)
-        #expect(storage.memory == memory)
+        #expect(storage.clusterMemory == memory)
     }
 
     @Test("a moved directory saves nothing until it is back")
@@ -183,7 +183,7 @@ final class InspectionTests {
     func foreignDirectory() throws {
         var storage = try openStorage("\(root)/data")
         try FileManager.default.removeItem(atPath: root)
-        let other = Owner(cluster: "demo", id: NodeID(1))
+        let other = DataDirectoryOwner(cluster: "demo", id: NodeID(1))
         _ = try Storage.open("\(root)/data", of: other, in: LocalFileSystem()).state
         #expect(throws: StorageError.self) { try storage.save(script[1]) }
         #expect(throws: Never.self) {
@@ -196,12 +196,12 @@ final class InspectionTests {
         let disk = SimulatedDisk()
         var storage = try running(on: disk)
         disk.freeBytes = 1 << 20
-        let plenty = storage.room
+        let plenty = storage.lowDiskSpace
         #expect(plenty == nil)
         disk.freeBytes = 100_000
         try storage.save(save(entries: [7], from: 12, bytes: 60_000))
-        let room = storage.room
-        #expect(room?.free == 100_000)
-        #expect(disk.image.contents(of: "\(path)/log")?.count == (room?.log ?? 0) + 4_096)
+        let lowDiskSpace = storage.lowDiskSpace
+        #expect(lowDiskSpace?.free == 100_000)
+        #expect(disk.image.contents(of: "\(path)/log")?.count == (lowDiskSpace?.log ?? 0) + 4_096)
     }
 }

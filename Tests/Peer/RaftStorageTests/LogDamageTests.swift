@@ -39,7 +39,9 @@ struct LogSample: Sendable, CustomTestStringConvertible {
     /// A version 1 file, a file without a snapshot, and a file with one.
     static let all = [
         LogSample(
-            "version 1", (LogImage(owner: owner).blank, LogLayout(original: owner)), after: .zero,
+            "version 1",
+            (LogFileFormat(owner: owner).initialContents, LogLayout(version1For: owner)),
+            after: .zero,
             room: 0),
         LogSample(
             "no snapshot", LogLayout.encode(nil, after: 500, of: owner), after: .zero, room: 900),
@@ -59,8 +61,8 @@ struct LogSample: Sendable, CustomTestStringConvertible {
 
     func recover(
         _ bytes: some Sequence<UInt8>, promised: Int = 0
-    ) throws(StorageError) -> LogImage.Recovery {
-        try LogImage(owner: owner).recover(Array(bytes), of: "log", promised: promised)
+    ) throws(StorageError) -> LogFileFormat.RecoveredLog {
+        try LogFileFormat(owner: owner).recover(Array(bytes), of: "log", savedEnd: promised)
     }
 }
 
@@ -68,7 +70,7 @@ struct LogSample: Sendable, CustomTestStringConvertible {
 struct LogDamageTests {
     @Test("every prefix is read up to its last complete record", arguments: LogSample.all)
     func prefixes(of sample: LogSample) throws {
-        for size in sample.layout.start...sample.bytes.count {
+        for size in sample.layout.firstBatchOffset...sample.bytes.count {
             let read = try sample.recover(sample.bytes.prefix(size))
             let expected = sample.records.last { $0.end <= size }
             #expect(read.log == expected?.log)
@@ -78,7 +80,7 @@ struct LogDamageTests {
 
     @Test("a file that ends before its first record is refused", arguments: LogSample.all)
     func prefixesOfHeader(of sample: LogSample) {
-        for size in 0..<sample.layout.start {
+        for size in 0..<sample.layout.firstBatchOffset {
             #expect(throws: StorageError.self) { try sample.recover(sample.bytes.prefix(size)) }
         }
     }
@@ -105,9 +107,10 @@ struct LogDamageTests {
             bytes[offset] ^= 1 << (offset % 8)
             let place =
                 sample.records.last { $0.end <= offset }?.end
-                ?? [0, 96, 132].last { $0 <= offset && $0 < sample.layout.start }
+                ?? [0, 96, 132].last { $0 <= offset && $0 < sample.layout.firstBatchOffset }
             let damage: StorageError.Damage =
-                offset >= sample.layout.start ? .entries : offset < 96 ? .header : .snapshot
+                offset >= sample.layout.firstBatchOffset
+                ? .entries : offset < 96 ? .header : .snapshot
             #expect(throws: StorageError.damaged(file: "log", offset: place ?? 0, damage)) {
                 try sample.recover(bytes)
             }
@@ -134,7 +137,7 @@ struct LogDamageTests {
         let entry = LogEntry(term: Term(1), index: LogIndex(.max), command: [])
         let change = LogChange(start: entry.index, entries: [entry, entry])
         let sample = LogSample.all[0]
-        let blank = sample.bytes.prefix(sample.layout.start)
+        let blank = sample.bytes.prefix(sample.layout.firstBatchOffset)
         #expect(throws: StorageError.damaged(file: "log", offset: blank.count, .entries)) {
             try sample.recover(blank + LogBatch.encode(change, at: blank.count, sample.layout))
         }

@@ -79,6 +79,6 @@ struct OrderTests {
             (".", "."),
         ])
     func parents(path: String, parent: String) {
-        #expect(Path(path).parent.text == parent)
+        #expect(DirectoryPath(path).parent.text == parent)
     }
 }

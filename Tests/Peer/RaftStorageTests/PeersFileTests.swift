@@ -19,10 +19,10 @@ struct PeersFileTests {
     func readBack() throws {
         let disk = SimulatedDisk()
         var storage = try open(disk)
-        #expect(storage.memory == ClusterMemory())
+        #expect(storage.clusterMemory == ClusterMemory())
         try storage.save(memory)
         let later = SimulatedDisk(disk.image)
-        #expect(try open(later).memory == memory)
+        #expect(try open(later).clusterMemory == memory)
     }
 
     @Test("a new membership survives a power cut, but a later term is not flushed")
@@ -37,7 +37,7 @@ struct PeersFileTests {
         #expect(disk.calls.count { $0.hasPrefix("flush") } == flushes)
         var nothing = Choices(0)
         let later = SimulatedDisk(disk.image.afterPowerLoss(&nothing))
-        #expect(try open(later).memory == memory)
+        #expect(try open(later).clusterMemory == memory)
     }
 
     @Test("a damaged slot is skipped and never prevents a start", arguments: 0...2)
@@ -51,9 +51,9 @@ struct PeersFileTests {
         var image = disk.image
         var bytes = try #require(image.contents(of: "\(path)/peers"))
         // The second memory is in the first slot.
-        for slot in 0..<slots { bytes[slot * PeersImage.slotSize + 150] ^= 1 }
+        for slot in 0..<slots { bytes[slot * PeersFileFormat.slotSize + 150] ^= 1 }
         image.replace("\(path)/peers", with: bytes)
-        let found = try open(SimulatedDisk(image)).memory
+        let found = try open(SimulatedDisk(image)).clusterMemory
         #expect(found == [other, memory, ClusterMemory()][slots])
     }
 
@@ -66,7 +66,7 @@ struct PeersFileTests {
         #expect(throws: SystemError.self) { try storage.save(memory) }
         try storage.save(save(.unlimited, term: 1, vote: 0))
         try storage.save(memory)
-        #expect(storage.memory == memory)
+        #expect(storage.clusterMemory == memory)
     }
 
     @Test("101 peers fit in a slot")
@@ -75,9 +75,10 @@ struct PeersFileTests {
         let memory = ClusterMemory(
             members: ids, lastReplies: ids.map { .init($0, in: .last) },
             leadership: .init(of: ids[0], in: .last, sequence: Term.last.number))
-        let image = PeersImage(owner: Owner(cluster: String(repeating: "x", count: 64), id: ids[0]))
-        let slot = image.slot(with: .init(sequence: 1, memory: memory))
-        #expect(slot.count <= PeersImage.slotSize)
+        let image = PeersFileFormat(
+            owner: DataDirectoryOwner(cluster: String(repeating: "x", count: 64), id: ids[0]))
+        let slot = image.encodeSlot(with: .init(sequence: 1, memory: memory))
+        #expect(slot.count <= PeersFileFormat.slotSize)
         #expect(image.newest(in: slot)?.memory == memory)
     }
 }

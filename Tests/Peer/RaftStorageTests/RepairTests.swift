@@ -38,7 +38,7 @@ struct RepairTests {
     func truncated(hasSnapshot: Bool) throws {
         let whole = disk(hasSnapshot: hasSnapshot)
         let log = try #require(whole.contents(of: "\(path)/log"))
-        let end = try LogImage(owner: owner).recover(log, of: "log", promised: 0).end
+        let end = try LogFileFormat(owner: owner).recover(log, of: "log", savedEnd: 0).end
         // The last two records have 945 bytes each.
         let sizes =
             Array(stride(from: 0, to: log.count, by: 331)) + [end - 945, end, log.count - 1]
@@ -67,10 +67,10 @@ struct RepairTests {
     func untouched() throws {
         let disk = SimulatedDisk(try damaged().image)
         var storage = try open(disk)
-        storage.inspect()
-        let damage = storage.damage
+        storage.checkAndRestoreFiles()
+        let logDamage = storage.logDamage
         let memory = Memory(storage)
-        #expect(damage == .damaged(file: "\(path)/log", offset: 132, .snapshot))
+        #expect(logDamage == .damaged(file: "\(path)/log", offset: 132, .snapshot))
         #expect(memory == Memory(state: try #require(Self.vote.state)))
         let writes = ["write", "create", "rename", "truncate", "remove"]
         #expect(disk.calls.filter { call in writes.contains { call.hasPrefix($0) } } == [])
@@ -78,9 +78,9 @@ struct RepairTests {
 
     @Test("the log of another peer is refused, and is no damage to repair")
     func foreign() {
-        let other = Owner(cluster: "demo", id: NodeID(1))
+        let other = DataDirectoryOwner(cluster: "demo", id: NodeID(1))
         var image = disk()
-        image.replace("\(path)/log", with: LogImage(owner: other).blank)
+        image.replace("\(path)/log", with: LogFileFormat(owner: other).initialContents)
         #expect(throws: StorageError.foreign(file: "\(path)/log", owner: other, expected: owner)) {
             try open(SimulatedDisk(image)).state
         }
@@ -93,7 +93,7 @@ struct RepairTests {
         let (image, log) = try damaged()
         func repair(_ disk: SimulatedDisk) throws(StorageError) {
             var storage = try open(disk)
-            if storage.damage != nil { try storage.save(Self.repair) }
+            if storage.logDamage != nil { try storage.save(Self.repair) }
         }
         let whole = SimulatedDisk(image)
         try repair(whole)

@@ -38,7 +38,9 @@ struct ReplacedLogTests {
     func powerCut() throws {
         func incarnation(_ disk: SimulatedDisk) throws {
             var storage = try open(disk)
-            if storage.record == nil { try storage.save(record: [2], settingLogAside: true) }
+            if storage.membershipRecord == nil {
+                try storage.save(record: [2], settingLogAside: true)
+            }
             try storage.save(replacement)
         }
         var generator = SplitMix64(seed: 4)
@@ -51,7 +53,7 @@ struct ReplacedLogTests {
                 try? incarnation(disk)
                 // The first image is that of a kill, after which the power fails later.
                 for cut in [disk.image] + powerCuts(of: disk.image, limit: 4, &generator) {
-                    records.insert(try open(SimulatedDisk(cut)).record)
+                    records.insert(try open(SimulatedDisk(cut)).membershipRecord)
                     whole = SimulatedDisk(cut)
                     try incarnation(whole)
                     var nothing = Choices(0)
@@ -72,7 +74,7 @@ struct ReplacedLogTests {
         let disk = SimulatedDisk(image, (call, .fail(.noSpace)))
         var storage = try open(disk)
         #expect(throws: StorageError.self) { try storage.save(record: [2], settingLogAside: true) }
-        #expect(storage.record == nil)
+        #expect(storage.membershipRecord == nil)
         #expect(copies(in: disk.image) == [])
         #expect(try storage.save(record: [2], settingLogAside: true) == "\(path)/log.replaced")
     }
@@ -96,7 +98,7 @@ struct ReplacedLogTests {
         for (disk, isAsked) in [(SimulatedDisk(), true), (SimulatedDisk(image), false)] {
             var storage = try open(disk)
             #expect(try storage.save(record: [2], settingLogAside: isAsked) == nil)
-            #expect(storage.record == [2])
+            #expect(storage.membershipRecord == [2])
             #expect(copies(in: disk.image) == [])
         }
     }

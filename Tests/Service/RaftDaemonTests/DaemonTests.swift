@@ -108,7 +108,7 @@ struct DaemonTests {
         for hasKeyFile in [false, true] {
             await #expect(processExitsWith: .success) { [hasKeyFile = hasKeyFile as Bool] in
                 let directory = try DaemonDirectory()
-                let owner = Owner(cluster: "demo", id: NodeID(2))
+                let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(2))
                 _ = try Storage.open(directory.path, of: owner, in: LocalFileSystem())
                 let options = DaemonOptions(
                     directory: directory.path, keyFile: hasKeyFile ? "/no/such/key" : nil)
@@ -130,8 +130,8 @@ struct DaemonTests {
             let directory = try DaemonDirectory()
             do {
                 var storage = try Storage.open(
-                    directory.path, of: Owner(cluster: "demo", id: NodeID(1)), in: LocalFileSystem()
-                )
+                    directory.path, of: DataDirectoryOwner(cluster: "demo", id: NodeID(1)),
+                    in: LocalFileSystem())
                 let state = DurableState(term: Term(1), vote: nil, votingRights: .unlimited)
                 try storage.save(DurableChange(state: state, log: nil))
                 try storage.save(ClusterMemory(members: [NodeID(1), NodeID(2), NodeID(3)]))

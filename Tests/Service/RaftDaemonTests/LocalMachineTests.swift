@@ -24,7 +24,7 @@ struct LocalMachineTests {
         let program = try directory.write("#!/bin/sh\n\(script)\n", to: "guard")
         let socket = try UDPSocket(boundTo: .loopback(.ipv4, port: 0))
         let configuration = try DaemonDirectory.configuration(port: 1)
-        let owner = Owner(cluster: "demo", id: NodeID(1))
+        let owner = DataDirectoryOwner(cluster: "demo", id: NodeID(1))
         let storage = try Storage.open(directory.file("data"), of: owner, in: LocalFileSystem())
         let lock = storage.lockDescriptor
         let signals = try SignalPipe([.terminate, .user1, .childChanged])

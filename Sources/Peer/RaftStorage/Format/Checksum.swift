@@ -29,14 +29,14 @@ enum Checksum {
         let done = unsafe bytes.withUnsafeBufferPointer {
             unsafe cbytes_add_to_crc32c($0.baseAddress, $0.count, &remainder)
         }
-        return portable(of: bytes.dropFirst(done), after: ~remainder)
+        return portableChecksum(of: bytes.dropFirst(done), after: ~remainder)
     }
 
     /// Returns the CRC-32C checksum of these bytes without using the processor's CRC instruction.
     ///
     /// The loop processes eight bytes at a time for speed, because a peer reads its whole log when
     /// it starts.
-    static func portable(of bytes: ArraySlice<UInt8>, after earlier: UInt32 = 0) -> UInt32 {
+    static func portableChecksum(of bytes: ArraySlice<UInt8>, after earlier: UInt32 = 0) -> UInt32 {
         let tables = tables
         var remainder = ~earlier
         var index = bytes.startIndex

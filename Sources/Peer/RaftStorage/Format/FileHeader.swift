@@ -28,7 +28,7 @@ struct FileHeader {
 
     static let size = 96
     let kind: Kind
-    let owner: Owner
+    let owner: DataDirectoryOwner
     var version: UInt32 = 1
 
     var encoded: [UInt8] {
@@ -46,7 +46,7 @@ struct FileHeader {
     /// Returns whether these bytes begin with an intact copy of this header, including its version.
     ///
     /// - Throws: ``StorageError`` if the bytes belong to another peer or have a newer format.
-    func isWhole(in bytes: ArraySlice<UInt8>, of file: String) throws(StorageError) -> Bool {
+    func matches(_ bytes: ArraySlice<UInt8>, of file: String) throws(StorageError) -> Bool {
         try version(in: bytes, of: file) == version
     }
 
@@ -62,7 +62,7 @@ struct FileHeader {
         else { return nil }
         let version: UInt32 = header.number(at: 8)
         guard version <= kind.latestVersion else {
-            throw .newer(file: file, version: version, known: kind.latestVersion)
+            throw .newerFormat(file: file, version: version, known: kind.latestVersion)
         }
         guard version > 0 else { return nil }
         guard actualOwner == owner else {
@@ -73,12 +73,12 @@ struct FileHeader {
 
     /// Reads the owner from a header without verifying the checksum, and returns `nil` if the
     /// cluster name has an invalid length.
-    static func owner(in header: ArraySlice<UInt8>) -> Owner? {
+    static func owner(in header: ArraySlice<UInt8>) -> DataDirectoryOwner? {
         let length: UInt32 = header.number(at: 12)
         guard (1...64).contains(length) else { return nil }
         let name = String(decoding: header.bytes(24, count: Int(length)), as: UTF8.self)
         guard (1...64).contains(name.utf8.count) else { return nil }
-        return Owner(cluster: name, id: NodeID(header.number(at: 16)))
+        return DataDirectoryOwner(cluster: name, id: NodeID(header.number(at: 16)))
     }
 }
 

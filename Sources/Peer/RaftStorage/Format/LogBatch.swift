@@ -13,7 +13,7 @@ struct LogBatch {
     /// The maximum total size in bytes of the entries in one batch.
     static let bodyLimit = 1 << 26
 
-    private static let mark = Array("RAFT".utf8)
+    private static let magic = Array("RAFT".utf8)
 
     /// The last byte of every batch in a file that ends with preallocated zeros.
     ///
@@ -26,7 +26,7 @@ struct LogBatch {
     /// The index of the first entry in the batch.
     ///
     /// The batch replaces any existing entries from this index on.
-    let start: LogIndex
+    let firstIndex: LogIndex
     let bodySize: Int
     private let bodyChecksum: UInt32
     private let hasEndMark: Bool
@@ -42,15 +42,15 @@ struct LogBatch {
             batch.append(number: UInt32(entry.command.count))
             batch += entry.command
         }
-        if layout.hasRoom { batch.append(endMark) }
+        if layout.hasPreallocatedSpace { batch.append(endMark) }
         precondition(batch.count - headerSize <= bodyLimit + 1, "entries fit in one batch")
-        var header = mark
+        var header = magic
         header.reserveCapacity(headerSize)
         header.append(number: UInt32(batch.count - headerSize))
         header.append(number: UInt64(layout.precedingBytes + offset))
         header.append(number: change.start.number)
         header.append(number: Checksum.of(batch[headerSize...]))
-        header.append(number: Checksum.of(header[...], after: layout.seal))
+        header.append(number: Checksum.of(header[...], after: layout.headerChecksum))
         batch.replaceSubrange(..<headerSize, with: header)
         return batch
     }
@@ -60,15 +60,15 @@ struct LogBatch {
     init?(at offset: Int, of file: [UInt8], _ layout: LogLayout) {
         guard offset + Self.headerSize <= file.count else { return nil }
         let header = file[offset..<(offset + Self.headerSize)]
-        guard header.starts(with: Self.mark),
+        guard header.starts(with: Self.magic),
             header.number(at: 8) == UInt64(layout.precedingBytes + offset),
-            header.number(at: 28) == Checksum.of(header.dropLast(4), after: layout.seal)
+            header.number(at: 28) == Checksum.of(header.dropLast(4), after: layout.headerChecksum)
         else { return nil }
         self.offset = offset
-        start = LogIndex(header.number(at: 16))
+        firstIndex = LogIndex(header.number(at: 16))
         bodySize = Int(header.number(at: 4) as UInt32)
         bodyChecksum = header.number(at: 24)
-        hasEndMark = layout.hasRoom
+        hasEndMark = layout.hasPreallocatedSpace
     }
 
     /// Decodes the entries of the batch, and returns `nil` if the body is incomplete or damaged.
@@ -81,7 +81,7 @@ struct LogBatch {
         while !body.isEmpty {
             // An invalid `firstIndex` may overflow here. Such a batch is rejected later, when it is
             // applied to the log.
-            let index = LogIndex(start.number &+ UInt64(entries.count))
+            let index = LogIndex(firstIndex.number &+ UInt64(entries.count))
             guard let entry = Self.decodeNextEntry(from: &body, at: index) else { return nil }
             entries.append(entry)
         }
@@ -109,13 +109,13 @@ extension LogBatch {
     static func append(
         _ entries: [LogEntry], to file: inout [UInt8], after written: Int = 0, _ layout: LogLayout
     ) {
-        for change in changes(making: entries) {
+        for change in splitIntoChanges(entries) {
             file += encode(change, at: written + file.count, layout)
         }
     }
 
     /// Splits the entries into consecutive changes that each fit in one batch.
-    static func changes(making entries: [LogEntry]) -> [LogChange] {
+    static func splitIntoChanges(_ entries: [LogEntry]) -> [LogChange] {
         var changes: [LogChange] = []
         var rest = entries[...]
         while let first = rest.first {

@@ -18,34 +18,34 @@ struct LogLayout: Hashable {
     let precedingBytes: Int
 
     /// The offset in the file at which the first batch begins.
-    let start: Int
+    let firstBatchOffset: Int
 
     /// The checksum of everything in the file that precedes the snapshot's data.
     ///
     /// The checksum of each batch header continues from this value, so it also covers the owner of
     /// the file and the snapshot.
-    let seal: UInt32
+    let headerChecksum: UInt32
 
     /// Whether the file ends with zeros that reserve space for further batches.
-    var hasRoom: Bool { version > 1 }
+    var hasPreallocatedSpace: Bool { version > 1 }
 
-    init(original owner: Owner) {
+    init(version1For owner: DataDirectoryOwner) {
         version = 1
         precedingBytes = 0
-        start = FileHeader.size
-        seal = Checksum.of(FileHeader(kind: .log, owner: owner).encoded[...])
+        firstBatchOffset = FileHeader.size
+        headerChecksum = Checksum.of(FileHeader(kind: .log, owner: owner).encoded[...])
     }
 
     private init(following header: ArraySlice<UInt8>, precedingBytes: Int, dataSize: Int) {
         version = 2
         self.precedingBytes = precedingBytes
-        start = header.count + dataSize
-        seal = Checksum.of(header)
+        firstBatchOffset = header.count + dataSize
+        headerChecksum = Checksum.of(header)
     }
 
     /// Encodes a log file of version 2 that has this snapshot, if any, and no batches.
     static func encode(
-        _ snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
+        _ snapshot: Snapshot?, after precedingBytes: Int, of owner: DataDirectoryOwner
     ) -> (bytes: [UInt8], layout: LogLayout) {
         let (header, layout) = header(for: snapshot, after: precedingBytes, of: owner)
         return (header + (snapshot?.data ?? []), layout)
@@ -53,7 +53,7 @@ struct LogLayout: Hashable {
 
     /// Encodes the part of a version 2 log file that precedes the snapshot's data.
     static func header(
-        for snapshot: Snapshot?, after precedingBytes: Int, of owner: Owner
+        for snapshot: Snapshot?, after precedingBytes: Int, of owner: DataDirectoryOwner
     ) -> (bytes: [UInt8], layout: LogLayout) {
         let data = snapshot?.data ?? []
         var bytes = FileHeader(kind: .log, owner: owner, version: 2).encoded
@@ -78,18 +78,18 @@ struct LogLayout: Hashable {
 
     /// Decodes and verifies the header and the snapshot at the beginning of a log file.
     static func decode(
-        _ bytes: [UInt8], of file: String, for owner: Owner
+        _ bytes: [UInt8], of file: String, for owner: DataDirectoryOwner
     ) throws(StorageError) -> (layout: LogLayout, snapshot: Snapshot?) {
         let header = FileHeader(kind: .log, owner: owner)
         guard let version = try header.version(in: bytes[...], of: file) else {
             throw .damaged(file: file, offset: 0, .header)
         }
-        guard version > 1 else { return (LogLayout(original: owner), nil) }
+        guard version > 1 else { return (LogLayout(version1For: owner), nil) }
         let end = FileHeader.size + snapshotHeaderSize
         let fields = bytes[FileHeader.size..<max(FileHeader.size, min(end, bytes.count))]
         guard fields.count == snapshotHeaderSize, bytes[..<end].hasValidChecksum,
-            fields.number(at: 0) <= FormatLimits.position,
-            [8, 16].allSatisfy({ fields.number(at: $0) <= FormatLimits.number })
+            fields.number(at: 0) <= FormatLimits.maximumPosition,
+            [8, 16].allSatisfy({ fields.number(at: $0) <= FormatLimits.maximumNumber })
         else {
             throw .damaged(file: file, offset: FileHeader.size, .snapshot)
         }

@@ -11,18 +11,20 @@ struct DirectoryOpener<Files: FileSystem> {
 
     let files: Files
     let path: String
-    let owner: Owner
+    let owner: DataDirectoryOwner
     let directory: Files.OpenDirectory
 
     /// Opens and locks the directory at this path, and creates it if it does not exist.
-    init(_ path: String, of owner: Owner, in files: Files) throws(StorageError) {
-        try withStorageErrors { () throws(SystemError) in try Path(path).make(in: files) }
+    init(_ path: String, of owner: DataDirectoryOwner, in files: Files) throws(StorageError) {
+        try withStorageErrors { () throws(SystemError) in
+            try DirectoryPath(path).createWithParents(in: files)
+        }
         try self.init(at: path, of: owner, in: files)
         guard try withStorageErrors(directory.lock) else { throw .locked(directory: path) }
     }
 
     /// Opens the directory at this path without locking it.
-    init(at path: String, of owner: Owner, in files: Files) throws(StorageError) {
+    init(at path: String, of owner: DataDirectoryOwner, in files: Files) throws(StorageError) {
         self.files = files
         self.path = path
         self.owner = owner
@@ -41,7 +43,7 @@ struct DirectoryOpener<Files: FileSystem> {
     /// - Throws: ``StorageError`` if the file cannot be read. A file that is larger than any valid
     ///   one is rejected without being loaded.
     func read(
-        _ name: FileName, promised: Int = 0
+        _ name: FileName, savedLogSize: Int = 0
     ) throws(StorageError) -> (file: OpenFile, bytes: [UInt8])? {
         guard
             let file = try withStorageErrors({ () throws(SystemError) in
@@ -49,7 +51,7 @@ struct DirectoryOpener<Files: FileSystem> {
             })
         else { return nil }
         let size = try withStorageErrors(file.status).size
-        if size > FormatLimits.identityBytes {
+        if size > FormatLimits.maximumIdentitySize {
             let start = try withStorageErrors { () throws(SystemError) in
                 try file.read(atMost: 4_096)
             }
@@ -61,8 +63,9 @@ struct DirectoryOpener<Files: FileSystem> {
                 _ = try FileHeader(kind: kind, owner: owner).version(
                     in: start[...], of: path(of: name))
             }
-            let expectedSize = max(0, promised - LogLayout.precedingBytes(in: start))
-            guard name == .log, size - expectedSize <= FormatLimits.unpromisedLogBytes else {
+            let expectedSize = max(0, savedLogSize - LogLayout.precedingBytes(in: start))
+            guard name == .log, size - expectedSize <= FormatLimits.maximumUnrecordedLogGrowth
+            else {
                 throw .damaged(file: path(of: name), offset: 0, .size(size))
             }
         }
@@ -99,12 +102,12 @@ enum FileName: String {
 
     /// The name under which a replacement for this file is written before it is renamed, such as
     /// `log.new`.
-    var unfinished: String { rawValue + ".new" }
+    var temporaryName: String { rawValue + ".new" }
 }
 
 extension Directory {
     /// Creates a file with these bytes, and waits until they are on the disk.
-    func make(_ name: String, of bytes: [UInt8]) throws(SystemError) -> OpenFile {
+    func createAndFlush(_ name: String, contents bytes: [UInt8]) throws(SystemError) -> OpenFile {
         let file = try create(name)
         try file.write(bytes, at: 0)
         try file.flush()
@@ -113,8 +116,8 @@ extension Directory {
 
     /// Renames a temporary file such as `log.new` to its final name, and waits until the rename is
     /// on the disk.
-    func finish(_ name: FileName) throws(SystemError) {
-        try rename(name.unfinished, to: name.rawValue)
+    func commitTemporaryFile(_ name: FileName) throws(SystemError) {
+        try rename(name.temporaryName, to: name.rawValue)
         try flush()
     }
 }
@@ -125,16 +128,18 @@ extension DirectoryOpener {
     /// The file `identity` is written last, when everything else is on the disk. A peer whose
     /// directory lacks this file has therefore never voted or acknowledged an entry, so after an
     /// interruption the next start can simply begin again.
-    func make() throws(StorageError) {
-        try refuseLostIdentity()
+    func createFiles() throws(StorageError) {
+        try checkIdentityWasNotLost()
         try withStorageErrors { () throws(SystemError) in
-            _ = try directory.make(FileName.state.rawValue, of: StateImage(owner: owner).blank)
-            _ = try directory.make(FileName.log.rawValue, of: LogImage(owner: owner).blank)
+            _ = try directory.createAndFlush(
+                FileName.state.rawValue, contents: StateFileFormat(owner: owner).initialContents)
+            _ = try directory.createAndFlush(
+                FileName.log.rawValue, contents: LogFileFormat(owner: owner).initialContents)
             try directory.flush()
-            try Path(path).flushParents(in: files)
+            try DirectoryPath(path).flushParents(in: files)
             let identity = FileHeader(kind: .identity, owner: owner).encoded
-            _ = try directory.make(FileName.identity.unfinished, of: identity)
-            try directory.rename(FileName.identity.unfinished, to: FileName.identity.rawValue)
+            _ = try directory.createAndFlush(FileName.identity.temporaryName, contents: identity)
+            try directory.rename(FileName.identity.temporaryName, to: FileName.identity.rawValue)
         }
     }
 
@@ -142,16 +147,16 @@ extension DirectoryOpener {
     ///
     /// If `state` shows that the peer has taken part in a cluster, somebody has removed `identity`.
     /// Initializing the directory again would erase the peer's term and vote.
-    func refuseLostIdentity() throws(StorageError) {
+    func checkIdentityWasNotLost() throws(StorageError) {
         guard let state = try read(.state),
-            try StateImage(owner: owner).holdsPromises(state.bytes, of: path(of: .state))
+            try StateFileFormat(owner: owner).hasNonEmptyState(state.bytes, of: path(of: .state))
         else { return }
         throw .damaged(file: path(of: .identity), offset: 0, .missing)
     }
 }
 
 /// The path of a directory, with methods to create the directory and to flush its parents.
-struct Path {
+struct DirectoryPath {
     let text: String
 
     init(_ text: String) { self.text = text }
@@ -159,21 +164,21 @@ struct Path {
     /// The path of the parent directory.
     ///
     /// The root directory is its own parent.
-    var parent: Path {
-        let name = text.drop(suffix: "/")
+    var parent: DirectoryPath {
+        let name = text.trimmingTrailing("/")
         guard let slash = name.lastIndex(of: "/") else {
-            return Path(text.hasPrefix("/") ? "/" : ".")
+            return DirectoryPath(text.hasPrefix("/") ? "/" : ".")
         }
-        let parent = name[..<slash].drop(suffix: "/")
-        return Path(parent.isEmpty ? "/" : String(parent))
+        let parent = name[..<slash].trimmingTrailing("/")
+        return DirectoryPath(parent.isEmpty ? "/" : String(parent))
     }
 
     /// Creates the directory and any missing parent directories.
-    func make(in files: some FileSystem) throws(SystemError) {
+    func createWithParents(in files: some FileSystem) throws(SystemError) {
         do {
             try files.makeDirectory(text)
         } catch let error where error.number == .notFound && parent.text != text {
-            try parent.make(in: files)
+            try parent.createWithParents(in: files)
             try files.makeDirectory(text)
         }
     }
@@ -200,7 +205,7 @@ struct Path {
 
 extension StringProtocol where SubSequence == Substring {
     /// Returns the text with all trailing occurrences of this character removed.
-    fileprivate func drop(suffix character: Character) -> Substring {
+    fileprivate func trimmingTrailing(_ character: Character) -> Substring {
         var rest = self[...]
         while rest.last == character { rest.removeLast() }
         return rest
@@ -208,7 +213,7 @@ extension StringProtocol where SubSequence == Substring {
 }
 
 /// Whether a data directory is new, has been used before, or is in use right now.
-package enum Occupancy: Hashable, Sendable {
+package enum DataDirectoryStatus: Hashable, Sendable {
     /// No peer has ever run with this directory.
     case blank
     /// A peer has run with this directory, but is not running now.
@@ -224,12 +229,12 @@ extension DataDirectory {
     /// If another process is using the directory, only the owner is checked, because the other
     /// files may be changing.
     package static func examine(
-        _ path: String, of owner: Owner, in files: Files
-    ) throws(StorageError) -> Occupancy {
+        _ path: String, of owner: DataDirectoryOwner, in files: Files
+    ) throws(StorageError) -> DataDirectoryStatus {
         let opener = try DirectoryOpener(at: path, of: owner, in: files)
         let didLock = try withStorageErrors(opener.directory.lock)
         guard try opener.read(.identity) != nil else {
-            if didLock { try opener.refuseLostIdentity() }
+            if didLock { try opener.checkIdentityWasNotLost() }
             return didLock ? .blank : .inUse
         }
         try opener.checkIdentity()
@@ -243,7 +248,7 @@ extension DataDirectory {
     ///
     /// The result is `nil` if the free space is unknown. If the data directory does not exist yet,
     /// pass the path of an ancestor that does.
-    package static func examineRoom(_ path: String, in files: Files) -> Int? {
+    package static func spaceAvailableForLog(_ path: String, in files: Files) -> Int? {
         guard let free = (try? files.openDirectory(path))?.freeBytes else { return nil }
         let log = try? files.status(of: "\(path)/\(FileName.log.rawValue)")
         return free + (log?.size ?? 0)
@@ -252,7 +257,7 @@ extension DataDirectory {
     /// Reads which peer owns the data directory at this path.
     ///
     /// The result is `nil` if the directory has no readable `identity` file.
-    package static func examineOwner(_ path: String, in files: Files) -> Owner? {
+    package static func readOwner(_ path: String, in files: Files) -> DataDirectoryOwner? {
         let file = try? files.openDirectory(path).open(FileName.identity.rawValue)
         guard let header = try? file?.read(atMost: FileHeader.size)[...],
             header.count == FileHeader.size, header.hasValidChecksum
@@ -263,15 +268,15 @@ extension DataDirectory {
     /// Reads the membership record and the owner of the data directory at this path.
     ///
     /// The result is `nil` if the directory has no readable membership record.
-    package static func examineRecord(
+    package static func readMembershipRecord(
         _ path: String, in files: Files
-    ) -> (owner: Owner, record: [UInt8])? {
+    ) -> (owner: DataDirectoryOwner, record: [UInt8])? {
         let name = FileName.identity.rawValue
         guard
             let bytes = try? files.openDirectory(path).open(name)?.read(
-                atMost: FormatLimits.identityBytes),
+                atMost: FormatLimits.maximumIdentitySize),
             bytes.count > FileHeader.size, let owner = FileHeader.owner(in: bytes[...]),
-            let record = try? IdentityImage(owner: owner).record(in: bytes, of: name)
+            let record = try? IdentityFileFormat(owner: owner).record(in: bytes, of: name)
         else { return nil }
         return (owner, record)
     }
@@ -280,8 +285,8 @@ extension DataDirectory {
     ///
     /// The result is empty if there is no readable `peers` file. This method may be called while
     /// another process is using the directory.
-    package static func examineMemory(
-        _ path: String, of owner: Owner, in files: Files
+    package static func readClusterMemory(
+        _ path: String, of owner: DataDirectoryOwner, in files: Files
     ) -> ClusterMemory {
         guard let directory = try? files.openDirectory(path) else { return ClusterMemory() }
         return PeersFile(in: directory, of: owner).newest.memory

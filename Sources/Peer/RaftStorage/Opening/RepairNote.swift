@@ -1,7 +1,7 @@
 /// A problem that was found and repaired when a data directory was opened, for the daemon to log.
 package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// No saved state was found, so the directory was initialized and the peer starts empty.
-    case made(directory: String)
+    case createdDirectory(directory: String)
 
     /// The remains of an interrupted write were removed from the end of the log.
     ///
@@ -15,7 +15,7 @@ package enum RepairNote: Hashable, Sendable, CustomStringConvertible {
     /// A one-line message that gives the location and the problem.
     package var description: String {
         switch self {
-        case .made(let directory): "\(directory): made a new data directory"
+        case .createdDirectory(let directory): "\(directory): made a new data directory"
         case .tornTail(let file, let offset, let bytes):
             "\(file), byte \(offset): cut off \(bytes) bytes of a write that was interrupted"
         case .damagedCopy(let file, let offset):

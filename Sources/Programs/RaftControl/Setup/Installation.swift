@@ -72,7 +72,8 @@ final class Installation {
     /// The files and data of the cluster that currently exist on this machine, read from the disk
     /// on every access.
     var installedState: InstalledState {
-        let record = Storage.examineRecord(paths.dataDirectory, in: LocalFileSystem())?.record
+        let record = Storage.readMembershipRecord(paths.dataDirectory, in: LocalFileSystem())?
+            .record
         return InstalledState(
             paths: paths,
             note: (try? FileUtilities.read(paths.note, atMost: Invitation.maximumSize))
@@ -80,7 +81,7 @@ final class Installation {
             hasConfiguration: FileUtilities.exists(paths.clusterFile),
             hasDefaultKeyFile: FileUtilities.exists(paths.defaultKeyFile),
             hasDropIn: FileUtilities.exists(paths.dropIn),
-            owner: Storage.examineOwner(paths.dataDirectory, in: LocalFileSystem())?.id,
+            owner: Storage.readOwner(paths.dataDirectory, in: LocalFileSystem())?.id,
             record: record.flatMap(MembershipRecord.init))
     }
 

@@ -20,16 +20,16 @@ import Raft
 ///   would be lost. So the log is reported as damaged.
 /// - If another batch follows at byte 2,300, the log is damaged even if a sector is all zeros,
 ///   because a batch is written only after the one before it has been flushed.
-struct LogImage {
+struct LogFileFormat {
     /// The smallest sector size that disks have, in bytes.
     ///
     /// After a crash, each sector has either its old contents or its new contents, never a mixture.
     private static let sectorSize = 512
 
-    let owner: Owner
+    let owner: DataDirectoryOwner
 
     /// The contents of the file `log` for a peer that has never run.
-    var blank: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
+    var initialContents: [UInt8] { FileHeader(kind: .log, owner: owner).encoded }
 
     /// The byte position at which a `log.replaced` copy claims to begin, which is far beyond any
     /// length that a real log reaches.
@@ -41,14 +41,14 @@ struct LogImage {
     /// Encodes a snapshot and a log as the contents of a `log.replaced` file.
     ///
     /// The file has no preallocated zeros, and the same log always produces the same bytes.
-    func copy(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
+    func encodeCopy(of snapshot: Snapshot?, _ log: Log) -> [UInt8] {
         var (bytes, layout) = LogLayout.encode(snapshot, after: Self.copyPosition, of: owner)
         LogBatch.append(log.entries, to: &bytes, layout)
         return bytes
     }
 
     /// The snapshot and the entries that were read from a log file, and where in the file they end.
-    struct Recovery {
+    struct RecoveredLog {
         let layout: LogLayout
         var snapshot: Snapshot?
         var log: Log
@@ -67,7 +67,7 @@ struct LogImage {
             self.snapshot = snapshot
             self.writtenSize = writtenSize
             log = Log(after: snapshot?.last ?? .zero)
-            lastBatch = layout.start..<layout.start
+            lastBatch = layout.firstBatchOffset..<layout.firstBatchOffset
         }
     }
 
@@ -82,23 +82,24 @@ struct LogImage {
     /// - Throws: ``StorageError`` if the file is too short, or if a part is unreadable and an
     ///   interrupted last write does not explain it.
     func recover(
-        _ bytes: [UInt8], of file: String, promised: Int, size: Int = 0
-    ) throws(StorageError) -> Recovery {
+        _ bytes: [UInt8], of file: String, savedEnd: Int, savedSize: Int = 0
+    ) throws(StorageError) -> RecoveredLog {
         let (layout, snapshot) = try LogLayout.decode(bytes, of: file, for: owner)
         // The last byte of a batch is never zero, so all trailing zeros are preallocated space.
-        let writtenSize = layout.hasRoom ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
+        let writtenSize =
+            layout.hasPreallocatedSpace ? (bytes.lastIndex { $0 != 0 } ?? 0) + 1 : bytes.count
         let fileSize = bytes.count
-        let minimumSize = size - layout.precedingBytes
-        let bytes = Array(bytes.prefix(max(writtenSize, layout.start)))
-        var recovery = Recovery(layout, snapshot, writtenSize: bytes.count)
-        while recovery.end < bytes.count, let batch = try next(after: recovery, bytes, file) {
+        let minimumSize = savedSize - layout.precedingBytes
+        let bytes = Array(bytes.prefix(max(writtenSize, layout.firstBatchOffset)))
+        var recovery = RecoveredLog(layout, snapshot, writtenSize: bytes.count)
+        while recovery.end < bytes.count, let batch = try readBatch(after: recovery, bytes, file) {
             guard replay(batch.batch, batch.entries, on: &recovery) else {
                 throw .damaged(file: file, offset: recovery.end, .entries)
             }
         }
-        guard layout.precedingBytes + recovery.end >= promised else {
+        guard layout.precedingBytes + recovery.end >= savedEnd else {
             throw .damaged(
-                file: file, offset: recovery.end, .endsBefore(promised - layout.precedingBytes))
+                file: file, offset: recovery.end, .endsBefore(savedEnd - layout.precedingBytes))
         }
         guard fileSize >= minimumSize else {
             throw .damaged(file: file, offset: fileSize, .truncated(from: minimumSize))
@@ -110,8 +111,8 @@ struct LogImage {
     /// interrupted.
     ///
     /// - Throws: ``StorageError`` if the batch is damaged.
-    private func next(
-        after recovery: Recovery, _ bytes: [UInt8], _ file: String
+    private func readBatch(
+        after recovery: RecoveredLog, _ bytes: [UInt8], _ file: String
     ) throws(StorageError) -> (batch: LogBatch, entries: [LogEntry])? {
         let offset = recovery.end
         let batch = LogBatch(at: offset, of: bytes, recovery.layout)
@@ -126,11 +127,13 @@ struct LogImage {
     /// Applies a batch to the recovered log, and returns false if its indexes or terms cannot
     /// follow the earlier batches.
     private func replay(
-        _ batch: LogBatch, _ entries: [LogEntry], on recovery: inout Recovery
+        _ batch: LogBatch, _ entries: [LogEntry], on recovery: inout RecoveredLog
     ) -> Bool {
         let next = recovery.log.last.index.next
-        guard batch.start > recovery.log.base.index, batch.start <= next else { return false }
-        recovery.log.removeAll(from: batch.start)
+        guard batch.firstIndex > recovery.log.base.index, batch.firstIndex <= next else {
+            return false
+        }
+        recovery.log.removeAll(from: batch.firstIndex)
         for entry in entries {
             guard entry.term >= recovery.log.last.term, entry.term <= .last else { return false }
             recovery.log.append(entry)
@@ -140,14 +143,15 @@ struct LogImage {
     }
 }
 
-extension LogImage {
+extension LogFileFormat {
     /// Returns whether an interrupted write explains why the entries of this batch are unreadable.
     ///
     /// That is the case if the file ends before the batch does, or if this is the last batch and
     /// one of its sectors never reached the disk.
     private func isTorn(_ batch: LogBatch, in bytes: [UInt8]) -> Bool {
         if batch.end > bytes.count { return true }
-        return batch.end == bytes.count && hasHole(in: batch.offset..<batch.end, of: bytes)
+        return batch.end == bytes.count
+            && hasUnwrittenSector(in: batch.offset..<batch.end, of: bytes)
     }
 
     /// Returns whether an interrupted write explains why there is no valid batch header at this
@@ -158,7 +162,7 @@ extension LogImage {
     private func isHeaderTorn(at offset: Int, in bytes: [UInt8], _ layout: LogLayout) -> Bool {
         let end = offset + LogBatch.headerSize
         guard end <= bytes.count else { return true }
-        guard hasHole(in: offset..<end, of: bytes) else { return false }
+        guard hasUnwrittenSector(in: offset..<end, of: bytes) else { return false }
         return !(end..<bytes.count).contains { later in
             LogBatch(at: later, of: bytes, layout) != nil
         }
@@ -167,7 +171,7 @@ extension LogImage {
     /// Returns whether any sector in this byte range is all zeros, as if it had never been written.
     ///
     /// If the range covers only part of a sector, only that part is checked.
-    private func hasHole(in range: Range<Int>, of bytes: [UInt8]) -> Bool {
+    private func hasUnwrittenSector(in range: Range<Int>, of bytes: [UInt8]) -> Bool {
         let firstSector = range.lowerBound / Self.sectorSize * Self.sectorSize
         let sectors = stride(from: firstSector, to: range.upperBound, by: Self.sectorSize)
         return sectors.contains { sector in

@@ -4,8 +4,8 @@
 /// Older releases take the membership from the cluster file, so they must refuse a directory that
 /// has a membership record. Version 2 makes them do so. The version and the record are written
 /// together, with a single rename.
-struct IdentityImage {
-    let owner: Owner
+struct IdentityFileFormat {
+    let owner: DataDirectoryOwner
 
     func encoded(with record: [UInt8]?) -> [UInt8] {
         guard let record else { return FileHeader(kind: .identity, owner: owner).encoded }

@@ -4,7 +4,7 @@ package import Raft
 ///
 /// The header of every data file names the owner, so that a peer never uses the files of another
 /// peer.
-package struct Owner: Hashable, Sendable, CustomStringConvertible {
+package struct DataDirectoryOwner: Hashable, Sendable, CustomStringConvertible {
     /// The name of the cluster, which has 1 to 64 bytes in UTF-8.
     package let cluster: String
 
