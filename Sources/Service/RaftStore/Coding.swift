@@ -16,14 +16,14 @@ struct ByteWriter {
         unsafe withUnsafeBytes(of: number.littleEndian) { unsafe bytes += $0 }
     }
 
-    mutating func add(text: [UInt8]) {
-        add(UInt64(text.count))
-        bytes += text
+    mutating func add(byteString: [UInt8]) {
+        add(UInt64(byteString.count))
+        bytes += byteString
     }
 }
 
 /// The error that is thrown when encoded data ends too early or contains an invalid value.
-struct Malformed: Error {}
+struct MalformedDataError: Error {}
 
 /// Decodes a sequence of numbers and length-prefixed byte strings that `ByteWriter` has encoded.
 struct ByteReader {
@@ -41,33 +41,35 @@ struct ByteReader {
         return try? read(&reader)
     }
 
-    mutating func number() throws -> UInt64 {
-        guard bytes.count - position >= 8 else { throw Malformed() }
+    mutating func readNumber() throws -> UInt64 {
+        guard bytes.count - position >= 8 else { throw MalformedDataError() }
         defer { position += 8 }
         return (0..<8).reduce(0) { $0 | UInt64(bytes[position + $1]) << (8 * $1) }
     }
 
-    mutating func text() throws -> [UInt8] {
-        let count = try number()
-        guard count <= UInt64(bytes.count - position) else { throw Malformed() }
+    mutating func readByteString() throws -> [UInt8] {
+        let count = try readNumber()
+        guard count <= UInt64(bytes.count - position) else { throw MalformedDataError() }
         defer { position += Int(count) }
         return Array(bytes[position..<position + Int(count)])
     }
 
     /// Reads a length-prefixed byte string, and converts it to a value with `decode`.
-    mutating func text<Value>(as decode: ([UInt8]) -> Value?) throws -> Value {
-        guard let value = decode(try text()) else { throw Malformed() }
+    mutating func readByteString<Value>(as decode: ([UInt8]) -> Value?) throws -> Value {
+        guard let value = decode(try readByteString()) else { throw MalformedDataError() }
         return value
     }
 
-    mutating func key() throws -> StoreKey { try text { StoreKey($0) } }
+    mutating func readKey() throws -> StoreKey { try readByteString { StoreKey($0) } }
 
     /// Reads one element after another until the end of the data.
-    mutating func rest<Element>(_ read: (inout ByteReader) throws -> Element) throws -> [Element] {
+    mutating func readRemaining<Element>(_ read: (inout ByteReader) throws -> Element) throws
+        -> [Element]
+    {
         var elements: [Element] = []
         while !isAtEnd { elements.append(try read(&self)) }
         return elements
     }
 
-    mutating func index() throws -> LogIndex { LogIndex(try number()) }
+    mutating func readIndex() throws -> LogIndex { LogIndex(try readNumber()) }
 }

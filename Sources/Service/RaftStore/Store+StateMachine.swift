@@ -14,21 +14,21 @@ extension Store: StateMachine {
     ///
     /// The keys are sorted, so every peer produces the same bytes for the same state.
     package func snapshot() -> [UInt8] {
-        var writer = ByteWriter(capacity: size + 64 * outcomes.requests.count)
+        var writer = ByteWriter(capacity: size + 64 * outcomes.transactions.count)
         writer.add(revision.number)
         writer.add(position.number)
         writer.add(outcomes.lastForgotten.number)
-        writer.add(UInt64(outcomes.requests.count))
-        for request in outcomes.requests {
+        writer.add(UInt64(outcomes.transactions.count))
+        for request in outcomes.transactions {
             writer.add(request.number)
             writer.add(request.index.number)
-            writer.add(text: outcomes.outcomes[request.number]?.encoded ?? [])
+            writer.add(byteString: outcomes.outcomes[request.number]?.encoded ?? [])
         }
         for key in keys() {
             guard let entry = entries[key] else { continue }
-            writer.add(text: key.bytes)
+            writer.add(byteString: key.bytes)
             writer.add(entry.revision.number)
-            writer.add(text: entry.value)
+            writer.add(byteString: entry.value)
         }
         return writer.bytes
     }
@@ -41,18 +41,19 @@ extension Store: StateMachine {
 
     private static func read(_ reader: inout ByteReader) throws -> Store {
         var store = Store()
-        store.revision = try reader.index()
-        store.position = try reader.index()
-        store.outcomes = RememberedOutcomes(lastForgotten: try reader.index())
-        for _ in try 0..<reader.number() {
-            let number = try reader.number()
-            let index = try reader.index()
-            store.outcomes.add(try reader.text { StoreOutcome($0) }, of: number, at: index)
+        store.revision = try reader.readIndex()
+        store.position = try reader.readIndex()
+        store.outcomes = RecentOutcomes(lastForgotten: try reader.readIndex())
+        for _ in try 0..<reader.readNumber() {
+            let number = try reader.readNumber()
+            let index = try reader.readIndex()
+            store.outcomes.add(
+                try reader.readByteString { StoreOutcome($0) }, of: number, at: index)
         }
         while !reader.isAtEnd {
-            let key = try reader.key()
-            let revision = try reader.index()
-            let value = try reader.text()
+            let key = try reader.readKey()
+            let revision = try reader.readIndex()
+            let value = try reader.readByteString()
             store.size += StoreLimits.cost(of: key, value)
             store.entries[key] = Entry(value: value, revision: revision)
         }

@@ -42,7 +42,7 @@ package struct Store: Hashable, Sendable {
     package internal(set) var position = LogIndex.zero
 
     /// The outcomes of recent transactions, which are kept to recognize a client's retries.
-    var outcomes = RememberedOutcomes()
+    var outcomes = RecentOutcomes()
 
     /// The number of bytes that count against ``StoreLimits/storeBytes``.
     package internal(set) var size = 0
@@ -68,16 +68,18 @@ package struct Store: Hashable, Sendable {
         _ transaction: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         self.position = position.index
-        guard let token = transaction.once else { return change(transaction, at: position) }
+        guard let token = transaction.idempotencyToken else {
+            return execute(transaction, at: position)
+        }
         if let outcome = outcomes.outcome(of: token) { return outcome }
-        let outcome = change(transaction, at: position)
+        let outcome = execute(transaction, at: position)
         outcomes.add(outcome, of: token.number, at: position.index)
         return outcome
     }
 
     /// Checks a transaction's term, its conditions and the store's size limit, and makes its
     /// changes if all checks pass.
-    private mutating func change(
+    private mutating func execute(
         _ transaction: StoreTransaction, at position: LogPosition
     ) -> StoreOutcome {
         if let term = transaction.term, term != position.term { return .fenced(position.term) }
@@ -87,7 +89,7 @@ package struct Store: Hashable, Sendable {
         }
         let growth = growth(by: transaction.changes)
         guard growth <= 0 || size + growth <= StoreLimits.storeBytes else { return .full }
-        for change in transaction.changes { make(change, at: position.index) }
+        for change in transaction.changes { applyChange(change, at: position.index) }
         return .done(revision)
     }
 
@@ -101,7 +103,7 @@ package struct Store: Hashable, Sendable {
         }
     }
 
-    private mutating func make(_ change: StoreChange, at index: LogIndex) {
+    private mutating func applyChange(_ change: StoreChange, at index: LogIndex) {
         let old: Entry?
         switch change {
         case .put(let key, let value):
@@ -134,19 +136,19 @@ package struct Store: Hashable, Sendable {
 /// If 4,096 other transactions with tokens came in between, the outcome of index 101 would be gone.
 /// The copy's position 100 would then be lower than `lastForgotten`, so the store would return
 /// `forgotten`, and again change nothing.
-struct RememberedOutcomes: Hashable, Sendable {
+struct RecentOutcomes: Hashable, Sendable {
     /// The number of transactions whose outcomes are remembered, which bounds how late a retry may
     /// arrive.
-    static let count = 4_096
+    static let capacity = 4_096
 
     /// The token number and the log index of a transaction that was applied.
-    struct Applied: Hashable {
+    struct AppliedTransaction: Hashable {
         let number: UInt64
         let index: LogIndex
     }
 
     /// The remembered transactions, with the oldest first.
-    private(set) var requests: [Applied] = []
+    private(set) var transactions: [AppliedTransaction] = []
 
     /// The outcomes of the remembered transactions, keyed by the numbers of their tokens.
     private(set) var outcomes: [UInt64: StoreOutcome] = [:]
@@ -161,7 +163,7 @@ struct RememberedOutcomes: Hashable, Sendable {
     /// too old to tell.
     ///
     /// Returns `nil` if the transaction is new.
-    func outcome(of token: StoreTransaction.Once) -> StoreOutcome? {
+    func outcome(of token: StoreTransaction.IdempotencyToken) -> StoreOutcome? {
         if let outcome = outcomes[token.number] { return outcome }
         return token.since < lastForgotten ? .forgotten : nil
     }
@@ -169,12 +171,12 @@ struct RememberedOutcomes: Hashable, Sendable {
     /// Remembers the outcome of a new transaction, and forgets the oldest transaction if the table
     /// is full.
     mutating func add(_ outcome: StoreOutcome, of number: UInt64, at index: LogIndex) {
-        if requests.count == Self.count {
-            let oldest = requests.removeFirst()
+        if transactions.count == Self.capacity {
+            let oldest = transactions.removeFirst()
             outcomes[oldest.number] = nil
             lastForgotten = oldest.index
         }
-        requests.append(Applied(number: number, index: index))
+        transactions.append(AppliedTransaction(number: number, index: index))
         outcomes[number] = outcome
     }
 }

@@ -46,7 +46,7 @@ package struct StoreProblem: Error, Hashable, Sendable {
     }
 
     /// The error, encoded as a JSON object.
-    package var object: [UInt8] {
+    package var json: [UInt8] {
         var writer = JSONWriter()
         writer.write(kind.rawValue, "error")
         writer.write(message, "message")

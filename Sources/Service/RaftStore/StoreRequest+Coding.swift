@@ -10,14 +10,14 @@ extension StoreRequest {
         case .position: writer.add(0)
         case .change(let request):
             writer.add(1)
-            writer.add(text: request.encoded)
+            writer.add(byteString: request.encoded)
         case .value(let key, let revision):
             writer.add(2)
-            writer.add(text: key.bytes)
+            writer.add(byteString: key.bytes)
             writer.add(revision?.number ?? .max)
         case .keys(let prefix, let hasValues):
             writer.add(3)
-            writer.add(text: prefix.bytes)
+            writer.add(byteString: prefix.bytes)
             writer.add(hasValues ? 1 : 0)
         }
         return writer.bytes
@@ -30,15 +30,17 @@ extension StoreRequest {
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreRequest {
-        switch try reader.number() {
+        switch try reader.readNumber() {
         case 0: return .position
-        case 1: return .change(try reader.text { StoreTransaction($0) })
+        case 1: return .change(try reader.readByteString { StoreTransaction($0) })
         case 2:
-            let key = try reader.key()
-            let revision = try reader.index()
+            let key = try reader.readKey()
+            let revision = try reader.readIndex()
             return .value(key, unless: revision.number == .max ? nil : revision)
-        case 3: return try .keys(withPrefix: .init(reader.text()), hasValues: reader.number() == 1)
-        case _: throw Malformed()
+        case 3:
+            return try .keys(
+                withPrefix: .init(reader.readByteString()), hasValues: reader.readNumber() == 1)
+        case _: throw MalformedDataError()
         }
     }
 }
@@ -53,21 +55,21 @@ extension StoreResponse {
             writer.add(position.number)
         case .outcome(let outcome):
             writer.add(1)
-            writer.add(text: outcome.encoded)
+            writer.add(byteString: outcome.encoded)
         case .value(let entry):
             writer.add(2)
             writer.add(entry?.revision.number ?? 0)
-            writer.add(text: entry?.value ?? [])
+            writer.add(byteString: entry?.value ?? [])
         case .unchanged: writer.add(3)
         case .keys(let listing):
             writer.add(4)
             writer.add(listing.revision.number)
             for element in listing.elements {
-                writer.add(text: element.key.bytes)
+                writer.add(byteString: element.key.bytes)
                 writer.add(element.revision.number)
                 writer.add(UInt64(element.bytes))
                 writer.add(element.value == nil ? 0 : 1)
-                if let value = element.value { writer.add(text: value) }
+                if let value = element.value { writer.add(byteString: value) }
             }
         case .notUnderstood: writer.add(5)
         }
@@ -81,28 +83,30 @@ extension StoreResponse {
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreResponse {
-        switch try reader.number() {
-        case 0: return .position(try reader.index())
-        case 1: return .outcome(try reader.text { StoreOutcome($0) })
+        switch try reader.readNumber() {
+        case 0: return .position(try reader.readIndex())
+        case 1: return .outcome(try reader.readByteString { StoreOutcome($0) })
         case 2:
-            let revision = try reader.index()
-            let value = try reader.text()
+            let revision = try reader.readIndex()
+            let value = try reader.readByteString()
             return .value(revision == .zero ? nil : Store.Entry(value: value, revision: revision))
         case 3: return .unchanged
-        case 4: return try .keys(.init(revision: reader.index(), elements: reader.rest(element)))
+        case 4:
+            return try .keys(
+                .init(revision: reader.readIndex(), elements: reader.readRemaining(readElement)))
         case 5: return .notUnderstood
-        case _: throw Malformed()
+        case _: throw MalformedDataError()
         }
     }
 
-    private static func element(_ reader: inout ByteReader) throws -> StoreListing.Element {
-        let key = try reader.key()
-        let revision = try reader.index()
-        let bytes = try reader.number()
-        let hasValue = try reader.number()
-        guard hasValue <= 1 else { throw Malformed() }
+    private static func readElement(_ reader: inout ByteReader) throws -> StoreListing.Element {
+        let key = try reader.readKey()
+        let revision = try reader.readIndex()
+        let bytes = try reader.readNumber()
+        let hasValue = try reader.readNumber()
+        guard hasValue <= 1 else { throw MalformedDataError() }
         return StoreListing.Element(
             key, revision, bytes: Int(clamping: bytes),
-            value: hasValue == 1 ? try reader.text() : nil)
+            value: hasValue == 1 ? try reader.readByteString() : nil)
     }
 }

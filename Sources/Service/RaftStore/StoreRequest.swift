@@ -81,12 +81,12 @@ extension Store {
             let currentRevision = entries[key]?.revision ?? .zero
             return knownRevision == currentRevision ? .unchanged : .value(entries[key])
         case .keys(let prefix, let hasValues):
-            return .keys(listing(of: prefix, hasValues: hasValues))
+            return .keys(makeListing(of: prefix, hasValues: hasValues))
         case .change: return .notUnderstood
         }
     }
 
-    private func listing(of prefix: StoreKey.Prefix, hasValues: Bool) -> StoreListing {
+    private func makeListing(of prefix: StoreKey.Prefix, hasValues: Bool) -> StoreListing {
         var elements: [StoreListing.Element] = []
         for (key, entry) in entries where key.bytes.starts(with: prefix.bytes) {
             elements.append(
@@ -100,7 +100,7 @@ extension Store {
 
 extension StoreListing {
     /// The listing as a JSON object, with the keys sorted by their bytes.
-    package var object: [UInt8] {
+    package var json: [UInt8] {
         var writer = JSONWriter()
         write(to: &writer)
         return writer.object

@@ -5,15 +5,15 @@ extension StoreTransaction {
     /// The transaction, encoded as a command for the Raft log.
     package var encoded: [UInt8] {
         var writer = ByteWriter()
-        writer.add(once == nil ? 0 : 1)
-        if let once {
-            writer.add(once.number)
-            writer.add(once.since.number)
+        writer.add(idempotencyToken == nil ? 0 : 1)
+        if let idempotencyToken {
+            writer.add(idempotencyToken.number)
+            writer.add(idempotencyToken.since.number)
         }
         writer.add(term?.number ?? .max)
         writer.add(UInt64(conditions.count))
         for condition in conditions {
-            writer.add(text: condition.key.bytes)
+            writer.add(byteString: condition.key.bytes)
             if case .revision(let revision) = condition.expected {
                 writer.add(0)
                 writer.add(revision.number)
@@ -23,11 +23,11 @@ extension StoreTransaction {
             }
         }
         for change in changes {
-            writer.add(text: change.key.bytes)
+            writer.add(byteString: change.key.bytes)
             switch change {
             case .put(_, let value):
                 writer.add(1)
-                writer.add(text: value)
+                writer.add(byteString: value)
             case .delete: writer.add(0)
             }
         }
@@ -44,33 +44,33 @@ extension StoreTransaction {
     }
 
     private static func read(_ reader: inout ByteReader) throws -> StoreTransaction {
-        let once: Once? =
-            switch try reader.number() {
+        let once: IdempotencyToken? =
+            switch try reader.readNumber() {
             case 0: nil
-            case 1: try Once(number: reader.number(), since: reader.index())
-            case _: throw Malformed()
+            case 1: try IdempotencyToken(number: reader.readNumber(), since: reader.readIndex())
+            case _: throw MalformedDataError()
             }
-        let term = try reader.number()
+        let term = try reader.readNumber()
         var conditions: [StoreCondition] = []
-        for _ in try 0..<reader.number() { conditions.append(try condition(&reader)) }
+        for _ in try 0..<reader.readNumber() { conditions.append(try readCondition(&reader)) }
         return StoreTransaction(
-            once: once, term: term == .max ? nil : Term(term), conditions: conditions,
-            changes: try reader.rest(change))
+            idempotencyToken: once, term: term == .max ? nil : Term(term), conditions: conditions,
+            changes: try reader.readRemaining(readChange))
     }
 
-    private static func condition(_ reader: inout ByteReader) throws -> StoreCondition {
-        switch try (reader.key(), reader.number(), reader.index()) {
+    private static func readCondition(_ reader: inout ByteReader) throws -> StoreCondition {
+        switch try (reader.readKey(), reader.readNumber(), reader.readIndex()) {
         case (let key, 0, let revision): StoreCondition(key, .revision(revision))
         case (let key, 1, _): StoreCondition(key, .present)
-        case _: throw Malformed()
+        case _: throw MalformedDataError()
         }
     }
 
-    private static func change(_ reader: inout ByteReader) throws -> StoreChange {
-        switch try (reader.key(), reader.number()) {
+    private static func readChange(_ reader: inout ByteReader) throws -> StoreChange {
+        switch try (reader.readKey(), reader.readNumber()) {
         case (let key, 0): .delete(key)
-        case (let key, 1): .put(key, value: try reader.text())
-        case _: throw Malformed()
+        case (let key, 1): .put(key, value: try reader.readByteString())
+        case _: throw MalformedDataError()
         }
     }
 }
@@ -86,7 +86,7 @@ extension StoreOutcome {
         case .conflict(let key, let revision):
             writer.add(1)
             writer.add(revision.number)
-            writer.add(text: key.bytes)
+            writer.add(byteString: key.bytes)
         case .fenced(let term):
             writer.add(2)
             writer.add(term.number)
@@ -105,17 +105,17 @@ extension StoreOutcome {
 
     private static func read(_ reader: inout ByteReader) throws -> StoreOutcome {
         let outcome: StoreOutcome
-        switch try reader.number() {
-        case 0: outcome = .done(try reader.index())
+        switch try reader.readNumber() {
+        case 0: outcome = .done(try reader.readIndex())
         case 1:
-            let revision = try reader.index()
-            outcome = .conflict(try reader.key(), revision)
-        case 2: outcome = .fenced(Term(try reader.number()))
+            let revision = try reader.readIndex()
+            outcome = .conflict(try reader.readKey(), revision)
+        case 2: outcome = .fenced(Term(try reader.readNumber()))
         case 3: outcome = .full
         case 4: outcome = .forgotten
-        case _: throw Malformed()
+        case _: throw MalformedDataError()
         }
-        guard reader.isAtEnd else { throw Malformed() }
+        guard reader.isAtEnd else { throw MalformedDataError() }
         return outcome
     }
 }

@@ -48,7 +48,7 @@ package struct StoreCondition: Hashable, Sendable {
 package struct StoreTransaction: Hashable, Sendable {
     /// Identifies a transaction that may arrive twice or late, so that the store applies it at most
     /// once.
-    package struct Once: Hashable, Sendable {
+    package struct IdempotencyToken: Hashable, Sendable {
         /// A random number that is the same in every copy of the transaction.
         package let number: UInt64
 
@@ -67,7 +67,7 @@ package struct StoreTransaction: Hashable, Sendable {
     /// The token by which the store recognizes repeats of this transaction.
     ///
     /// It is `nil` if the transaction cannot arrive twice, as when it comes over a stream socket.
-    package let once: Once?
+    package let idempotencyToken: IdempotencyToken?
 
     /// The only term in which the transaction may take effect, or `nil` if any term will do.
     ///
@@ -87,9 +87,10 @@ package struct StoreTransaction: Hashable, Sendable {
     package let changes: [StoreChange]
 
     package init(
-        once: Once? = nil, term: Term?, conditions: [StoreCondition] = [], changes: [StoreChange]
+        idempotencyToken: IdempotencyToken? = nil, term: Term?, conditions: [StoreCondition] = [],
+        changes: [StoreChange]
     ) {
-        self.once = once
+        self.idempotencyToken = idempotencyToken
         self.term = term
         self.conditions = conditions
         self.changes = changes

@@ -192,7 +192,8 @@ package struct StoreExchange: Sendable {
                 return end = .success(.notUnderstood)
             }
             request = StoreTransaction(
-                once: StoreTransaction.Once(number: generator.next(), since: position), term: term,
+                idempotencyToken: StoreTransaction.IdempotencyToken(
+                    number: generator.next(), since: position), term: term,
                 conditions: conditions, changes: changes)
         }
     }

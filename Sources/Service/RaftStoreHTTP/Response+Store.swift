@@ -13,7 +13,7 @@ extension Response {
     ///   - isAboutKey: Whether the request's path names the key that caused the error. If so, the
     ///     `ETag` header carries the key's revision.
     init(_ problem: StoreProblem, isAboutKey: Bool = false) {
-        self.init(Status(problem.kind), .json, problem.object + [UInt8(ascii: "\n")])
+        self.init(Status(problem.kind), .json, problem.json + [UInt8(ascii: "\n")])
         guard isAboutKey, let revision = problem.revision, revision > .zero else { return }
         tag = "\(revision)"
     }
@@ -47,7 +47,7 @@ extension Response {
         } else if codings.contains(where: { $0 != "identity" }) {
             let problem = StoreProblem(
                 .badRequest, "Content-Encoding is not supported: send the content as it is")
-            self.init(.unsupportedMediaType, .json, problem.object + [UInt8(ascii: "\n")])
+            self.init(.unsupportedMediaType, .json, problem.json + [UInt8(ascii: "\n")])
         } else {
             return nil
         }
@@ -169,7 +169,7 @@ extension StoreService {
         let problem = StoreProblem(
             .forbidden,
             "only the guarded command and what it started, root, and the user of raftd may connect")
-        let body = problem.object + [UInt8(ascii: "\n")]
+        let body = problem.json + [UInt8(ascii: "\n")]
         let lines = [
             "HTTP/1.1 403 Forbidden", "Content-Type: application/json",
             "Content-Length: \(body.count)", "Connection: close",
@@ -191,7 +191,7 @@ extension Limits {
         limits.lingerBytes = 1 << 26
         limits.allowedMethodsForPath = { HTTPStoreRequest.methods(of: $0) }
         limits.makeErrorResponse = { status, method in
-            let body = status.problem(of: method).object + [UInt8(ascii: "\n")]
+            let body = status.problem(of: method).json + [UInt8(ascii: "\n")]
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)
         }
         return limits

@@ -153,7 +153,7 @@ struct SocketStoreTests {
                     + #""do":[{"put":"a/ü 1","value64":"/w=="},{"delete":"b"}]}"#))
         let conflict = StoreProblem(
             .conflict, "the key has revision 6", key: key, revision: LogIndex(6), limit: 1)
-        let answer = FakeSocket.answer(412, String(decoding: conflict.object, as: UTF8.self))
+        let answer = FakeSocket.answer(412, String(decoding: conflict.json, as: UTF8.self))
         #expect(try problem(answer) { _ = try change($0) } == conflict)
     }
 

@@ -23,9 +23,10 @@ struct StoreQuestionTests {
     }
 
     private func put(_ value: [UInt8] = [7], number: UInt64 = 5) -> StoreRequest {
-        let once = StoreTransaction.Once(number: number, since: .zero)
+        let once = StoreTransaction.IdempotencyToken(number: number, since: .zero)
         return .change(
-            StoreTransaction(once: once, term: nil, changes: [.put(Self.key, value: value)]))
+            StoreTransaction(
+                idempotencyToken: once, term: nil, changes: [.put(Self.key, value: value)]))
     }
 
     /// The reply to one piece of a question.

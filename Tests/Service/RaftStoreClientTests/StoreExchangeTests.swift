@@ -41,7 +41,7 @@ struct StoreExchangeTests {
         exchange.handle(answer(.position(LogIndex(8)), to: search[1]), at: instant(1))
         let request = try #require(exchange.requests(at: instant(1)).first)
         #expect(request.peerIndex == 1)
-        #expect(change(in: request)?.once?.since == LogIndex(8))
+        #expect(change(in: request)?.idempotencyToken?.since == LogIndex(8))
         exchange.handle(answer(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
         #expect(exchange.requests(at: instant(2)).isEmpty)
         #expect(exchange.end == .success(.outcome(.done(LogIndex(9)))))

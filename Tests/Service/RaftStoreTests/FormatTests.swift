@@ -6,7 +6,7 @@ import Testing
 @Suite("The store's bytes")
 struct FormatTests {
     private let request = StoreTransaction(
-        once: .init(number: 7, since: LogIndex(5)), term: Term(3),
+        idempotencyToken: .init(number: 7, since: LogIndex(5)), term: Term(3),
         conditions: [StoreCondition("a", .revision(LogIndex(9))), StoreCondition("b", .present)],
         changes: [put("a", "xy"), .delete("b")])
 

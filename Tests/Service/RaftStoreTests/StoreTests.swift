@@ -11,18 +11,19 @@ struct StoreRun {
 
     /// Applies the next entry.
     mutating func apply(
-        once: StoreTransaction.Once? = nil, in term: UInt64? = nil,
+        once: StoreTransaction.IdempotencyToken? = nil, in term: UInt64? = nil,
         if conditions: [StoreCondition] = [], _ changes: StoreChange...
     ) -> StoreOutcome {
         index += 1
         let request = StoreTransaction(
-            once: once, term: term.map { Term($0) }, conditions: conditions, changes: changes)
+            idempotencyToken: once, term: term.map { Term($0) }, conditions: conditions,
+            changes: changes)
         return store.apply(request, at: LogPosition(term: Term(self.term), index: LogIndex(index)))
     }
 
     /// The deduplication id for a new request.
-    func once(_ number: UInt64) -> StoreTransaction.Once {
-        StoreTransaction.Once(number: number, since: store.position)
+    func once(_ number: UInt64) -> StoreTransaction.IdempotencyToken {
+        StoreTransaction.IdempotencyToken(number: number, since: store.position)
     }
 }
 
@@ -120,7 +121,7 @@ struct StoreTests {
         let first = run.once(0)
         #expect(run.apply(once: first, put("a", "1")) == .done(LogIndex(1)))
         let unsent = run.once(1)
-        for number in 2..<UInt64(RememberedOutcomes.count + 1) {
+        for number in 2..<UInt64(RecentOutcomes.capacity + 1) {
             _ = run.apply(once: run.once(number))
         }
         #expect(run.apply(once: first, put("a", "1")) == .done(LogIndex(1)))
@@ -163,7 +164,7 @@ struct StoreTests {
     @Test("a request round-trips, and a prefix decodes only at the boundary of a change")
     func coding() {
         let request = StoreTransaction(
-            once: .init(number: 7, since: LogIndex(5)), term: Term(3),
+            idempotencyToken: .init(number: 7, since: LogIndex(5)), term: Term(3),
             conditions: [
                 StoreCondition("a", .revision(LogIndex(1))), StoreCondition("b", .present),
             ], changes: [put("a", "1"), .delete("b")])

@@ -98,7 +98,7 @@ extension CommandContext {
         case .notice(let sentence): if !isJSON { console.printNotice(sentence) }
         case .storeUnresponsive(let problem):
             guard isJSON else { return console.printNotice(problem.message) }
-            console.writeToStandardError(String(decoding: problem.object, as: UTF8.self) + "\n")
+            console.writeToStandardError(String(decoding: problem.json, as: UTF8.self) + "\n")
         }
     }
 

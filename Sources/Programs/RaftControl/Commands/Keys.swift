@@ -18,7 +18,7 @@ extension Command {
         let prefix = StoreKey.Prefix(context.arguments.operands.first?.systemBytes ?? [])
         let listing = try context.openStore().listKeys(withPrefix: prefix, hasValues: false)
         try context.write(
-            json: String(decoding: listing.object, as: UTF8.self) + "\n",
+            json: String(decoding: listing.json, as: UTF8.self) + "\n",
             lines: listing.elements.map { context.console.displayText(for: $0.key) })
         return .done
     }

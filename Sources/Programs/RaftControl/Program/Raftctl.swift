@@ -59,7 +59,7 @@ package enum Raftctl {
         let name = words.first { word in commands.contains { $0.syntax.name == word } }
         if words.contains(Flag.json.name), storeCommands.contains(where: { $0.syntax.name == name })
         {
-            return String(decoding: StoreProblem(reporting: error).object, as: UTF8.self) + "\n"
+            return String(decoding: StoreProblem(reporting: error).json, as: UTF8.self) + "\n"
         }
         return (error as? UsageError).map { syntax.message(for: $0) }
             ?? "\(syntax.name): \("\(error)".printable)\n"

@@ -29,8 +29,8 @@ extension ScriptedCluster {
                 .custom(.written, "'s store has the write of the service")
             }
         cluster.record(event, at: index(leader))
-        let object = outcome.problem.map { String(decoding: $0.object, as: UTF8.self) } ?? "{}"
-        _ = send(#""reply":\#(object)"#, from: leader, to: peer)
+        let json = outcome.problem.map { String(decoding: $0.json, as: UTF8.self) } ?? "{}"
+        _ = send(#""reply":\#(json)"#, from: leader, to: peer)
     }
 
     /// Proposes a change of a key at a peer, with `token` as the fencing token unless it is `nil`.
