@@ -27,7 +27,7 @@ package struct StoreClient {
 
     /// The congestion window of the last exchange, which is reused because an export consists of
     /// many exchanges.
-    private var window = CongestionWindow.ofClient
+    private var window = CongestionWindow.initialForClient
 
     private var generator = SystemGenerator()
 
@@ -38,7 +38,7 @@ package struct StoreClient {
 
     /// Sends a read-only request to the leader, and returns its response.
     package mutating func read(_ request: StoreRequest) throws -> StoreResponse {
-        try reach(.read(request))
+        try perform(.read(request))
     }
 
     /// Applies the changes at most once, provided that the conditions hold.
@@ -47,14 +47,14 @@ package struct StoreClient {
     package mutating func change(
         in term: Term?, if conditions: [StoreCondition], _ changes: [StoreChange]
     ) throws -> StoreResponse {
-        try reach(.change(in: term, if: conditions, changes))
+        try perform(.change(in: term, if: conditions, changes))
     }
 
     /// Performs a read or a change, retrying until the leader responds or the timeout expires.
     ///
     /// - Throws: ``StoreExchange/Failure``, or `SystemError` if a socket can no longer be used.
-    package mutating func reach(_ operation: StoreExchange.Goal) throws -> StoreResponse {
-        var exchange = begin(operation)
+    package mutating func perform(_ operation: StoreExchange.Operation) throws -> StoreResponse {
+        var exchange = makeExchange(for: operation)
         // An election is over by this time, so a peer that still knows no leader may have been
         // removed from the cluster.
         var searchTime: Instant? = .now + .milliseconds(400)
@@ -65,17 +65,17 @@ package struct StoreClient {
         }
         while true {
             for request in exchange.requests(at: .now) { try client.transport.send(request) }
-            if let end = exchange.end { return try end.get() }
+            if let result = exchange.result { return try result.get() }
             let events = try client.transport.receive(until: exchange.deadline)
             for event in events { exchange.handle(event, at: .now) }
             guard exchange.hasChangedNothing else { continue }
-            if events.contains(where: { findsNewMembers($0, searching: &searchTime) }) {
-                exchange = begin(operation)
+            if events.contains(where: { discoverMembers($0, searchingAfter: &searchTime) }) {
+                exchange = makeExchange(for: operation)
             }
         }
     }
 
-    private mutating func begin(_ operation: StoreExchange.Goal) -> StoreExchange {
+    private mutating func makeExchange(for operation: StoreExchange.Operation) -> StoreExchange {
         StoreExchange(
             operation, of: client.configuration.peers.count, leader: leader, timeout: timeout,
             at: .now, using: &generator)
@@ -88,7 +88,9 @@ package struct StoreClient {
     /// that peer. Once `searchTime` has passed, the client also makes one attempt to find a leader
     /// whose address differs from the cluster file, or to fetch the members from a peer that knows
     /// no leader.
-    private func findsNewMembers(_ event: PeerQuery.Event, searching searchTime: inout Instant?)
+    private func discoverMembers(
+        _ event: PeerQuery.Event, searchingAfter searchTime: inout Instant?
+    )
         -> Bool
     {
         guard case .reply(.store(.notLeader(let leader)), let index, _) = event else {

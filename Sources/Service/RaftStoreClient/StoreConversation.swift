@@ -10,7 +10,7 @@ internal import RaftWire
 /// attempt.
 struct StoreConversation: Sendable {
     /// The way in which a conversation has ended.
-    enum End: Hashable {
+    enum Outcome: Hashable {
         /// The complete response has arrived, and consists of these bytes.
         case response([UInt8])
         /// The peer cannot respond, for example because it is not the leader, so the client should
@@ -21,19 +21,19 @@ struct StoreConversation: Sendable {
     }
 
     /// A datagram that the client has to send, and to repeat until it gets a reply.
-    private struct Part {
+    private struct OutgoingDatagram {
         let peer: Int
         let content: StoreDatagram.Part
         var attempt = 0
-        var firstSent = Instant.zero
-        var next = Instant.zero
+        var firstSendTime = Instant.zero
+        var nextSendTime = Instant.zero
         /// The peer's last reply to this datagram if that was a rejection, and `nil` otherwise.
         var refusal: StoreReply?
     }
 
     /// The maximum number of datagrams in flight, which is a third of what fits into a socket's
     /// buffer.
-    private static let mostInFlight = 32
+    private static let maximumInFlight = 32
 
     /// The upper limit for the round-trip time that is added to the retry interval, so that a retry
     /// comes before the client gives up.
@@ -55,12 +55,12 @@ struct StoreConversation: Sendable {
     private let number: UInt64
     /// Whether the request goes to several peers in order to find the leader.
     private let isSearching: Bool
-    private var parts: [Part]
+    private var datagrams: [OutgoingDatagram]
     private var firstSequence: UInt64
     /// The indices of the datagrams that have been sent and are waiting for a reply.
-    private var underWay: [Int] = []
+    private var inFlight: [Int] = []
     /// The index of the first datagram that has not been sent yet.
-    private var unsent = 0
+    private var nextUnsentIndex = 0
     private var response: JoinedPieces?
 
     /// The most recently measured round-trip time.
@@ -68,19 +68,19 @@ struct StoreConversation: Sendable {
 
     /// The congestion window, which keeps a long request or response from delaying the leader's
     /// heartbeats on a slow link.
-    var window = CongestionWindow.ofClient
+    var window = CongestionWindow.initialForClient
 
     /// The outcome of the conversation, or `nil` while it is in progress.
-    private(set) var end: End?
+    private(set) var outcome: Outcome?
 
     /// The index of the peer that has sent the response, or `nil` if none has.
     private(set) var leader: Int?
 
     /// When a piece of the request was last acknowledged, or a piece of the response last arrived.
-    private(set) var progressAt = Instant.zero
+    private(set) var lastProgressTime = Instant.zero
 
     /// When the peer last replied that it is still working on the request.
-    private(set) var pendingAt = Instant.zero
+    private(set) var lastPendingReplyTime = Instant.zero
 
     /// Prepares to send an encoded request to the given peers, one of which may be the leader.
     ///
@@ -93,37 +93,40 @@ struct StoreConversation: Sendable {
         number = .random(in: 1..<1 << 52, using: &generator)
         firstSequence = .random(in: 1..<1 << 52, using: &generator)
         isSearching = peers.count > 1
-        parts = peers.flatMap { peer in
-            offsets.map { Part(peer: peer, content: .request(Piece(of: request, at: $0))) }
+        datagrams = peers.flatMap { peer in
+            offsets.map {
+                OutgoingDatagram(peer: peer, content: .request(Piece(of: request, at: $0)))
+            }
         }
     }
 
     /// The time at which to call ``requests(at:)`` again if no reply arrives first.
     ///
     /// It is `nil` if no datagram is in flight.
-    var deadline: Instant? { underWay.map { parts[$0].next }.min() }
+    var deadline: Instant? { inFlight.map { datagrams[$0].nextSendTime }.min() }
 
     /// Whether the whole request has been sent, so that the peer might act on it.
-    var isRequestSent: Bool { response != nil || unsent == parts.count }
+    var isRequestSent: Bool { response != nil || nextUnsentIndex == datagrams.count }
 
     /// Whether a majority of the contacted peers refuses to serve this machine.
-    var isForbidden: Bool { parts.count { $0.refusal == .forbidden } > parts.count / 2 }
+    var isForbidden: Bool { datagrams.count { $0.refusal == .forbidden } > datagrams.count / 2 }
 
     /// Returns the datagrams that must be sent now, whether for the first time or as retries.
     mutating func requests(at now: Instant) -> [PeerQuery.Request] {
-        while unsent < parts.count, hasRoom(at: now) {
-            underWay.append(unsent)
-            parts[unsent].firstSent = now
-            window.recordSend(inFlight: underWay.count, at: now)
-            unsent += 1
+        while nextUnsentIndex < datagrams.count, canSendDatagram(at: now) {
+            inFlight.append(nextUnsentIndex)
+            datagrams[nextUnsentIndex].firstSendTime = now
+            window.recordSend(inFlight: inFlight.count, at: now)
+            nextUnsentIndex += 1
         }
-        return underWay.filter { parts[$0].next <= now }.map { index in
-            let query = Query.store(StoreDatagram(number: number, parts[index].content))
-            parts[index].next =
-                now + roundTrip + RetryPolicy.once.retryDelay(after: parts[index].attempt)
-            parts[index].attempt += 1
+        return inFlight.filter { datagrams[$0].nextSendTime <= now }.map { index in
+            let query = Query.store(StoreDatagram(number: number, datagrams[index].content))
+            datagrams[index].nextSendTime =
+                now + roundTrip + RetryPolicy.once.retryDelay(after: datagrams[index].attempt)
+            datagrams[index].attempt += 1
             return PeerQuery.Request(
-                peerIndex: parts[index].peer, query: query, sequence: firstSequence + UInt64(index),
+                peerIndex: datagrams[index].peer, query: query,
+                sequence: firstSequence + UInt64(index),
                 bytes: query.datagramBytes)
         }
     }
@@ -131,21 +134,21 @@ struct StoreConversation: Sendable {
     /// Returns whether another datagram may be sent now.
     ///
     /// A search for the leader is not limited, because it asks all peers at once.
-    private mutating func hasRoom(at now: Instant) -> Bool {
+    private mutating func canSendDatagram(at now: Instant) -> Bool {
         if isSearching, response == nil { return true }
-        return underWay.count < Self.mostInFlight
-            && window.hasRoom(inFlight: underWay.count, at: now)
+        return inFlight.count < Self.maximumInFlight
+            && window.hasRoom(inFlight: inFlight.count, at: now)
     }
 
     /// Measures the round trip of an in-flight datagram, and updates the congestion window.
     ///
     /// This is called only for replies that needed no work from the peer, so that the time reflects
     /// the delay of the link.
-    private mutating func measure(_ slot: Int, _ now: Instant) {
-        let elapsed = now - parts[underWay[slot]].firstSent
+    private mutating func recordRoundTrip(ofSlot slot: Int, at now: Instant) {
+        let elapsed = now - datagrams[inFlight[slot]].firstSendTime
         roundTrip = min(elapsed, Self.longestRoundTrip)
         window.recordRoundTrip(elapsed)
-        window.recordDelivery(1, of: underWay.count, Self.timing)
+        window.recordDelivery(1, of: inFlight.count, Self.timing)
     }
 
     /// Handles a reply from a peer, or the report that a peer is unreachable.
@@ -154,37 +157,39 @@ struct StoreConversation: Sendable {
     mutating func handle(_ event: PeerQuery.Event, at now: Instant) {
         switch event {
         case .reply(.store(let report), let peer, let sequence):
-            guard sequence >= firstSequence, sequence - firstSequence < UInt64(parts.count),
-                parts[Int(sequence - firstSequence)].peer == peer,
-                let slot = underWay.firstIndex(of: Int(sequence - firstSequence))
+            guard sequence >= firstSequence, sequence - firstSequence < UInt64(datagrams.count),
+                datagrams[Int(sequence - firstSequence)].peer == peer,
+                let slot = inFlight.firstIndex(of: Int(sequence - firstSequence))
             else { return }
             handleReply(report, toSlot: slot, at: now)
         case .unreachable(_, let peer):
-            guard let slot = underWay.firstIndex(where: { parts[$0].peer == peer }) else { return }
-            decline(slot, nil, now)
+            guard let slot = inFlight.firstIndex(where: { datagrams[$0].peer == peer }) else {
+                return
+            }
+            handleRejection(ofSlot: slot, nil, at: now)
         case .reply, .unsigned: break
         }
     }
 
     /// Handles the reply to the datagram at position `slot` of `inFlight`.
     private mutating func handleReply(_ report: StoreReply, toSlot slot: Int, at now: Instant) {
-        let peer = parts[underWay[slot]].peer
+        let peer = datagrams[inFlight[slot]].peer
         switch report {
         case .response(let piece):
-            if response != nil { measure(slot, now) }
-            progressAt = now
-            underWay.remove(at: slot)
+            if response != nil { recordRoundTrip(ofSlot: slot, at: now) }
+            lastProgressTime = now
+            inFlight.remove(at: slot)
             addResponsePiece(piece, from: peer)
         case .incomplete:
-            measure(slot, now)
-            progressAt = now
-            underWay.remove(at: slot)
+            recordRoundTrip(ofSlot: slot, at: now)
+            lastProgressTime = now
+            inFlight.remove(at: slot)
             // Every piece was acknowledged, yet the request is incomplete, so the peer must have
             // evicted some pieces.
-            if underWay.isEmpty, unsent == parts.count { end = .declined }
-        case .pending: pendingAt = now
+            if inFlight.isEmpty, nextUnsentIndex == datagrams.count { outcome = .declined }
+        case .pending: lastPendingReplyTime = now
         case .notLeader, .busy, .unknownRequest, .undecided, .forbidden, .noStore:
-            decline(slot, report, now)
+            handleRejection(ofSlot: slot, report, at: now)
         }
     }
 
@@ -196,31 +201,34 @@ struct StoreConversation: Sendable {
             leader = peer
             // An oversized response is replaced by an empty one, which the caller treats as not
             // understood.
-            guard piece.wholeBytes <= Limits.storeResponseBytes else { return end = .response([]) }
+            guard piece.wholeBytes <= Limits.storeResponseBytes else {
+                return outcome = .response([])
+            }
             response = JoinedPieces(wholeBytes: piece.wholeBytes)
-            firstSequence += UInt64(parts.count)
-            parts = Piece.offsets(of: piece.wholeBytes).filter { $0 != piece.offset }
-                .map { Part(peer: peer, content: .response(from: $0)) }
-            underWay = []
-            unsent = 0
+            firstSequence += UInt64(datagrams.count)
+            datagrams = Piece.offsets(of: piece.wholeBytes).filter { $0 != piece.offset }
+                .map { OutgoingDatagram(peer: peer, content: .response(from: $0)) }
+            inFlight = []
+            nextUnsentIndex = 0
         }
         response?.add(piece)
-        if let whole = response?.whole { end = .response(whole) }
+        if let whole = response?.whole { outcome = .response(whole) }
     }
 
     /// Handles a peer that has rejected the request or is unreachable.
     ///
     /// During a search for the leader, that peer is asked again after a short backoff. Otherwise
     /// the conversation ends.
-    private mutating func decline(_ slot: Int, _ report: StoreReply?, _ now: Instant) {
-        let index = underWay[slot]
-        guard isSearching, response == nil else { return end = .declined }
-        parts[index].refusal = report
-        parts[index].attempt = 1
-        parts[index].next = now + Self.searchBackoff
-        let refusals = parts.map(\.refusal)
+    private mutating func handleRejection(ofSlot slot: Int, _ report: StoreReply?, at now: Instant)
+    {
+        let index = inFlight[slot]
+        guard isSearching, response == nil else { return outcome = .declined }
+        datagrams[index].refusal = report
+        datagrams[index].attempt = 1
+        datagrams[index].nextSendTime = now + Self.searchBackoff
+        let refusals = datagrams.map(\.refusal)
         if let report, refusals.allSatisfy({ $0 == .forbidden || $0 == .noStore }) {
-            end = .refused(report)
+            outcome = .refused(report)
         }
     }
 }
@@ -228,5 +236,5 @@ struct StoreConversation: Sendable {
 extension CongestionWindow {
     /// The initial congestion window of a client, which has to share the leader's link with the
     /// followers.
-    package static let ofClient = CongestionWindow(oneOf: 4)
+    package static let initialForClient = CongestionWindow(oneOf: 4)
 }

@@ -16,7 +16,7 @@ package import RaftWire
 /// uses the same token, so the store applies the change at most once.
 package struct StoreExchange: Sendable {
     /// The read or change that a ``StoreExchange`` performs.
-    package enum Goal: Hashable, Sendable {
+    package enum Operation: Hashable, Sendable {
         /// Get the response to this read-only request.
         case read(StoreRequest)
         /// Apply these changes if the conditions hold and, unless the term is `nil`, only in that
@@ -39,20 +39,20 @@ package struct StoreExchange: Sendable {
 
     /// How long the known leader may be silent before the client searches for the leader among all
     /// peers.
-    private static let silence = Duration.milliseconds(500)
+    private static let defaultSilenceTimeout = Duration.milliseconds(500)
 
-    private let goal: Goal
-    private let peers: Int
+    private let operation: Operation
+    private let peerCount: Int
     /// The time at which the exchange gives up, unless pieces of a long request or response are
     /// still getting through.
     private let limit: Instant
-    private let silence: Duration
+    private let silenceTimeout: Duration
     private var generator: SplitMix64
 
     /// The transaction to send.
     ///
     /// It is `nil` for a read, and until the log position for its idempotency token is known.
-    private var request: StoreTransaction?
+    private var transaction: StoreTransaction?
     /// Whether the transaction was sent without a response, so that it may have taken effect.
     private var isUndecided = false
 
@@ -61,36 +61,36 @@ package struct StoreExchange: Sendable {
     private var conversation: StoreConversation
 
     /// The time at which the current conversation is abandoned if no peer has replied.
-    private var silenceEnd: Instant
+    private var silenceDeadline: Instant
 
     /// The index of the peer that responded last, or `nil` if the leader is not known.
     package private(set) var leader: Int?
 
     /// The response or the failure, or `nil` while the exchange is in progress.
-    package private(set) var end: Result<StoreResponse, Failure>?
+    package private(set) var result: Result<StoreResponse, Failure>?
 
     /// Starts an exchange with a cluster that has the given number of peers.
     ///
     /// `leader` is the index of the peer that responded last, or `nil` to search for the leader.
     /// `timeout` is how long to wait for a response, or for the next piece of a long response.
     package init(
-        _ goal: Goal, of peers: Int, leader: Int?, timeout: Duration, at now: Instant,
+        _ operation: Operation, of peerCount: Int, leader: Int?, timeout: Duration, at now: Instant,
         using generator: inout some RandomNumberGenerator
     ) {
-        self.goal = goal
-        self.peers = peers
+        self.operation = operation
+        self.peerCount = peerCount
         self.leader = leader
         limit = now + timeout
-        silence = min(timeout, Self.silence)
-        silenceEnd = leader == nil ? limit : now + silence
+        silenceTimeout = min(timeout, Self.defaultSilenceTimeout)
+        silenceDeadline = leader == nil ? limit : now + silenceTimeout
         self.generator = SplitMix64(seed: generator.next())
-        (currentRequest, conversation) = Self.conversation(
-            about: goal, request, leader, peers, using: &self.generator)
+        (currentRequest, conversation) = Self.makeConversation(
+            for: operation, transaction, leader, peerCount, using: &self.generator)
     }
 
     /// Whether no transaction has been created yet, so that this exchange can safely be replaced by
     /// a new one.
-    package var hasChangedNothing: Bool { request == nil }
+    package var hasChangedNothing: Bool { transaction == nil }
 
     /// The congestion window for the link to the leader, which the caller can carry over to the
     /// next exchange.
@@ -108,19 +108,19 @@ package struct StoreExchange: Sendable {
     /// makes progress.
     private var conversationDeadline: Instant {
         max(
-            silenceEnd, min(limit, conversation.pendingAt + silence),
-            conversation.progressAt + silence)
+            silenceDeadline, min(limit, conversation.lastPendingReplyTime + silenceTimeout),
+            conversation.lastProgressTime + silenceTimeout)
     }
 
     private func isConversationOver(at now: Instant) -> Bool {
-        conversation.end != nil || now >= conversationDeadline
+        conversation.outcome != nil || now >= conversationDeadline
     }
 
     /// Returns the datagrams that must be sent now, after starting a new attempt if the last one
     /// has ended or timed out.
     package mutating func requests(at now: Instant) -> [PeerQuery.Request] {
-        while end == nil, isConversationOver(at: now) { conclude(at: now) }
-        return end == nil ? conversation.requests(at: now) : []
+        while result == nil, isConversationOver(at: now) { finishConversation(at: now) }
+        return result == nil ? conversation.requests(at: now) : []
     }
 
     /// Handles a reply from a peer, or the report that a peer is unreachable.
@@ -135,8 +135,8 @@ package struct StoreExchange: Sendable {
     ///
     /// A change or a long request must go to a single peer, so a short request for the log position
     /// finds the leader first.
-    private static func conversation(
-        about operation: Goal, _ transaction: StoreTransaction?, _ leader: Int?, _ peers: Int,
+    private static func makeConversation(
+        for operation: Operation, _ transaction: StoreTransaction?, _ leader: Int?, _ peers: Int,
         using generator: inout SplitMix64
     ) -> (StoreRequest, StoreConversation) {
         var nextRequest =
@@ -156,42 +156,42 @@ package struct StoreExchange: Sendable {
 
     /// Handles the outcome of the current conversation, and starts the next one unless the exchange
     /// is over.
-    private mutating func conclude(at now: Instant) {
+    private mutating func finishConversation(at now: Instant) {
         leader = conversation.leader
-        switch conversation.end {
+        switch conversation.outcome {
         case .response(let bytes): handleResponse(StoreResponse(bytes) ?? .notUnderstood)
         case .refused(let report):
-            end = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
+            result = .failure(isUndecided ? .noAnswer(isUndecided: true) : .refused(report))
         case .declined, nil:
             leader = nil
             // Even a rejection does not prove that the change failed, because the network may
             // deliver another copy once that peer leads.
             if currentRequest.isChange, conversation.isRequestSent { isUndecided = true }
         }
-        guard end == nil else { return }
+        guard result == nil else { return }
         guard now < limit else {
             let isForbidden = conversation.isForbidden && !isUndecided
-            return end = .failure(
+            return result = .failure(
                 isForbidden ? .refused(.forbidden) : .noAnswer(isUndecided: isUndecided))
         }
-        silenceEnd = leader == nil ? limit : min(limit, now + silence)
-        (currentRequest, conversation) = Self.conversation(
-            about: goal, request, leader, peers, using: &generator)
+        silenceDeadline = leader == nil ? limit : min(limit, now + silenceTimeout)
+        (currentRequest, conversation) = Self.makeConversation(
+            for: operation, transaction, leader, peerCount, using: &generator)
     }
 
     /// Ends the exchange if this is the response to its operation, or creates the transaction if
     /// the response is the log position that a change was waiting for.
     private mutating func handleResponse(_ answer: StoreResponse) {
-        switch goal {
-        case .read(currentRequest): end = .success(answer)
+        switch operation {
+        case .read(currentRequest): result = .success(answer)
         case .read: break
-        case .change where currentRequest.isChange: end = .success(answer)
+        case .change where currentRequest.isChange: result = .success(answer)
         case .change(let term, let conditions, let changes):
-            guard request == nil else { return }
+            guard transaction == nil else { return }
             guard case .position(let position) = answer else {
-                return end = .success(.notUnderstood)
+                return result = .success(.notUnderstood)
             }
-            request = StoreTransaction(
+            transaction = StoreTransaction(
                 idempotencyToken: StoreTransaction.IdempotencyToken(
                     number: generator.next(), since: position), term: term,
                 conditions: conditions, changes: changes)

@@ -26,11 +26,11 @@ struct StoreConversationTests {
         #expect(first.map(\.peerIndex) == [0, 1, 2])
         conversation.handle(reply(.notLeader(NodeID(2)), to: first[0]), at: instant(1))
         conversation.handle(.unreachable(.refused, 2), at: instant(1))
-        #expect(conversation.end == nil)
+        #expect(conversation.outcome == nil)
         #expect(conversation.requests(at: instant(26)).map(\.peerIndex) == [0, 2])
         conversation.handle(
             reply(.response(Piece(of: [1, 2], at: 0)), to: first[1]), at: instant(27))
-        #expect(conversation.end == .response([1, 2]))
+        #expect(conversation.outcome == .response([1, 2]))
         #expect(conversation.leader == 1)
     }
 
@@ -42,7 +42,7 @@ struct StoreConversationTests {
         let piece = Piece(offset: 0, wholeBytes: bytes, data: [UInt8](repeating: 1, count: 624))
         let request = conversation.requests(at: instant(0))[0]
         conversation.handle(reply(.response(piece), to: request), at: instant(1))
-        #expect(conversation.end == .response([]))
+        #expect(conversation.outcome == .response([]))
     }
 
     @Test("a long exchange survives loss and duplication, with at most 32 datagrams in flight")
@@ -51,7 +51,7 @@ struct StoreConversationTests {
         let answer = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 / 3) }
         var question = JoinedPieces(wholeBytes: 100_000)
         var now: UInt64 = 0
-        while conversation.end == nil, now < 60_000 {
+        while conversation.outcome == nil, now < 60_000 {
             now += 10
             let requests = conversation.requests(at: instant(now))
             #expect(requests.count <= 32)
@@ -71,7 +71,7 @@ struct StoreConversationTests {
                 }
             }
         }
-        #expect(conversation.end.map { $0 == .response(answer) } == true)
+        #expect(conversation.outcome.map { $0 == .response(answer) } == true)
     }
 
     @Test(
@@ -82,7 +82,7 @@ struct StoreConversationTests {
         let answer = [UInt8](repeating: 3, count: 200 * Limits.pieceBytes)
         var replies: [(at: UInt64, event: PeerQuery.Event)] = []
         var (now, linkFree, longestQueue): (UInt64, UInt64, UInt64) = (0, 0, 0)
-        while conversation.end == nil, now < 60_000 {
+        while conversation.outcome == nil, now < 60_000 {
             now += 1
             while let first = replies.first, first.at <= now {
                 conversation.handle(replies.removeFirst().event, at: instant(now))
@@ -96,7 +96,7 @@ struct StoreConversationTests {
                 replies.append((linkFree + roundTrip, event))
             }
         }
-        #expect(conversation.end.map { $0 == .response(answer) } == true)
+        #expect(conversation.outcome.map { $0 == .response(answer) } == true)
         #expect(longestQueue <= 60)
         #expect(now < 200 * 5 * 3 / 2)
     }
@@ -113,9 +113,9 @@ struct StoreConversationTests {
             #expect(conversation.isRequestSent)
             if attempts == 2 { #expect(conversation.requests(at: instant(50)) == [request]) }
             conversation.handle(reply(.pending, to: request), at: instant(60))
-            #expect(conversation.end == nil)
+            #expect(conversation.outcome == nil)
             conversation.handle(reply(report, to: request), at: instant(60))
-            #expect(conversation.end == .declined)
+            #expect(conversation.outcome == .declined)
         }
     }
 
@@ -124,8 +124,8 @@ struct StoreConversationTests {
         var conversation = conversation(10, to: [0, 1])
         let requests = conversation.requests(at: instant(0))
         conversation.handle(reply(.forbidden, to: requests[0]), at: instant(1))
-        #expect(conversation.end == nil)
+        #expect(conversation.outcome == nil)
         conversation.handle(reply(.forbidden, to: requests[1]), at: instant(1))
-        #expect(conversation.end == .refused(.forbidden))
+        #expect(conversation.outcome == .refused(.forbidden))
     }
 }

@@ -44,7 +44,7 @@ struct StoreExchangeTests {
         #expect(change(in: request)?.idempotencyToken?.since == LogIndex(8))
         exchange.handle(answer(.outcome(.done(LogIndex(9))), to: request), at: instant(2))
         #expect(exchange.requests(at: instant(2)).isEmpty)
-        #expect(exchange.end == .success(.outcome(.done(LogIndex(9)))))
+        #expect(exchange.result == .success(.outcome(.done(LogIndex(9)))))
         #expect(exchange.leader == 1)
     }
 
@@ -59,7 +59,7 @@ struct StoreExchangeTests {
         exchange.handle(
             .reply(.store(refusal), from: 1, sequence: request.sequence), at: instant(2))
         #expect(exchange.requests(at: instant(2_100)).isEmpty)
-        #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
+        #expect(exchange.result == .failure(.noAnswer(isUndecided: true)))
     }
 
     @Test("a machine that a majority does not serve learns that, even while a peer is down")
@@ -74,7 +74,7 @@ struct StoreExchangeTests {
                     at: instant(1))
             }
             #expect(exchange.requests(at: instant(2_100)).isEmpty)
-            #expect(exchange.end == .failure(end))
+            #expect(exchange.result == .failure(end))
         }
     }
 
@@ -92,7 +92,7 @@ struct StoreExchangeTests {
         #expect(first != nil)
         #expect(change(in: second[0]) == first)
         #expect(exchange.requests(at: instant(2_100)).isEmpty)
-        #expect(exchange.end == .failure(.noAnswer(isUndecided: true)))
+        #expect(exchange.result == .failure(.noAnswer(isUndecided: true)))
     }
 }
 

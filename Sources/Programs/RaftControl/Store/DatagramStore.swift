@@ -51,11 +51,11 @@ final class DatagramStore: StoreAccess {
     /// do.
     ///
     /// For a change, `key` is the first key that it affects. For a read, it is `nil`.
-    private func perform(_ operation: StoreExchange.Goal, changing key: StoreKey?) throws
+    private func perform(_ operation: StoreExchange.Operation, changing key: StoreKey?) throws
         -> StoreResponse
     {
         do {
-            return try store.reach(operation)
+            return try store.perform(operation)
         } catch StoreExchange.Failure.refused(.forbidden) {
             throw StoreProblem(
                 .forbidden,

@@ -58,9 +58,9 @@ extension SimulatedCluster {
             send(signed, from: client, to: clients[client].machines[request.peerIndex])
         }
         guard let exchange = clients[client].exchange else { return }
-        if let end = exchange.end {
+        if let result = exchange.result {
             clients[client].leader = exchange.leader
-            return self.finishOperation(outcome(of: end), of: client, by: replier)
+            return self.finishOperation(outcome(of: result), of: client, by: replier)
         }
         let time = max(now + 1, TrueTime(microseconds: Int64(exchange.deadline.microseconds)))
         guard time < clients[client].wakeTime else { return }
@@ -174,7 +174,7 @@ extension Instant {
 extension SimulatedClient.Operation {
     /// Returns the request that `raftctl` would make for this operation, with `term` as the fencing
     /// token of a change.
-    fileprivate func exchangeOperation(in term: Term?) -> StoreExchange.Goal {
+    fileprivate func exchangeOperation(in term: Term?) -> StoreExchange.Operation {
         let conditions = expected.map { [StoreCondition(key, .revision($0.revision))] } ?? []
         return switch effect {
         case .none: .read(.value(key, unless: nil))
