@@ -9,15 +9,15 @@ extension HTTPStoreRequest.Write {
     /// - Throws: The first error in the body.
     init(json bytes: [UInt8]) throws(StoreProblem) {
         guard !bytes.prefix(4).contains(0) else {
-            throw .json("the content is in UTF-16 or UTF-32: send it in UTF-8")
+            throw .invalidJSON("the content is in UTF-16 or UTF-32: send it in UTF-8")
         }
         let value: JSONValue
         do throws(JSONSyntaxError) {
-            value = try JSONParser.parseValue(bytes.withMarkAsSpaces)
+            value = try JSONParser.parseValue(bytes.withByteOrderMarkBlanked)
         } catch {
-            throw .json("\(error.expected) is expected after \(error.offset) bytes")
+            throw .invalidJSON("\(error.expected) is expected after \(error.offset) bytes")
         }
-        let fields = try value.fields("the content", knowing: ["if", "do"])
+        let fields = try value.fields("the content", allowing: ["if", "do"])
         let conditions = try fields.list("if")
         let changes = try fields.list("do")
         guard conditions.count + changes.count <= StoreLimits.requestParts else {
@@ -26,7 +26,7 @@ extension HTTPStoreRequest.Write {
                 "a request has at most \(StoreLimits.requestParts) conditions and changes",
                 limit: StoreLimits.requestParts)
         }
-        style = .several
+        style = .transaction
         self.conditions = []
         for condition in conditions { self.conditions.append(try StoreCondition(condition)) }
         var edits: [StoreChange] = []
@@ -38,10 +38,10 @@ extension HTTPStoreRequest.Write {
 extension StoreCondition {
     /// Parses a condition of the form `{"key":"…","revision":3}`.
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
-        let fields = try value.fields("a condition", knowing: ["key", "revision"])
+        let fields = try value.fields("a condition", allowing: ["key", "revision"])
         guard let key = try fields.text("key"), case .number(let number)? = fields["revision"],
             let revision = LogIndex(revision: number)
-        else { throw .json(#"a condition is {"key":"…","revision":3}"#) }
+        else { throw .invalidJSON(#"a condition is {"key":"…","revision":3}"#) }
         self.init(try StoreKey(checking: Array(key.utf8)), .revision(revision))
     }
 }
@@ -51,7 +51,7 @@ extension StoreChange {
     /// `{"delete":"…"}`.
     fileprivate init(_ value: JSONValue) throws(StoreProblem) {
         let fields = try value.fields(
-            "a change", knowing: ["put", "value", "value64", "delete"])
+            "a change", allowing: ["put", "value", "value64", "delete"])
         let put = try fields.text("put")
         let delete = try fields.text("delete")
         let text = try fields.text("value")
@@ -62,11 +62,11 @@ extension StoreChange {
             self = .put(try StoreKey(checking: Array(name.utf8)), value: Array(text.utf8))
         case (let name?, nil, nil, let encoded?):
             guard let value = Base64.decode(encoded) else {
-                throw .json("value64 is padded Base64")
+                throw .invalidJSON("value64 is padded Base64")
             }
             self = .put(try StoreKey(checking: Array(name.utf8)), value: value)
         case _:
-            throw .json(
+            throw .invalidJSON(
                 #"a change is {"put":"…","value":"…"}, {"put":"…","value64":"…"} or {"delete":"…"}"#
             )
         }
@@ -76,16 +76,18 @@ extension StoreChange {
 extension JSONValue {
     /// Returns the fields of this JSON object, and throws if a field is unknown or appears twice.
     fileprivate func fields(
-        _ subject: String, knowing names: Set<String>
+        _ subject: String, allowing names: Set<String>
     ) throws(StoreProblem) -> [String: JSONValue] {
-        guard case .object(let members) = self else { throw .json("\(subject) is not an object") }
+        guard case .object(let members) = self else {
+            throw .invalidJSON("\(subject) is not an object")
+        }
         var fields: [String: JSONValue] = [:]
         for member in members {
             guard names.contains(member.key) else {
-                throw .json("\(subject) has no field \(member.key.quoted)")
+                throw .invalidJSON("\(subject) has no field \(member.key.quoted)")
             }
             guard fields.updateValue(member.value, forKey: member.key) == nil else {
-                throw .json("\(subject) has the field \(member.key.quoted) twice")
+                throw .invalidJSON("\(subject) has the field \(member.key.quoted) twice")
             }
         }
         return fields
@@ -97,14 +99,18 @@ extension [String: JSONValue] {
     /// missing.
     fileprivate func list(_ name: String) throws(StoreProblem) -> [JSONValue] {
         guard let value = self[name] else { return [] }
-        guard case .list(let elements) = value else { throw .json("\(name.quoted) is not a list") }
+        guard case .list(let elements) = value else {
+            throw .invalidJSON("\(name.quoted) is not a list")
+        }
         return elements
     }
 
     /// Returns the string in this field, or `nil` if the field is missing.
     fileprivate func text(_ name: String) throws(StoreProblem) -> String? {
         guard let value = self[name] else { return nil }
-        guard case .string(let text) = value else { throw .json("\(name.quoted) is not a string") }
+        guard case .string(let text) = value else {
+            throw .invalidJSON("\(name.quoted) is not a string")
+        }
         return text
     }
 }
@@ -113,13 +119,13 @@ extension [UInt8] {
     /// The same bytes with a leading byte-order mark replaced by spaces.
     ///
     /// A JSON parser may ignore that mark (RFC 8259, §8.1).
-    fileprivate var withMarkAsSpaces: [UInt8] {
+    fileprivate var withByteOrderMarkBlanked: [UInt8] {
         starts(with: "\u{FEFF}".utf8) ? Array("   ".utf8) + dropFirst(3) : self
     }
 }
 
 extension StoreProblem {
-    fileprivate static func json(_ message: String) -> StoreProblem {
+    fileprivate static func invalidJSON(_ message: String) -> StoreProblem {
         StoreProblem(.badRequest, message)
     }
 }

@@ -12,12 +12,12 @@ extension HTTPStoreRequest {
     /// An HTTP request that reads a value or lists keys, possibly after waiting for a change.
     struct Read: Hashable, Sendable {
         /// The data that a read asks for, which is either one key's value or a listing of keys.
-        enum Subject: Hashable, Sendable {
+        enum Target: Hashable, Sendable {
             case value(StoreKey)
             case listing(StoreKey.Prefix, withValues: Bool)
         }
 
-        let subject: Subject
+        let target: Target
 
         /// The revision that the client already knows, so that the response waits until the data
         /// has changed.
@@ -33,7 +33,7 @@ extension HTTPStoreRequest {
         /// The key or prefix with each `+` replaced by a space, which the client may have meant.
         ///
         /// It is `nil` if the key or prefix contains no `+`.
-        var withSpaces: [UInt8]?
+        var nameWithSpaces: [UInt8]?
 
         /// How long a read waits for a change if the client gives no time, in seconds.
         static let defaultWait = 30
@@ -43,9 +43,9 @@ extension HTTPStoreRequest {
 
         /// Returns whether the read can be answered now, because it waits for no change or the
         /// change has happened.
-        func isDue(in store: Store) -> Bool {
+        func isReady(in store: Store) -> Bool {
             guard let after else { return true }
-            switch subject {
+            switch target {
             case .value(let key):
                 let revision = store.entries[key]?.revision ?? .zero
                 return revision != after
@@ -60,11 +60,11 @@ extension HTTPStoreRequest {
     struct Write: Hashable, Sendable {
         /// The form of the HTTP response to a successful change, which depends on the request's
         /// method.
-        enum Style: Hashable, Sendable {
-            case put, delete, several
+        enum ResponseStyle: Hashable, Sendable {
+            case put, delete, transaction
         }
 
-        let style: Style
+        let style: ResponseStyle
         var conditions: [StoreCondition] = []
         let changes: [StoreChange]
 
@@ -78,7 +78,7 @@ extension HTTPStoreRequest {
         /// request's headers also allow.
         ///
         /// Returns `nil` if the outcome is final.
-        func retry(after outcome: StoreOutcome) -> HTTPStoreRequest.Write? {
+        func nextAttempt(after outcome: StoreOutcome) -> HTTPStoreRequest.Write? {
             guard case .conflict(let key, let found) = outcome, let preconditions,
                 preconditions.allows(found)
             else { return nil }
@@ -95,10 +95,10 @@ extension HTTPStoreRequest {
     /// - Throws: The first error in the request.
     init(_ request: Request) throws(StoreProblem) {
         if request.path == "/store" {
-            self = try Self.store(request)
+            self = try Self.parseStoreRequest(request)
         } else if request.path.hasPrefix("/store/") {
             let name = try [UInt8](percentEncoded: request.path.dropFirst("/store/".count))
-            self = try Self.key(StoreKey(checking: name), request)
+            self = try Self.parseKeyRequest(StoreKey(checking: name), request)
         } else {
             throw StoreProblem(.notFound, "the keys are at /store/KEY, and all of them at /store")
         }
@@ -106,41 +106,43 @@ extension HTTPStoreRequest {
 
     /// Returns the HTTP methods that are allowed for a path, or `nil` if the store does not serve
     /// that path.
-    static func methods(of path: String) -> [Request.Method]? {
-        if path == StoreService.leadPath { return [.post] }
+    static func allowedMethods(for path: String) -> [Request.Method]? {
+        if path == StoreHTTPHandler.leadPath { return [.post] }
         if path == "/store" { return [.get, .head, .options, .post] }
         return path.hasPrefix("/store/") ? [.get, .head, .options, .put, .delete] : nil
     }
 
     /// Parses a request for the path `/store`, which lists keys or applies a transaction.
-    private static func store(_ request: Request) throws(StoreProblem) -> HTTPStoreRequest {
+    private static func parseStoreRequest(_ request: Request) throws(StoreProblem)
+        -> HTTPStoreRequest
+    {
         switch request.method {
         case .get, .head, .options:
             let query = try QueryString(
                 request.query, knowing: ["prefix", "values", "after", "wait"])
             let prefix = StoreKey.Prefix(query.bytes("prefix") ?? [])
-            let subject = HTTPStoreRequest.Read.Subject.listing(
+            let subject = HTTPStoreRequest.Read.Target.listing(
                 prefix, withValues: try query.flag("values"))
-            return .read(try read(subject, spelled: query.spelling("prefix"), query, request))
+            return .read(try parseRead(subject, spelled: query.rawValue("prefix"), query, request))
         case .post:
             _ = try QueryString(request.query, knowing: [])
             guard request.ifMatch == nil, request.ifNoneMatch == nil else {
                 throw StoreProblem(.badRequest, #"the conditions of a POST belong into "if""#)
             }
             return .change(try HTTPStoreRequest.Write(json: request.content))
-        case .put, .delete: throw .method(request, "/store takes GET and POST")
+        case .put, .delete: throw .methodNotAllowed(request, "/store takes GET and POST")
         }
     }
 
     /// Parses a request for the path `/store/KEY`, which reads, writes or deletes one key.
-    private static func key(
+    private static func parseKeyRequest(
         _ key: StoreKey, _ request: Request
     ) throws(StoreProblem) -> HTTPStoreRequest {
         switch request.method {
         case .get, .head, .options:
             let query = try QueryString(request.query, knowing: ["after", "wait"])
             let spelling = request.path.dropFirst("/store/".count)
-            return .read(try read(.value(key), spelled: spelling, query, request))
+            return .read(try parseRead(.value(key), spelled: spelling, query, request))
         case .put, .delete:
             _ = try QueryString(request.query, knowing: [])
             let isPut = request.method == .put
@@ -150,30 +152,31 @@ extension HTTPStoreRequest {
                 HTTPStoreRequest.Write(
                     style: isPut ? .put : .delete, conditions: preconditions.conditions(on: key),
                     changes: [change], preconditions: preconditions))
-        case .post: throw .method(request, "a key takes GET, PUT and DELETE; /store takes POST")
+        case .post:
+            throw .methodNotAllowed(request, "a key takes GET, PUT and DELETE; /store takes POST")
         }
     }
 
     /// Parses the query parameters and conditional headers of a read.
     ///
     /// `spelling` is the key or prefix before percent-decoding.
-    private static func read(
-        _ subject: HTTPStoreRequest.Read.Subject, spelled spelling: Substring, _ query: QueryString,
+    private static func parseRead(
+        _ target: HTTPStoreRequest.Read.Target, spelled spelling: Substring, _ query: QueryString,
         _ request: Request
     ) throws(StoreProblem) -> HTTPStoreRequest.Read {
         let after = try query.revision("after")
         let wait = try query.seconds("wait", upTo: HTTPStoreRequest.Read.longestWait)
         return HTTPStoreRequest.Read(
-            subject: subject, after: after,
+            target: target, after: after,
             wait: wait ?? .seconds(HTTPStoreRequest.Read.defaultWait),
             preconditions: Preconditions(reading: request),
-            withSpaces: spelling.contains("+")
+            nameWithSpaces: spelling.contains("+")
                 ? try [UInt8](percentEncoded: String(spelling.map { $0 == "+" ? " " : $0 })) : nil)
     }
 }
 
 extension StoreProblem {
-    fileprivate static func method(_ request: Request, _ advice: String) -> StoreProblem {
+    fileprivate static func methodNotAllowed(_ request: Request, _ advice: String) -> StoreProblem {
         StoreProblem(
             .methodNotAllowed, "\(request.method.rawValue) is not possible here: \(advice)")
     }

@@ -20,7 +20,7 @@ enum PendingRequest {
     case lead
 
     /// The time at which the request times out, or `nil` if it has no timeout.
-    var until: Instant? {
+    var deadline: Instant? {
         switch self {
         case .change(_, _, let until), .retry(_, let until), .read(_, _, let until),
             .watch(_, let until):
@@ -31,7 +31,7 @@ enum PendingRequest {
 
     /// Whether this is a read that has waited for a change, and must now be confirmed by the leader
     /// again.
-    var isUnasked: Bool {
+    var needsReadTicket: Bool {
         if case .read(_, nil, _) = self { true } else { false }
     }
 
@@ -45,5 +45,5 @@ enum PendingRequest {
 extension [Int: PendingRequest] {
     /// The pending requests sorted by connection number, so that their order does not depend on the
     /// hash seed of the process.
-    var inOrder: [(key: Int, value: PendingRequest)] { sorted { $0.key < $1.key } }
+    var sortedByConnection: [(key: Int, value: PendingRequest)] { sorted { $0.key < $1.key } }
 }

@@ -7,14 +7,14 @@ internal import RaftStore
 /// The entity tag of a key is its revision. Revision zero stands for a key that does not exist.
 struct Preconditions: Hashable, Sendable {
     /// The parsed value of an `If-Match` or `If-None-Match` header.
-    fileprivate enum Tags: Hashable, Sendable {
+    fileprivate enum EntityTags: Hashable, Sendable {
         /// The wildcard `*`, which matches any key that exists.
         case any
         case revisions([LogIndex])
     }
 
-    private var match: Tags?
-    private var noneMatch: Tags?
+    private var match: EntityTags?
+    private var noneMatch: EntityTags?
 
     /// Creates preconditions that allow every request.
     init() {}
@@ -24,14 +24,15 @@ struct Preconditions: Hashable, Sendable {
     /// A server "MUST ignore" the preconditions of an OPTIONS request (§13.2.1).
     init(reading request: Request) {
         guard request.method != .options else { return }
-        match = request.ifMatch.map { Tags($0, acceptsWeak: false) ?? .revisions([]) }
-        noneMatch = request.ifNoneMatch.map { Tags($0, acceptsWeak: true) ?? .revisions([]) }
+        match = request.ifMatch.map { EntityTags($0, acceptsWeak: false) ?? .revisions([]) }
+        noneMatch = request.ifNoneMatch.map { EntityTags($0, acceptsWeak: true) ?? .revisions([]) }
     }
 
     /// Parses the preconditions of a change, and throws if a header is invalid.
     init(changing request: Request) throws(StoreProblem) {
-        match = try Tags(checking: request.ifMatch, "If-Match", acceptsWeak: false)
-        noneMatch = try Tags(checking: request.ifNoneMatch, "If-None-Match", acceptsWeak: true)
+        match = try EntityTags(checking: request.ifMatch, "If-Match", acceptsWeak: false)
+        noneMatch = try EntityTags(
+            checking: request.ifNoneMatch, "If-None-Match", acceptsWeak: true)
         // A missing key has no revision, so a DELETE cannot match revision zero.
         guard request.method == .delete, case .revisions(let revisions)? = match else { return }
         match = .revisions(revisions.filter { $0 > .zero })
@@ -52,7 +53,7 @@ struct Preconditions: Hashable, Sendable {
     /// The HTTP status to send instead of a key listing, which has no entity tag to match.
     ///
     /// It is `nil` if the preconditions allow the listing.
-    var statusOfListing: Status? {
+    var statusInsteadOfListing: Status? {
         if case .revisions? = match { return .preconditionFailed }
         return noneMatch == .any ? .notModified : nil
     }
@@ -76,15 +77,17 @@ struct Preconditions: Hashable, Sendable {
     /// - Returns: The conditions for the next attempt.
     func conditions(on key: StoreKey, found: LogIndex? = nil) -> [StoreCondition] {
         guard match != nil || noneMatch != nil else { return [] }
-        let excluded = noneMatch?.listed ?? []
+        let excluded = noneMatch?.listedRevisions ?? []
         switch (match, found) {
         case (.revisions(let revisions)?, nil):
             // The newest allowed revision is the most likely one.
-            guard let guess = revisions.filter(allows).max() else { return Self.impossible(key) }
+            guard let guess = revisions.filter(allows).max() else {
+                return Self.unsatisfiableConditions(on: key)
+            }
             return [StoreCondition(key, .revision(guess))]
         case (.revisions?, let found?): return [StoreCondition(key, .revision(found))]
         case (.any?, nil) where noneMatch == nil: return [StoreCondition(key, .present)]
-        case (.any?, nil): return Self.impossible(key)
+        case (.any?, nil): return Self.unsatisfiableConditions(on: key)
         case (nil, nil): return [StoreCondition(key, .revision(.zero))]
         case (_, let found?):
             // Revisions only increase. Once the key is past the last excluded revision, any
@@ -96,18 +99,18 @@ struct Preconditions: Hashable, Sendable {
 
     /// Returns conditions that can never hold, so that the resulting conflict reveals the key's
     /// current revision.
-    private static func impossible(_ key: StoreKey) -> [StoreCondition] {
+    private static func unsatisfiableConditions(on key: StoreKey) -> [StoreCondition] {
         [StoreCondition(key, .present), StoreCondition(key, .revision(.zero))]
     }
 }
 
-extension Preconditions.Tags {
-    fileprivate var listed: [LogIndex] {
+extension Preconditions.EntityTags {
+    fileprivate var listedRevisions: [LogIndex] {
         if case .revisions(let revisions) = self { revisions } else { [] }
     }
 
     fileprivate func contains(_ revision: LogIndex) -> Bool {
-        self == .any ? revision > .zero : listed.contains(revision)
+        self == .any ? revision > .zero : listedRevisions.contains(revision)
     }
 
     fileprivate init?(

@@ -8,7 +8,7 @@ internal import RaftStore
 /// must not be silently ignored.
 struct QueryString {
     private var values: [String: [UInt8]] = [:]
-    private var spellings: [String: Substring] = [:]
+    private var rawValues: [String: Substring] = [:]
 
     /// Parses a query string.
     ///
@@ -24,8 +24,8 @@ struct QueryString {
             guard names.contains(name) else {
                 throw StoreProblem(.badRequest, "there is no parameter \(name.quoted) here")
             }
-            spellings[name] = parts.count > 1 ? parts[1] : ""
-            let value = try [UInt8](percentEncoded: spelling(name))
+            rawValues[name] = parts.count > 1 ? parts[1] : ""
+            let value = try [UInt8](percentEncoded: rawValue(name))
             guard values.updateValue(value, forKey: name) == nil else {
                 throw StoreProblem(.badRequest, "the parameter \(name) is there twice")
             }
@@ -37,7 +37,7 @@ struct QueryString {
 
     /// Returns the value of a parameter before percent-decoding, or an empty string if the
     /// parameter is missing.
-    func spelling(_ name: String) -> Substring { spellings[name] ?? "" }
+    func rawValue(_ name: String) -> Substring { rawValues[name] ?? "" }
 
     /// Parses a Boolean parameter, which must be `0` or `1`.
     ///

@@ -19,9 +19,9 @@ extension Response {
     }
 
     /// Creates the HTTP response for a change that was applied with this outcome.
-    init(_ outcome: StoreOutcome, to style: HTTPStoreRequest.Write.Style) {
+    init(_ outcome: StoreOutcome, to style: HTTPStoreRequest.Write.ResponseStyle) {
         guard case .done(let revision) = outcome else {
-            self.init(outcome.problem ?? .unknown, isAboutKey: style != .several)
+            self.init(outcome.problem ?? .unknown, isAboutKey: style != .transaction)
             return
         }
         switch style {
@@ -29,7 +29,7 @@ extension Response {
             self.init(.noContent)
             tag = "\(revision)"
         case .delete: self.init(.noContent)
-        case .several: self.init(.ok, .json, "{\"revision\":\(revision)}\n")
+        case .transaction: self.init(.ok, .json, "{\"revision\":\(revision)}\n")
         }
     }
 
@@ -58,7 +58,9 @@ extension Response {
     init(_ key: StoreKey, in store: Store, for read: HTTPStoreRequest.Read) {
         guard let entry = store.entries[key] else {
             var problem = StoreProblem.missing(key)
-            if let other = read.withSpaces.flatMap({ StoreKey($0) }), store.entries[other] != nil {
+            if let other = read.nameWithSpaces.flatMap({ StoreKey($0) }),
+                store.entries[other] != nil
+            {
                 problem.message +=
                     ", but it has \("\(other)".quoted): \(SocketListingRequest.plusSignHint)"
             }
@@ -79,7 +81,7 @@ extension Response {
     /// Creates the response for a key listing whose preconditions fail, or returns `nil` if the
     /// listing may be sent.
     init?(insteadOfListingFor read: HTTPStoreRequest.Read) {
-        switch read.preconditions.statusOfListing {
+        switch read.preconditions.statusInsteadOfListing {
         case nil: return nil
         case .notModified?: self.init(.notModified)
         case _?:
@@ -90,7 +92,7 @@ extension Response {
     /// Creates the 304 response for a read that waited for a change until its time ran out.
     init(unchanged read: HTTPStoreRequest.Read) {
         self.init(.notModified)
-        if case .value = read.subject, let revision = read.after, revision > .zero {
+        if case .value = read.target, let revision = read.after, revision > .zero {
             tag = "\(revision)"
         }
     }
@@ -162,10 +164,10 @@ extension StoreProblem {
     static let fenced = StoreProblem(.fenced, "this leadership is over")
 }
 
-extension StoreService {
+extension StoreHTTPHandler {
     /// The raw bytes of the 403 response for a process that is not allowed to connect to the
     /// store's socket.
-    package static let refusal: [UInt8] = {
+    package static let forbiddenResponse: [UInt8] = {
         let problem = StoreProblem(
             .forbidden,
             "only the guarded command and what it started, root, and the user of raftd may connect")
@@ -189,7 +191,7 @@ extension Limits {
         // A client that sends too much must be able to read the error before the connection is
         // reset.
         limits.lingerBytes = 1 << 26
-        limits.allowedMethodsForPath = { HTTPStoreRequest.methods(of: $0) }
+        limits.allowedMethodsForPath = { HTTPStoreRequest.allowedMethods(for: $0) }
         limits.makeErrorResponse = { status, method in
             let body = status.problem(of: method).json + [UInt8(ascii: "\n")]
             return Response(status == .uriTooLong ? .contentTooLarge : status, .json, body)

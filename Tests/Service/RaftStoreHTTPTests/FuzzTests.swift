@@ -52,7 +52,7 @@ extension StoreDesk {
         var statuses: Set<Int> = []
         for number in service.server.connectionNumbers {
             while let answer = response(number) { statuses.insert(answer.status) }
-            if service.server.isClosed(number) { service.forget(number) }
+            if service.server.isClosed(number) { service.removeConnection(number) }
         }
         return statuses
     }

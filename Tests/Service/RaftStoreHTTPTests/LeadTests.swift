@@ -11,7 +11,7 @@ struct LeadTests {
     private var desk = StoreDesk()
     private let granted = StoreDesk.Answer(200, "{\"term\":3}\n")
 
-    init() { desk.service = StoreService(standby: 9) }
+    init() { desk.service = StoreHTTPHandler(standby: 9) }
 
     private mutating func grant() {
         _ = desk.send("POST /lead")
@@ -41,9 +41,9 @@ struct LeadTests {
         let first = desk.send("POST /lead")
         let second = desk.send("POST /lead")
         desk.service.respondToLeadRequests(with: .notYet, at: desk.now)
-        desk.service.forget(first)
+        desk.service.removeConnection(first)
         #expect(desk.service.takeRequests(at: desk.now) == [])
-        desk.service.forget(second)
+        desk.service.removeConnection(second)
         #expect(desk.service.deadline == .zero)
         #expect(desk.service.takeRequests(at: desk.now) == [.asksToLead(false, run: 9)])
     }

@@ -128,9 +128,9 @@ struct StandardTests {
         desk.answer()
         let changing = desk.send("PUT /store/a", [], [1])
         desk.answer()
-        #expect(desk.service.takeAnswered() == [changing] + watching)
+        #expect(desk.service.takeAnsweredConnections() == [changing] + watching)
         let late = (1...40).map { _ in desk.send("GET /store/a") }
         desk.service.advance(to: .seconds(10))
-        #expect(desk.service.takeAnswered() == late)
+        #expect(desk.service.takeAnsweredConnections() == late)
     }
 }

@@ -8,7 +8,7 @@ import RaftStore
 
 /// A service of term 3 with a store behind it, and clients that send whole requests.
 struct StoreDesk {
-    var service = StoreService(in: Term(3))
+    var service = StoreHTTPHandler(in: Term(3))
     var store = Store()
     var now = Instant.zero
     /// The requests that the leader has not answered yet.
@@ -50,7 +50,7 @@ struct StoreDesk {
             let answers = unanswered.compactMap { answer(to: $0) }
             for case .list(let request) in service.handleResults(answers, from: store, at: now) {
                 let listing = FinishedListing(request: request, json: request.json(from: store))
-                service.finish([listing], at: now)
+                service.sendListings([listing], at: now)
             }
             unanswered = service.takeRequests(at: now)
         }

@@ -143,7 +143,7 @@ struct LeaderTests {
         let watching = desk.send("GET /store/a?after=0")
         desk.answer()
         let changing = desk.send("PUT /store/b", [], [1])
-        desk.service.end(at: .zero)
+        desk.service.failAllRequests(at: .zero)
         #expect([watching, changing].map { desk.response($0)?.status } == [409, 504])
     }
 }

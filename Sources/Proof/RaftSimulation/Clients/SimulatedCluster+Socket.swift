@@ -76,10 +76,10 @@ extension SimulatedCluster {
         let time = clock(index)
         _ = peers[index].storeService?.handleResults(answers, from: store, at: time)
         let isOver = !node.isLeader || peers[index].storeService?.term != node.durable.term
-        if isOver { peers[index].storeService?.end(at: time) }
+        if isOver { peers[index].storeService?.failAllRequests(at: time) }
         sendResponses(at: index)
         guard isOver else { return }
-        peers[index].storeService = node.isLeader ? StoreService(in: node.durable.term) : nil
+        peers[index].storeService = node.isLeader ? StoreHTTPHandler(in: node.durable.term) : nil
     }
 
     /// Delivers a peer's pending HTTP responses to the clients, which then close their connections.
@@ -94,7 +94,7 @@ extension SimulatedCluster {
                 peers[index].storeService?.server.didSend(output.count, to: number, at: time)
             }
             guard !response.isEmpty else { continue }
-            peers[index].storeService?.forget(number)
+            peers[index].storeService?.removeConnection(number)
             guard let client = clients.firstIndex(where: { $0.connection == number }),
                 clients[client].operation != nil
             else { continue }

@@ -13,7 +13,7 @@ extension SimulatedCluster {
             let node = peers[index].node
             report(checker.commands.checkOrder(order, of: node, index, at: clock(index)), by: index)
             if case .standBy(let run) = order {
-                peers[index].standbySocket = (run, StoreService(standby: run))
+                peers[index].standbySocket = (run, StoreHTTPHandler(standby: run))
             }
             supervise(.order(order), at: index)
         }

@@ -61,7 +61,7 @@ extension SimulatedCluster {
         }
         switch (action, standby.leadRequest) {
         case (0, let connection?):
-            peers[index].standbySocket?.service.forget(connection)
+            peers[index].standbySocket?.service.removeConnection(connection)
             peers[index].command?.standby?.leadRequest = nil
         case (2, _):
             _ = send(Request.Method.put.encodeRequest("/store/standby"), byStandbyOf: index)
@@ -135,7 +135,7 @@ extension SimulatedCluster {
             let socket = peers[index].standbySocket, socket.run == standby.number,
             let response = ReceivedResponse(Array(socket.service.server.output(of: connection)))
         else { return }
-        peers[index].standbySocket?.service.forget(connection)
+        peers[index].standbySocket?.service.removeConnection(connection)
         peers[index].command?.standby?.leadRequest = nil
         guard response.status == 200 else { return }
         let text = String(decoding: response.body, as: UTF8.self)

@@ -114,11 +114,11 @@ struct SimulatedPeer: Sendable {
 
     /// The HTTP socket through which the service reaches the store during this peer's current or
     /// most recent leadership, if any.
-    var storeService: StoreService?
+    var storeService: StoreHTTPHandler?
 
     /// The HTTP socket of the standby command and the number of the standby's run, or `nil` if no
     /// such socket is open.
-    var standbySocket: (run: UInt64, service: StoreService)?
+    var standbySocket: (run: UInt64, service: StoreHTTPHandler)?
 
     /// The way in which the service fails on this machine even after the cluster is healed, or
     /// `nil` if the service works.

@@ -16,7 +16,7 @@ final class StoreSocket {
 
     private var listener: UnixSocketListener
     private var sockets: HTTPSockets
-    private var service: StoreService
+    private var service: StoreHTTPHandler
 
     /// The rejected clients whose connections are still open, oldest first.
     private var rejectedClients: [RejectedClient] = []
@@ -40,10 +40,10 @@ final class StoreSocket {
     }
 
     convenience init(at path: String, in term: Term) throws(SystemError) {
-        try self.init(at: path, StoreService(in: term))
+        try self.init(at: path, StoreHTTPHandler(in: term))
     }
 
-    init(at path: String, _ service: StoreService) throws(SystemError) {
+    init(at path: String, _ service: StoreHTTPHandler) throws(SystemError) {
         listener = try UnixSocketListener(at: path)
         sockets = try HTTPSockets(
             listener: listener.descriptor, bytesPerRead: 1 << 15, acceptsPerIteration: 16)
@@ -93,7 +93,7 @@ final class StoreSocket {
         let inputs = service.takeRequests(at: now) {
             sockets.client(of: $0).map(isCommand) ?? false
         }
-        try send(to: connectionNumbers + service.takeAnswered(), at: now)
+        try send(to: connectionNumbers + service.takeAnsweredConnections(), at: now)
         return inputs
     }
 
@@ -108,7 +108,7 @@ final class StoreSocket {
     ) throws(SystemError) -> FileDescriptor? {
         guard let stream = try listener.accept() else { return nil }
         if let client = UnixSocketClient(of: stream), isAdmitted(client) { return stream }
-        _ = try? stream.write(StoreService.refusal[...])
+        _ = try? stream.write(StoreHTTPHandler.forbiddenResponse[...])
         stream.endWriting()
         if rejectedClients.count == Self.maximumRejectedClients { rejectedClients.removeFirst() }
         rejectedClients.append(RejectedClient(stream, closeTime: now + Self.rejectedClientTimeout))
@@ -124,25 +124,25 @@ final class StoreSocket {
         lead: LeadResponse = .notYet, at now: Instant
     ) -> [ServiceInput] {
         service.respondToLeadRequests(with: lead, at: now)
-        service.finish(listings, at: now)
+        service.sendListings(listings, at: now)
         let inputs = service.handleResults(answers, from: store, at: now)
         // If sending fails with a system error, a client that waits too long gets an error
         // response.
-        try? send(to: service.takeAnswered(), at: now)
+        try? send(to: service.takeAnsweredConnections(), at: now)
         return inputs
     }
 
     /// Ends all pending requests because this peer no longer leads, and sends as much of the
     /// responses as is possible without blocking.
     func endAllRequests(at now: Instant) {
-        service.end(at: now)
+        service.failAllRequests(at: now)
         for number in service.server.connectionNumbers { try? send(to: [number], at: now) }
     }
 
     private func send(to numbers: [Int], at now: Instant) throws(SystemError) {
         for number in numbers {
             try sockets.send(to: number, from: &service.server, at: now)
-            if service.server.isClosed(number) { service.forget(number) }
+            if service.server.isClosed(number) { service.removeConnection(number) }
         }
     }
 }

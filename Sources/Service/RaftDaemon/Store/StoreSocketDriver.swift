@@ -33,10 +33,10 @@ struct StoreSocketDriver {
             }
         }
 
-        fileprivate var service: StoreService {
+        fileprivate var service: StoreHTTPHandler {
             switch self {
-            case .leadership(let term): StoreService(in: term)
-            case .standby(let run): StoreService(standby: run)
+            case .leadership(let term): StoreHTTPHandler(in: term)
+            case .standby(let run): StoreHTTPHandler(standby: run)
             }
         }
     }

@@ -5,7 +5,7 @@ package import RaftService
 internal import RaftStore
 
 // `POST /lead`, with which the service waits until it may act as the leader and learns its term.
-extension StoreService {
+extension StoreHTTPHandler {
     static let leadPath = "/lead"
 
     /// Whether `ServiceServer` has yet to learn that the standby has sent a request to lead, or no
@@ -61,7 +61,9 @@ extension StoreService {
             response = Response(.ok, .json, "{\"term\":\(granted)}\n")
         case .granted, .fenced: response = Response(.askedToEnd)
         }
-        for case (let number, .lead) in requests.inOrder { respond(response, to: number, at: now) }
+        for case (let number, .lead) in requests.sortedByConnection {
+            respond(response, to: number, at: now)
+        }
     }
 
     /// Binds a standby's socket to a term.

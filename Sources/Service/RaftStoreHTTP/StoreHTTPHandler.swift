@@ -21,7 +21,7 @@ package import RaftStore
 ///
 /// Only an applied log entry can reject a change for good. If the leader does not accept a change,
 /// the error is "busy". If the outcome is not known, the error is "unknown".
-package struct StoreService: Sendable {
+package struct StoreHTTPHandler: Sendable {
     /// The HTTP server, which holds the state of the client connections.
     package var server = HTTPServer(.store)
 
@@ -50,20 +50,20 @@ package struct StoreService: Sendable {
 
     /// The connection of each proposed change that has no result yet, keyed by the proposal's
     /// ticket.
-    private var commands: [UInt64: Int] = [:]
+    private var connectionsByTicket: [UInt64: Int] = [:]
 
     private var lastTicket: UInt64 = 0
 
     /// The store's revision when the reads that wait for a change were last checked.
-    private var seen = LogIndex.zero
+    private var lastCheckedRevision = LogIndex.zero
 
     /// The connections that have been given a response since the last call of
     /// ``takeAnsweredConnections()``.
-    private var answered: [Int] = []
+    private var answeredConnections: [Int] = []
 
     /// The key listings whose clients have disconnected since the last call of
     /// ``takeRequests(at:isFromCommand:)``.
-    private var withdrawn: [SocketListingRequest] = []
+    private var withdrawnListings: [SocketListingRequest] = []
 
     /// How long a request waits for a result from the leader before it fails.
     static let leaderTimeout = Duration.seconds(10)
@@ -75,7 +75,7 @@ package struct StoreService: Sendable {
     private static let maximumBytesPerIteration = 1 << 17
 
     /// The number of unsent response bytes above which further key listings are rejected as busy.
-    private static let unsentBytes = 1 << 24
+    private static let maximumUnsentBytes = 1 << 24
 
     /// Creates the handler for a service that runs under the lease of this term.
     package init(in term: Term) {
@@ -97,14 +97,16 @@ package struct StoreService: Sendable {
     package var deadline: Instant? {
         if hasWorkDue { return .zero }
         return requests.values.reduce(server.deadline) { first, request in
-            request.until.map { min(first ?? $0, $0) } ?? first
+            request.deadline.map { min(first ?? $0, $0) } ?? first
         }
     }
 
     /// Whether `takeRequests` has work to do, such as a new request or a change to propose again.
     private var hasWorkDue: Bool {
         if hasLeadStateChanged { return true }
-        if !withdrawn.isEmpty || requests.values.contains(where: \.isUnasked) { return true }
+        if !withdrawnListings.isEmpty || requests.values.contains(where: \.needsReadTicket) {
+            return true
+        }
         return server.waitingConnections.contains { requests[$0]?.isRetry ?? true }
     }
 
@@ -123,8 +125,8 @@ package struct StoreService: Sendable {
     package mutating func takeRequests(
         at now: Instant, isFromCommand: (Int) -> Bool = { _ in false }
     ) -> [ServiceInput] {
-        var inputs = withdrawn.map(ServiceInput.withdrawn)
-        withdrawn = []
+        var inputs = withdrawnListings.map(ServiceInput.withdrawn)
+        withdrawnListings = []
         let readTicket = lastTicket + 1
         var hasReads = assignTicketToQueuedReads(readTicket)
         var bytes = 0
@@ -156,7 +158,7 @@ package struct StoreService: Sendable {
                     hasReads = true
                 case .change(let write):
                     guard term != nil else { throw .standby }
-                    if let problem = self.request(for: write).problem { throw problem }
+                    if let problem = self.transaction(for: write).problem { throw problem }
                     inputs.append(propose(write, for: number, until: now + Self.leaderTimeout))
                 }
             } catch {
@@ -173,7 +175,7 @@ package struct StoreService: Sendable {
     /// Returns the transaction for a write, restricted to this handler's term.
     ///
     /// The transaction needs no idempotency token, because a stream socket delivers nothing twice.
-    private func request(for write: HTTPStoreRequest.Write) -> StoreTransaction {
+    private func transaction(for write: HTTPStoreRequest.Write) -> StoreTransaction {
         StoreTransaction(term: term, conditions: write.conditions, changes: write.changes)
     }
 
@@ -181,18 +183,19 @@ package struct StoreService: Sendable {
         -> ServiceInput
     {
         lastTicket += 1
-        commands[lastTicket] = number
+        connectionsByTicket[lastTicket] = number
         requests[number] = .change(write, ticket: lastTicket, until: until)
-        return .command(request(for: write).encoded, ticket: lastTicket)
+        return .command(transaction(for: write).encoded, ticket: lastTicket)
     }
 
     /// Gives this ticket to the reads that the leader must confirm again, and returns whether there
     /// were any.
     private mutating func assignTicketToQueuedReads(_ ticket: UInt64) -> Bool {
-        guard requests.values.contains(where: \.isUnasked) else { return false }
-        let queued = reads(of: nil)
+        guard requests.values.contains(where: \.needsReadTicket) else { return false }
+        let queued = pendingReads(withTicket: nil)
         for (number, read) in queued {
-            requests[number] = .read(read, ticket: ticket, until: requests[number]?.until ?? .zero)
+            requests[number] = .read(
+                read, ticket: ticket, until: requests[number]?.deadline ?? .zero)
         }
         return !queued.isEmpty
     }
@@ -215,26 +218,26 @@ package struct StoreService: Sendable {
         for answer in answers {
             switch answer.outcome {
             case .applied(_, let response):
-                endCommand(answer.ticket, StoreOutcome(response), else: .unknown, at: now)
-            case .unknown: endCommand(answer.ticket, nil, else: .unknown, at: now)
+                completeChange(answer.ticket, StoreOutcome(response), else: .unknown, at: now)
+            case .unknown: completeChange(answer.ticket, nil, else: .unknown, at: now)
             case .refused, .busy:
-                endCommand(answer.ticket, nil, else: .busy, at: now)
-                for (number, _) in reads(of: answer.ticket) {
+                completeChange(answer.ticket, nil, else: .busy, at: now)
+                for (number, _) in pendingReads(withTicket: answer.ticket) {
                     respond(Response(term == nil ? .catchingUp : .fenced), to: number, at: now)
                 }
             case .readable:
-                for (number, read) in reads(of: answer.ticket) {
-                    if let list = serve(read, to: number, from: store, at: now) {
+                for (number, read) in pendingReads(withTicket: answer.ticket) {
+                    if let list = serveRead(read, to: number, from: store, at: now) {
                         inputs.append(list)
                     }
                 }
             }
         }
-        guard store.revision != seen else { return inputs }
-        seen = store.revision
-        for (number, request) in requests.filter(\.value.isWatch).inOrder {
-            guard case .watch(let read, _) = request, read.isDue(in: store) else { continue }
-            if let list = serve(read, to: number, from: store, at: now) { inputs.append(list) }
+        guard store.revision != lastCheckedRevision else { return inputs }
+        lastCheckedRevision = store.revision
+        for (number, request) in requests.filter(\.value.isWatch).sortedByConnection {
+            guard case .watch(let read, _) = request, read.isReady(in: store) else { continue }
+            if let list = serveRead(read, to: number, from: store, at: now) { inputs.append(list) }
         }
         return inputs
     }
@@ -243,14 +246,14 @@ package struct StoreService: Sendable {
     ///
     /// If the request's preconditions allow another attempt, the change is queued for a retry
     /// instead.
-    private mutating func endCommand(
+    private mutating func completeChange(
         _ ticket: UInt64, _ outcome: StoreOutcome?, else problem: StoreProblem, at now: Instant
     ) {
-        guard let number = commands.removeValue(forKey: ticket),
+        guard let number = connectionsByTicket.removeValue(forKey: ticket),
             case .change(let write, ticket, let until)? = requests[number]
         else { return }
         guard let outcome else { return respond(Response(problem), to: number, at: now) }
-        if let retry = write.retry(after: outcome) {
+        if let retry = write.nextAttempt(after: outcome) {
             requests[number] = .retry(retry, until: until)
         } else {
             respond(Response(outcome, to: write.style), to: number, at: now)
@@ -258,7 +261,7 @@ package struct StoreService: Sendable {
     }
 
     /// Returns the pending reads that have this ticket, each with its connection number.
-    private func reads(of ticket: UInt64?) -> [(Int, HTTPStoreRequest.Read)] {
+    private func pendingReads(withTicket ticket: UInt64?) -> [(Int, HTTPStoreRequest.Read)] {
         server.waitingConnections.compactMap { number in
             guard case .read(let read, ticket, _)? = requests[number] else { return nil }
             return (number, read)
@@ -269,15 +272,15 @@ package struct StoreService: Sendable {
     ///
     /// A key listing is produced on another thread, so in that case the method returns the input
     /// that requests it.
-    private mutating func serve(
+    private mutating func serveRead(
         _ read: HTTPStoreRequest.Read, to number: Int, from store: Store, at now: Instant
     ) -> ServiceInput? {
-        guard read.isDue(in: store) else {
+        guard read.isReady(in: store) else {
             requests[number] = .watch(read, until: now + read.wait)
             if read.wait == .zero { respond(Response(unchanged: read), to: number, at: now) }
             return nil
         }
-        switch read.subject {
+        switch read.target {
         case .value(let key):
             respond(Response(key, in: store, for: read), to: number, at: now)
             return nil
@@ -290,7 +293,7 @@ package struct StoreService: Sendable {
             let listing = SocketListingRequest(
                 .keys(withPrefix: prefix, hasValues: withValues), in: term ?? .zero,
                 ticket: lastTicket,
-                prefixWithSpaces: read.withSpaces)
+                prefixWithSpaces: read.nameWithSpaces)
             requests[number] = .listing(listing)
             return .list(listing)
         }
@@ -298,10 +301,10 @@ package struct StoreService: Sendable {
 
     /// Sends finished key listings to their clients, or responds with "busy" if too many bytes are
     /// still waiting for slow clients.
-    package mutating func finish(_ listings: [FinishedListing], at now: Instant) {
+    package mutating func sendListings(_ listings: [FinishedListing], at now: Instant) {
         for listing in listings {
-            for case (let number, .listing(listing.request)) in requests.inOrder {
-                let hasRoom = server.unsentBytes <= Self.unsentBytes
+            for case (let number, .listing(listing.request)) in requests.sortedByConnection {
+                let hasRoom = server.unsentBytes <= Self.maximumUnsentBytes
                 respond(
                     hasRoom ? Response(.ok, .json, listing.json) : Response(.busy), to: number,
                     isStale: listing.request.isStale, at: now)
@@ -319,15 +322,15 @@ package struct StoreService: Sendable {
         var response = response
         if isStale || term == nil { response.fields.append("Raft-Stale: true") }
         requests[number] = nil
-        answered.append(number)
+        answeredConnections.append(number)
         server.respond(response, to: number, at: now)
     }
 
     /// Returns the connections that have been given a response since the last call, and so have
     /// data to send.
-    package mutating func takeAnswered() -> [Int] {
-        defer { answered = [] }
-        return answered
+    package mutating func takeAnsweredConnections() -> [Int] {
+        defer { answeredConnections = [] }
+        return answeredConnections
     }
 
     // MARK: Timeouts and closing
@@ -335,8 +338,8 @@ package struct StoreService: Sendable {
     /// Handles the requests and connections that have timed out.
     package mutating func advance(to now: Instant) {
         server.advance(to: now)
-        let late = requests.filter { $0.value.until.map { $0 <= now } ?? false }
-        for (number, request) in late.inOrder {
+        let late = requests.filter { $0.value.deadline.map { $0 <= now } ?? false }
+        for (number, request) in late.sortedByConnection {
             switch request {
             case .change: respond(Response(.unknown), to: number, at: now)
             case .read: respond(Response(.stalled), to: number, at: now)
@@ -352,9 +355,9 @@ package struct StoreService: Sendable {
     }
 
     /// Discards the state of a connection that has been closed.
-    package mutating func forget(_ number: Int) {
+    package mutating func removeConnection(_ number: Int) {
         if case .listing(let listing)? = requests.removeValue(forKey: number) {
-            withdrawn.append(listing)
+            withdrawnListings.append(listing)
         }
         isFromCommandCache[number] = nil
         server.removeConnection(number)
@@ -362,7 +365,7 @@ package struct StoreService: Sendable {
 
     /// Responds to every open request with an error, because this peer's leadership or the
     /// standby's run has ended.
-    package mutating func end(at now: Instant) {
+    package mutating func failAllRequests(at now: Instant) {
         for number in server.waitingConnections {
             switch requests[number] {
             case .change: respond(Response(.unknown), to: number, at: now)
