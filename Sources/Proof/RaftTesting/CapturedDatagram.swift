@@ -3,7 +3,7 @@ package import Raft
 /// A datagram between two peers, as recorded by the ``DatagramProxy``.
 package struct CapturedDatagram: Hashable, Sendable {
     /// The time at which the datagram reached the proxy.
-    package let at: Instant
+    package let arrivalTime: Instant
 
     /// The peers that sent the datagram and were meant to receive it.
     package let route: Route

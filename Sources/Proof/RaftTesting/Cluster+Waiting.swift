@@ -74,7 +74,7 @@ extension Cluster {
     package func waitForLeader(
         upTo limit: Duration = .seconds(10), among ids: [NodeID]? = nil, after term: Term? = nil
     ) throws -> LeaderAndTerm {
-        let ids = ids ?? running
+        let ids = ids ?? runningIDs
         let earlierTerm = term ?? .zero
         return try wait(for: "a leader that peers \(ids) agree on", upTo: limit) { reports in
             let found = ids.compactMap { reports[$0] }.agreedLeader(namedBy: ids.count)
@@ -92,14 +92,14 @@ extension Cluster {
     /// - Throws: ``Timeout`` if some peer still may not vote when the time is up.
     package func waitUntilAllMayVote(upTo limit: Duration = .seconds(10)) throws {
         try wait(for: "all peers to say that they may vote", upTo: limit) { reports in
-            running.allSatisfy { reports[$0]?.mayVote == true } ? true : nil
+            runningIDs.allSatisfy { reports[$0]?.mayVote == true } ? true : nil
         }
     }
 
     /// Waits until every running peer has saved a membership record to its disk.
     package func waitUntilMembersAreSaved() throws {
         try wait(for: "all peers to save the members", upTo: .seconds(20)) { reports in
-            let headers = running.map { reports[$0]?.configuration?.membershipHeader }
+            let headers = runningIDs.map { reports[$0]?.configuration?.membershipHeader }
             return headers.allSatisfy { $0?.clusterID != nil && $0?.isUnsaved == false }
                 ? true : nil
         }
@@ -121,8 +121,8 @@ extension Cluster {
     @discardableResult
     package func wait(
         for event: String, by id: NodeID, upTo limit: Duration = .seconds(15),
-        where isWanted: (PrintedLine) -> Bool = { _ in true }
-    ) throws -> PrintedLine {
+        where isWanted: (JSONLogLine) -> Bool = { _ in true }
+    ) throws -> JSONLogLine {
         try wait(for: "the event \(event) of peer \(id)", upTo: limit) { _ in
             self[id].logged(event).last(where: isWanted)
         }
@@ -148,10 +148,10 @@ extension Cluster {
         let logs = peers.filter { $0.logDescriptor != nil }
         let descriptors = logs.compactMap(\.logDescriptor) + (proxy?.descriptors ?? [])
         try client.advance(
-            &queries, until: min(deadline, proxy?.nextDelivery ?? deadline), or: descriptors)
+            &queries, until: min(deadline, proxy?.nextDeliveryTime ?? deadline), or: descriptors)
         let ready = try Poll.wait(for: descriptors, until: .zero)
         for (peer, state) in zip(logs, ready) where !state.isEmpty { peer.readLog() }
-        try proxy?.serve(Array(ready.dropFirst(logs.count)))
+        try proxy?.forwardDatagrams(Array(ready.dropFirst(logs.count)))
     }
 
     /// The recent replies to the query that is in progress.

@@ -57,13 +57,15 @@ package final class Cluster {
         let proxy = plan.isProxied ? try DatagramProxy(layout) : nil
         let directory = try TemporaryDirectory(isInMemory: plan.isInMemory)
         let hasKeys = !plan.keys.isEmpty
-        let json = layout.json(layout.spellings, keyFile: hasKeys ? Self.keyFile(nil) : nil)
+        let json = layout.clusterFileJSON(
+            addresses: layout.addressStrings, keyFile: hasKeys ? Self.keyFileName(of: nil) : nil)
         try directory.write(json, to: "cluster.json")
         for id in plan.ids {
             let visibleAddresses =
-                proxy?.addresses(seenBy: id).map(\.description) ?? layout.spellings
+                proxy?.addresses(seenBy: id).map(\.description) ?? layout.addressStrings
             try directory.write(
-                layout.json(visibleAddresses, keyFile: hasKeys ? Self.keyFile(id) : nil),
+                layout.clusterFileJSON(
+                    addresses: visibleAddresses, keyFile: hasKeys ? Self.keyFileName(of: id) : nil),
                 to: "cluster-\(id).json")
         }
         configuration = try ClusterConfiguration(json: Array(json.utf8), fileName: "cluster.json")
@@ -80,20 +82,20 @@ package final class Cluster {
     }
 
     /// Returns the name of a peer's key file, or of the clients' key file if `id` is `nil`.
-    private static func keyFile(_ id: NodeID?) -> String {
+    private static func keyFileName(of id: NodeID?) -> String {
         id.map { "cluster-\($0).key" } ?? "cluster.key"
     }
 
     /// Replaces the lines in a peer's key file, or in the clients' key file if `id` is `nil`.
     package func writeKeys(_ lines: [String], of id: NodeID?) throws {
         try directory.write(
-            lines.map { $0 + "\n" }.joined(), to: Self.keyFile(id), isSecret: true)
+            lines.map { $0 + "\n" }.joined(), to: Self.keyFileName(of: id), isSecret: true)
     }
 
     package var ids: [NodeID] { peers.map(\.id) }
 
     /// The ids of the peers that have been started, and whose exit has not been observed yet.
-    package var running: [NodeID] { peers.filter(\.isRunning).map(\.id) }
+    package var runningIDs: [NodeID] { peers.filter(\.isRunning).map(\.id) }
 
     /// The path of the cluster file for clients such as `raftctl`.
     package var configurationPath: String { directory.file("cluster.json") }

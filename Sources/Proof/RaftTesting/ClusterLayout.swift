@@ -8,12 +8,12 @@ internal import RaftConfiguration
 /// By default, each cluster gets a random loopback address of its own, so that tests can run in
 /// parallel without competing for ports.
 struct ClusterLayout {
-    let name = "test"
+    let clusterName = "test"
     let plan: ClusterPlan
     private let host: SocketAddress
     /// The host as it is written in the cluster file, including the brackets around an IPv6
     /// address.
-    private let spelledHost: String
+    private let hostText: String
 
     /// The port of the first peer, which lies below Linux's range of ephemeral ports.
     private let firstPort: UInt16
@@ -21,10 +21,10 @@ struct ClusterLayout {
     init(_ plan: ClusterPlan) throws {
         self.plan = plan
         let bytes = (0..<3).map { _ in "\(Int.random(in: 1...254))" }
-        spelledHost = plan.host ?? "127." + bytes.joined(separator: ".")
+        hostText = plan.host ?? "127." + bytes.joined(separator: ".")
         // A random loopback address is not shared with other runs, so a fixed port is free there.
         firstPort = plan.host == nil ? 7_001 : UInt16.random(in: 10_000...30_000)
-        let bareHost = spelledHost.filter { !"[]".contains($0) }
+        let bareHost = hostText.filter { !"[]".contains($0) }
         host = try resolve(host: bareHost, port: 1)[0]
     }
 
@@ -37,10 +37,10 @@ struct ClusterLayout {
     var addresses: [SocketAddress] { plan.ids.indices.map(address) }
 
     /// The address of each peer, as it is written in the cluster file.
-    var spellings: [String] { addresses.map { "\(spelledHost):\($0.port)" } }
+    var addressStrings: [String] { addresses.map { "\(hostText):\($0.port)" } }
 
     /// Returns the text of a `cluster.json` that lists the peers at the given addresses.
-    func json(_ addresses: [String], keyFile: String?) -> String {
+    func clusterFileJSON(addresses: [String], keyFile: String?) -> String {
         let timing = plan.timing
         let peers = zip(plan.ids, addresses).map { id, address in
             let priority = plan.priorities[id].map { #", "priority": \#($0)"# } ?? ""
@@ -49,7 +49,7 @@ struct ClusterLayout {
         let timeouts = [timing.electionTimeout.lowerBound, timing.electionTimeout.upperBound]
         return """
             {
-              "cluster": "\(name)",
+              "cluster": "\(clusterName)",
               "heartbeatMilliseconds": \(timing.heartbeatInterval.milliseconds),
               "electionTimeoutMilliseconds": \(timeouts.map(\.milliseconds)),
               "probing": \(timing.isProbing),\(keyFile.map { "\n  \"keyFile\": \"\($0)\"," } ?? "")

@@ -51,7 +51,8 @@ package struct ClusterPlan: Sendable {
 
     /// A wrapper that makes the cluster's directory the working directory of each peer and of the
     /// service that it starts.
-    package static let inDirectory: @Sendable (NodeID, String) -> [String] = { _, path in
+    package static let clusterDirectoryWrapper: @Sendable (NodeID, String) -> [String] = {
+        _, path in
         let directory = path.split(separator: "/").dropLast().joined(separator: "/")
         return ["/bin/sh", "-c", "cd /\(directory) && exec \"$0\" \"$@\""]
     }

@@ -24,11 +24,11 @@ package final class DatagramProxy {
 
     private let peers: [(id: NodeID, address: SocketAddress)]
     private let codec: DatagramCodec
-    private var standIns: [StandIn] = []
+    private var standIns: [StandInSocket] = []
     private var delayed: [(due: Instant, route: Route, bytes: [UInt8])] = []
 
     /// A socket of the proxy that the sender on a route believes to be the receiver.
-    private final class StandIn {
+    private final class StandInSocket {
         let route: Route
         let socket: UDPSocket
         var quality = LinkQuality.perfect
@@ -43,11 +43,11 @@ package final class DatagramProxy {
     init(_ layout: ClusterLayout) throws {
         let ids = layout.plan.ids
         peers = zip(ids, layout.addresses).map { ($0, $1) }
-        codec = DatagramCodec(cluster: layout.name)
+        codec = DatagramCodec(cluster: layout.clusterName)
         for from in ids {
             for to in ids where to != from {
                 let address = layout.address(at: ids.count + standIns.count)
-                standIns.append(try StandIn(on: Route(from: from, to: to), at: address))
+                standIns.append(try StandInSocket(on: Route(from: from, to: to), at: address))
             }
         }
     }
@@ -61,7 +61,7 @@ package final class DatagramProxy {
         }
     }
 
-    private func standIn(on route: Route) -> StandIn {
+    private func standIn(on route: Route) -> StandInSocket {
         guard let standIn = standIns.first(where: { $0.route == route }) else {
             preconditionFailure("there is no way from \(route.from) to \(route.to)")
         }
@@ -115,12 +115,12 @@ extension DatagramProxy {
     var descriptors: [CInt] { standIns.map { $0.socket.descriptor } }
 
     /// The time at which the next delayed datagram is due, or `nil` if no datagram is waiting.
-    var nextDelivery: Instant? { delayed.map(\.due).min() }
+    var nextDeliveryTime: Instant? { delayed.map(\.due).min() }
 
     /// Reads the datagrams that have arrived, and forwards those whose delay has passed.
     ///
     /// `ready` holds the result of polling each of the `descriptors`.
-    func serve(_ ready: [Readiness]) throws(SystemError) {
+    func forwardDatagrams(_ ready: [Readiness]) throws(SystemError) {
         for (standIn, state) in zip(standIns, ready) where !state.isEmpty {
             while standIn.socket.nextDeliveryFailure() != nil {}
             while let datagram = try standIn.socket.receive(maximumBytes: Limits.datagramBytes) {
@@ -134,7 +134,7 @@ extension DatagramProxy {
 
     /// Records a datagram that has arrived, and then either drops it or schedules its delivery,
     /// according to the route's quality.
-    private func enqueueOrDrop(_ datagram: RaftPOSIX.Datagram, at standIn: StandIn) {
+    private func enqueueOrDrop(_ datagram: RaftPOSIX.Datagram, at standIn: StandInSocket) {
         let route = standIn.route
         let quality = standIn.quality
         guard datagram.source == address(of: route.from) else { return }
@@ -163,7 +163,7 @@ extension DatagramProxy {
         }
         captured.append(
             CapturedDatagram(
-                at: .now, route: route, bytes: bytes, sequence: content?.sequence,
+                arrivalTime: .now, route: route, bytes: bytes, sequence: content?.sequence,
                 message: content?.message, isForwarded: isForwarded))
     }
 }

@@ -20,10 +20,10 @@ package struct Histogram: Hashable, Sendable {
     ///
     /// - Precondition: `limit` is at least 2, because even a very short range of durations may
     ///   straddle the boundary between two rows.
-    package init(_ sample: Sample, rows limit: Int = 16) {
+    package init(_ sample: DurationSample, rows limit: Int = 16) {
         precondition(limit >= 2, "\(limit) rows")
-        let shortest = sample.least.microseconds
-        let longest = sample.greatest.microseconds
+        let shortest = sample.minimum.microseconds
+        let longest = sample.maximum.microseconds
         let width = Self.widths.first { longest / $0 - shortest / $0 < limit } ?? .max
         let first = shortest / width
         var counts = [Int](repeating: 0, count: Int(longest / width - first) + 1)
@@ -60,7 +60,7 @@ package struct Histogram: Hashable, Sendable {
 
 /// A non-empty collection of measured durations, with statistics such as the median and
 /// percentiles.
-package struct Sample: Hashable, Sendable {
+package struct DurationSample: Hashable, Sendable {
     /// The measured durations, in ascending order.
     package let durations: [Duration]
 
@@ -72,9 +72,9 @@ package struct Sample: Hashable, Sendable {
         self.durations = durations.sorted()
     }
 
-    package var least: Duration { durations[0] }
+    package var minimum: Duration { durations[0] }
 
-    package var greatest: Duration { durations[durations.count - 1] }
+    package var maximum: Duration { durations[durations.count - 1] }
 
     package var median: Duration { percentile(50) }
 

@@ -17,10 +17,10 @@ package final class PeerProcess {
     package private(set) var log = ""
 
     /// The parsed JSON lines that the peer has logged, across all restarts.
-    package private(set) var logLines: [PrintedLine] = []
+    package private(set) var logLines: [JSONLogLine] = []
 
     /// The bytes that have been read since the last line feed.
-    private var begunLine: [UInt8] = []
+    private var partialLine: [UInt8] = []
 
     /// The exit status of the peer's most recent process.
     ///
@@ -30,7 +30,7 @@ package final class PeerProcess {
     private let command: [String]
     private var environment = Environment.inherited
     private var process: ChildProcess?
-    private var errors: FileDescriptor?
+    private var standardErrorPipe: FileDescriptor?
 
     init(_ id: NodeID, at address: SocketAddress, command: [String], in directory: String) {
         self.id = id
@@ -59,7 +59,7 @@ package final class PeerProcess {
                 command[0], Array(command.dropFirst()), environment: environment,
                 standardError: writer.rawValue,
                 diesWithParent: true))
-        errors = pipe.takeReader()
+        standardErrorPipe = pipe.takeReader()
         lastExit = nil
     }
 
@@ -84,21 +84,21 @@ package final class PeerProcess {
         guard let exit = try process?.reap() else { return lastExit }
         readLog()
         process = nil
-        errors = nil
+        standardErrorPipe = nil
         lastExit = exit
         return exit
     }
 
     /// The descriptor to poll for new log output, or `nil` if the peer's standard error is closed.
-    var logDescriptor: CInt? { errors?.rawValue }
+    var logDescriptor: CInt? { standardErrorPipe?.rawValue }
 
     /// Reads everything that the process has written to standard error so far, without blocking.
     func readLog() {
         while true {
-            switch try? errors?.read(maximumBytes: 1 << 16) {
+            switch try? standardErrorPipe?.read(maximumBytes: 1 << 16) {
             case .bytes(let bytes): appendToLog(bytes)
             case .ended:
-                errors = nil
+                standardErrorPipe = nil
                 return
             case .wouldBlock, nil: return
             }
@@ -107,12 +107,12 @@ package final class PeerProcess {
 
     private func appendToLog(_ bytes: [UInt8]) {
         log += String(decoding: bytes, as: UTF8.self)
-        var lines = (begunLine + bytes).split(
+        var lines = (partialLine + bytes).split(
             separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-        begunLine = lines.popLast().map(Array.init) ?? []
-        logLines += lines.compactMap { PrintedLine($0) }
+        partialLine = lines.popLast().map(Array.init) ?? []
+        logLines += lines.compactMap { JSONLogLine($0) }
     }
 
     /// Returns all lines in which the peer has logged the given event, across all restarts.
-    package func logged(_ event: String) -> [PrintedLine] { logLines.filter { $0.event == event } }
+    package func logged(_ event: String) -> [JSONLogLine] { logLines.filter { $0.event == event } }
 }

@@ -17,8 +17,8 @@ package struct ProgramRun: Hashable, Sendable {
         _ program: String, _ arguments: [String], upTo limit: Duration = .seconds(10)
     ) throws {
         let end = Instant.now + limit
-        let output = try Capture()
-        let error = try Capture()
+        let output = try OutputCapture()
+        let error = try OutputCapture()
         var process = try ChildProcess(
             LaunchConfiguration(
                 program, arguments, standardOutput: output.writer?.rawValue,
@@ -44,7 +44,7 @@ package struct ProgramRun: Hashable, Sendable {
 }
 
 /// A pipe that collects everything that a program writes to one of its output streams.
-private final class Capture {
+private final class OutputCapture {
     let reader: FileDescriptor
     var writer: FileDescriptor?
     private(set) var isOpen = true

@@ -21,15 +21,15 @@ package struct TrafficChecker: Sendable {
 
     /// The peers whose disks the test has wiped, and which are therefore allowed to go back to an
     /// earlier term.
-    package var mayForgetTerms: Set<NodeID> = []
+    package var peersWithWipedDisks: Set<NodeID> = []
 
     private var elections = ElectionChecker()
 
     /// The time at which each vote was first observed, after which the voter must remember the
     /// vote.
-    private var seen: [Ballot: Instant] = [:]
+    private var voteFirstSeenTimes: [Ballot: Instant] = [:]
     /// The term of the latest message that was checked on each route.
-    private var sent: [Route: Term] = [:]
+    private var lastSentTerms: [Route: Term] = [:]
     /// The term in the latest state report of each peer.
     private var lastReportedTerms: [NodeID: Term] = [:]
 
@@ -66,10 +66,10 @@ package struct TrafficChecker: Sendable {
         // the process then dies, it is allowed to forget them.
         guard let message = datagram.message, message.kind != .request else { return }
         if case .requestVoteReply(let reply) = message, reply.isGranted, !reply.isPreVote {
-            recordVote(for: to, by: from, in: reply.term, at: datagram.at)
+            recordVote(for: to, by: from, in: reply.term, at: datagram.arrivalTime)
         }
         if case .appendEntries(let request) = message {
-            recordVote(for: from, by: from, in: request.term, at: datagram.at)
+            recordVote(for: from, by: from, in: request.term, at: datagram.arrivalTime)
             recordLeader(from, in: request.term)
         }
         recordSentTerm(message.term, on: datagram.route)
@@ -85,16 +85,16 @@ package struct TrafficChecker: Sendable {
         if let vote = report.votedFor {
             recordVote(for: vote, by: report.id, in: report.term, at: .now)
         } else if let vote = elections.vote(of: report.id, in: report.term),
-            let firstSeen = seen[Ballot(voter: report.id, term: report.term)],
+            let firstSeen = voteFirstSeenTimes[Ballot(voter: report.id, term: report.term)],
             firstSeen < requestTime
         {
-            blame("peer \(report.id) forgot its vote for \(vote) in term \(report.term)")
+            addViolation("peer \(report.id) forgot its vote for \(vote) in term \(report.term)")
         }
         if report.isLeader { recordLeader(report.id, in: report.term) }
         if let before = lastReportedTerms[report.id], before > report.term,
-            !mayForgetTerms.contains(report.id)
+            !peersWithWipedDisks.contains(report.id)
         {
-            blame("peer \(report.id) told term \(report.term) after \(before)")
+            addViolation("peer \(report.id) told term \(report.term) after \(before)")
         }
         lastReportedTerms[report.id] = report.term
     }
@@ -103,18 +103,18 @@ package struct TrafficChecker: Sendable {
         for candidate: NodeID, by voter: NodeID, in term: Term, at time: Instant
     ) {
         let ballot = Ballot(voter: voter, term: term)
-        if seen[ballot] == nil { seen[ballot] = time }
+        if voteFirstSeenTimes[ballot] == nil { voteFirstSeenTimes[ballot] = time }
         for violation in elections.recordVote(for: candidate, by: voter, in: term) {
-            blame(violation)
+            addViolation(violation)
         }
     }
 
     private mutating func recordLeader(_ leader: NodeID, in term: Term) {
-        for violation in elections.recordLeader(leader, in: term) { blame(violation) }
+        for violation in elections.recordLeader(leader, in: term) { addViolation(violation) }
     }
 
     /// Adds a violation to the list, unless the same violation is already there.
-    private mutating func blame(_ violation: String) {
+    private mutating func addViolation(_ violation: String) {
         if !violations.contains(violation) { violations.append(violation) }
     }
 
@@ -123,9 +123,11 @@ package struct TrafficChecker: Sendable {
     /// Each route is checked separately, because the order in which datagrams on different routes
     /// were sent is unknown.
     private mutating func recordSentTerm(_ term: Term, on route: Route) {
-        if let before = sent[route], before > term, !mayForgetTerms.contains(route.from) {
-            blame("peer \(route.from) sent term \(term) after \(before)")
+        if let before = lastSentTerms[route], before > term,
+            !peersWithWipedDisks.contains(route.from)
+        {
+            addViolation("peer \(route.from) sent term \(term) after \(before)")
         }
-        sent[route] = term
+        lastSentTerms[route] = term
     }
 }

@@ -57,8 +57,8 @@ private func measureDistance(
                 }
             })
     }
-    let change = Sample(changes)
-    let catchUp = Sample(catchUps)
+    let change = DurationSample(changes)
+    let catchUp = DurationSample(catchUps)
     return Report(lines: [
         "a round trip of 50 ms, \(options.loss) % loss, \(options.delay) ms jitter\(variant.title)",
         "  a value of 64 KiB: \(change.summary)",

@@ -128,7 +128,7 @@ struct Failover {
     }
 
     func report(of variant: Variant) -> Report {
-        let sample = Sample(rounds.map(\.duration))
+        let sample = DurationSample(rounds.map(\.duration))
         let terms = rounds.map(\.terms).reduce(0, +)
         // Every term beyond the first of each round had no leader, or lost its leader at once.
         let splitVotes = terms - UInt64(rounds.count)

@@ -35,7 +35,7 @@ private func measureLibrary(_ variant: Variant, _ options: Options, _ progress: 
         rates.append(
             5 * (try library.propose(options.bytes, for: .milliseconds(200), tasks: 64).count))
     }
-    let sample = Sample(latencies)
+    let sample = DurationSample(latencies)
     return Report(lines: [
         "three peers in one process\(variant.title)",
         "  a proposal of \(options.bytes) bytes, one after the other:", "    \(sample.fineSummary)",

@@ -72,7 +72,7 @@ struct Log {
             ("nextCommand", "the same until the next command is committed", failovers.command),
             ("catchUp", "a follower without a log gets 4 MiB", catchUps.durations),
             ("start", "a start with 8 MiB of log", try log.starts()),
-        ].map { (key: $0, title: $1, sample: Sample($2)) }
+        ].map { (key: $0, title: $1, sample: DurationSample($2)) }
         var lines = ["three peers", "  commands a second, 32 at a time: \(commands.rates.spread)"]
         lines += samples.flatMap { ["  \($0.title):", "    \($0.sample.fineSummary)"] }
         lines.append("  late heartbeats while the follower caught up: \(catchUps.lateHeartbeats)")

@@ -13,13 +13,13 @@ struct Report {
     let fields: (inout JSONWriter) -> Void
 }
 
-extension Sample {
+extension DurationSample {
     /// The minimum, the median, the 90th and 99th percentiles and the maximum, in milliseconds on
     /// one line.
     var summary: String {
         let figures = [
-            ("min", least), ("median", median), ("p90", percentile(90)), ("p99", percentile(99)),
-            ("max", greatest),
+            ("min", minimum), ("median", median), ("p90", percentile(90)), ("p99", percentile(99)),
+            ("max", maximum),
         ]
         return figures.map { "\($0) \($1.inMilliseconds)" }.joined(separator: "   ") + " ms"
     }
@@ -34,7 +34,7 @@ extension Sample {
     /// This suits durations of less than a millisecond.
     var fineSummary: String {
         let figures = [
-            ("min", least), ("median", median), ("p90", percentile(90)), ("max", greatest),
+            ("min", minimum), ("median", median), ("p90", percentile(90)), ("max", maximum),
         ]
         return figures.map { "\($0) \($1.wholeMicroseconds)" }.joined(separator: "   ") + " µs"
     }
@@ -43,11 +43,11 @@ extension Sample {
     /// microseconds.
     func write(to json: inout JSONWriter) {
         json.write(UInt64(durations.count), "rounds")
-        json.write(least.wholeMicroseconds, "min")
+        json.write(minimum.wholeMicroseconds, "min")
         json.write(median.wholeMicroseconds, "median")
         json.write(percentile(90).wholeMicroseconds, "p90")
         json.write(percentile(99).wholeMicroseconds, "p99")
-        json.write(greatest.wholeMicroseconds, "max")
+        json.write(maximum.wholeMicroseconds, "max")
     }
 }
 

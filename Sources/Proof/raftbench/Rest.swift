@@ -131,7 +131,9 @@ extension [CapturedDatagram] {
         }
         return Dictionary(grouping: heartbeats, by: \.route).values.map { captured in
             captured.indices.map { first in
-                captured[first...].prefix { $0.at - captured[first].at < .seconds(1) }.count
+                captured[first...].prefix {
+                    $0.arrivalTime - captured[first].arrivalTime < .seconds(1)
+                }.count
             }.max() ?? 0
         }.max() ?? 0
     }

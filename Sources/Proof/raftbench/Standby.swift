@@ -69,7 +69,7 @@ struct ServiceGap {
         var plan = options.plan()
         plan.arguments =
             (isWarm ? ["--standby"] : []) + JavaService.command(megabytes: options.megabytes)
-        plan.wrapper = ClusterPlan.inDirectory
+        plan.wrapper = ClusterPlan.clusterDirectoryWrapper
         cluster = try Cluster(plan)
         self.options = options
         self.isWarm = isWarm
@@ -147,11 +147,11 @@ struct ServiceGap {
         let title =
             "\(isWarm ? "warm" : "cold") Java service with a cache of \(options.megabytes) MB, from "
             + "\(options.fault.title) until its successor answers, \(gaps.count) rounds"
-        return Report(lines: [title] + parts.map { "  \($1): \(Sample($2).summary)" }) {
+        return Report(lines: [title] + parts.map { "  \($1): \(DurationSample($2).summary)" }) {
             [isWarm] json in
             json.write(isWarm, "standby")
             for (key, _, durations) in parts {
-                json.writeObject(key) { Sample(durations).write(to: &$0) }
+                json.writeObject(key) { DurationSample(durations).write(to: &$0) }
             }
         }
     }

@@ -26,7 +26,7 @@ private func measureStarts(_ options: Options, _ progress: Progress) throws -> [
         }
     }
     return zip(options.variants, launches).map { variant, launches in
-        let sample = Sample(launches.map(\.duration))
+        let sample = DurationSample(launches.map(\.duration))
         let terms = launches.reduce(0) { $0 + $1.term.number }
         let title = "\(options.peers) new peers, from launch to agreement, \(launches.count) rounds"
         return Report(lines: [title + variant.title] + sample.chart + ["  terms used \(terms)"]) {

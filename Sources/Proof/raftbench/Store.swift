@@ -40,7 +40,7 @@ private func measureStores(_ options: Options, _ progress: Progress) throws -> [
     var failover = Failover(
         cluster: cluster, fault: .signal(.kill, withGuard: false), isOfCommand: true)
     try progress.rounds(options.rounds, "failover") { try failover.perform() }
-    stores[0].recovery = Sample(failover.rounds.map(\.duration))
+    stores[0].recovery = DurationSample(failover.rounds.map(\.duration))
     return stores.map(\.report)
 }
 
@@ -79,7 +79,7 @@ private struct Contender {
     /// its key from the store.
     ///
     /// This is `nil` for a store whose failover is not measured.
-    var recovery: Sample?
+    var recovery: DurationSample?
 
     /// Connects clients to the store of a `raftd` cluster, whose memory use includes that of its
     /// guard processes.
@@ -127,8 +127,8 @@ private struct Contender {
     }
 
     var report: Report {
-        let change = Sample(writeLatencies)
-        let read = Sample(readLatencies)
+        let change = DurationSample(writeLatencies)
+        let read = DurationSample(readLatencies)
         var lines = [
             "\(name), three peers, \(writeRates.count) rounds",
             "  a change, one client: " + change.fineSummary,

@@ -40,16 +40,17 @@ struct DatagramProxyTests {
 
         /// Lets the proxy read its pending datagrams.
         borrowing func serve() throws {
-            try proxy.serve(Poll.wait(for: proxy.descriptors, until: .now + .milliseconds(100)))
+            try proxy.forwardDatagrams(
+                Poll.wait(for: proxy.descriptors, until: .now + .milliseconds(100)))
         }
 
         /// The next datagram that reaches the second peer within `duration` microseconds.
         borrowing func arrival(within duration: Duration) throws -> RaftPOSIX.Datagram? {
             let end = Instant.now + duration
             while Instant.now < end {
-                let next = proxy.nextDelivery ?? end
+                let next = proxy.nextDeliveryTime ?? end
                 _ = try Poll.wait(for: [two.descriptor], until: min(next, end))
-                try proxy.serve(Poll.wait(for: proxy.descriptors, until: .zero))
+                try proxy.forwardDatagrams(Poll.wait(for: proxy.descriptors, until: .zero))
                 if let datagram = try two.receive(maximumBytes: 2_000) { return datagram }
             }
             return nil
@@ -90,7 +91,7 @@ struct DatagramProxyTests {
         stage.proxy[Stage.way] = LinkQuality(delay: duration...duration)
         let began = Instant.now
         try stage.send(term: 3)
-        #expect(stage.proxy.nextDelivery.map { $0 >= began + .milliseconds(30) } == true)
+        #expect(stage.proxy.nextDeliveryTime.map { $0 >= began + .milliseconds(30) } == true)
         #expect(try stage.arrival(within: .seconds(5)) != nil)
         #expect(Instant.now >= began + .milliseconds(30))
     }

@@ -10,10 +10,10 @@ struct LogLineTests {
         let text =
             #"{"time":"t","level":"warning","event":"peerSilent","cluster":"c","peer":1,"other":2,"#
             + #""answering":2,"message":"peer 2 does not answer"}"#
-        let line = try #require(PrintedLine(text.utf8))
+        let line = try #require(JSONLogLine(text.utf8))
         #expect(line.event == "peerSilent")
         #expect(line.level == "warning")
-        #expect(line.other == NodeID(2))
+        #expect(line.otherPeer == NodeID(2))
         #expect(line.number("answering") == 2)
         #expect(line.message == "peer 2 does not answer")
         #expect(line.description == text)
@@ -24,5 +24,5 @@ struct LogLineTests {
 
     @Test(
         "a command's output is not parsed as a log line", arguments: ["", "run 4", "{", "[]", "7"])
-    func others(text: String) { #expect(PrintedLine(text.utf8) == nil) }
+    func others(text: String) { #expect(JSONLogLine(text.utf8) == nil) }
 }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Statistics of measured durations")
 struct StatisticsTests {
-    private static let hundred = Sample((1...100).shuffled().map { .milliseconds($0) })
+    private static let hundred = DurationSample((1...100).shuffled().map { .milliseconds($0) })
 
     @Test(
         "the nth percentile is the shortest duration that n percent do not exceed",
@@ -15,13 +15,13 @@ struct StatisticsTests {
 
     @Test("a percentile of a few spans is always one of them")
     func fewSpans() {
-        let sample = Sample([.milliseconds(30), .milliseconds(10), .milliseconds(20)])
+        let sample = DurationSample([.milliseconds(30), .milliseconds(10), .milliseconds(20)])
         #expect(sample.median == .milliseconds(20))
         #expect(sample.percentile(33) == .milliseconds(10))
         #expect(sample.percentile(34) == .milliseconds(20))
         #expect(sample.percentile(99) == .milliseconds(30))
-        #expect(sample.least == .milliseconds(10))
-        #expect(sample.greatest == .milliseconds(30))
+        #expect(sample.minimum == .milliseconds(10))
+        #expect(sample.maximum == .milliseconds(30))
     }
 
     @Test("a histogram uses the narrowest rows that fit: 1, 2 or 5 times a power of ten")
@@ -35,7 +35,8 @@ struct StatisticsTests {
 
     @Test("a histogram begins at the row of the shortest span")
     func start() {
-        let histogram = Histogram(Sample([.microseconds(1_234), .microseconds(1_236)]), rows: 2)
+        let histogram = Histogram(
+            DurationSample([.microseconds(1_234), .microseconds(1_236)]), rows: 2)
         #expect(histogram.width == .microseconds(2))
         #expect(histogram.start == .microseconds(1_234))
         #expect(histogram.counts == [1, 1])
@@ -43,14 +44,14 @@ struct StatisticsTests {
 
     @Test("spans that are all the same have one row")
     func oneRow() {
-        #expect(Histogram(Sample([.milliseconds(5), .milliseconds(5)])).counts == [2])
-        #expect(Histogram(Sample([.zero])).counts == [1])
+        #expect(Histogram(DurationSample([.milliseconds(5), .milliseconds(5)])).counts == [2])
+        #expect(Histogram(DurationSample([.zero])).counts == [1])
     }
 
     @Test("the longest bar fills the width, and a row with one duration is still visible")
     func bars() {
         let spans = [Duration](repeating: .milliseconds(10), count: 999) + [.milliseconds(12)]
-        let lines = Histogram(Sample(spans), rows: 3).lines(columns: 34)
+        let lines = Histogram(DurationSample(spans), rows: 3).lines(columns: 34)
         #expect(lines[0] == "      10.0 ms  ██████████ 999")
         #expect(lines.last == "      12.0 ms  █ 1")
     }

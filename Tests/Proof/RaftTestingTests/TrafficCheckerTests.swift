@@ -14,7 +14,7 @@ struct TrafficCheckerTests {
         -> CapturedDatagram
     {
         CapturedDatagram(
-            at: instant(time), route: Route(from: from, to: to), bytes: [], sequence: 1,
+            arrivalTime: instant(time), route: Route(from: from, to: to), bytes: [], sequence: 1,
             message: message,
             isForwarded: true)
     }
@@ -79,7 +79,7 @@ struct TrafficCheckerTests {
         traffic.record(datagram(question, from: one, to: two, at: 2))
         traffic.record(report(of: one, 5), requestedAt: instant(2))
         #expect(traffic.violations == [])
-        traffic.mayForgetTerms = [two]
+        traffic.peersWithWipedDisks = [two]
         traffic.record(report(of: two, 5), requestedAt: instant(3))
         traffic.record(report(of: two, 4), requestedAt: instant(4))
         #expect(traffic.violations == [])

@@ -76,7 +76,7 @@ extension Cluster {
     func expectUnchanged(
         _ leadership: LeaderAndTerm, for duration: Duration, among ids: [NodeID]? = nil
     ) throws {
-        let ids = ids ?? running
+        let ids = ids ?? runningIDs
         try watch(for: duration) { reports in
             for report in ids.compactMap({ reports[$0] }) {
                 try #require(report.term == leadership.term, "\(report)")
@@ -90,7 +90,7 @@ extension Cluster {
     ///
     /// A leader may take an election timeout to notice that it has no majority.
     func expectNoLeader(for duration: Duration) throws {
-        let count = running.count
+        let count = runningIDs.count
         try wait(for: "nobody to lead", upTo: .seconds(2)) { reports in
             reports.count == count && !reports.values.contains { $0.isLeader } ? true : nil
         }

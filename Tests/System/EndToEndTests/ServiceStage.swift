@@ -75,7 +75,7 @@ final class ServiceStage {
         plan.timing = timing
         plan.keys = keys
         plan.isProxied = isProxied
-        plan.wrapper = ClusterPlan.inDirectory
+        plan.wrapper = ClusterPlan.clusterDirectoryWrapper
         plan.argumentsOfPeer = { id in
             // If a flag is given several times, the last value counts.
             (disks[id].map { ["--data-dir", "\($0.path)/data"] } ?? [])

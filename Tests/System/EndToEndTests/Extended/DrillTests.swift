@@ -56,7 +56,7 @@ extension RealProcesses {
                 leadership = try cluster.waitForLeader(among: others, after: leadership.term)
             }
             try cluster.wait(for: "otherConfiguration", by: leadership.leader) {
-                $0.other == odd && $0.text("detail") == words.there
+                $0.otherPeer == odd && $0.text("detail") == words.there
             }
             let state = try raftctl(cluster, "state")
             #expect(state.exit == .status(0), "a majority is led")
@@ -161,14 +161,14 @@ extension RealProcesses {
             let followers = cluster.others(than: leadership.leader)
             cluster.proxy?.isolate([followers[0]])
             try cluster.wait(for: "peerSilent", by: leadership.leader) {
-                $0.other == followers[0] && $0.counts == [2, 3]
+                $0.otherPeer == followers[0] && $0.counts == [2, 3]
             }
             try cluster.wait(for: "leaderSuspected", by: followers[0]) {
                 $0.number("leader") == leadership.leader.number
             }
             cluster.proxy?.isolate([])
             try cluster.wait(for: "peerBack", by: leadership.leader) {
-                $0.other == followers[0] && $0.counts == [3, 3]
+                $0.otherPeer == followers[0] && $0.counts == [3, 3]
             }
             try cluster.expectUnchanged(leadership, for: .milliseconds(300))
             let last = try #require(cluster[followers[0]].logLines.last)
@@ -255,7 +255,7 @@ extension RealProcesses {
     }
 }
 
-extension PrintedLine {
+extension JSONLogLine {
     /// How many peers answer, and how many there are.
     fileprivate var counts: [UInt64?] { [number("answering"), number("peers")] }
 }

@@ -13,7 +13,7 @@ struct GuardedPeer {
         var plan = ClusterPlan(raftd, peers: 1)
         plan.wrapper = { [path = library?.path] id, configuration in
             (path.map { ["/usr/bin/env", "LD_PRELOAD=\($0)"] } ?? [])
-                + ClusterPlan.inDirectory(id, configuration)
+                + ClusterPlan.clusterDirectoryWrapper(id, configuration)
         }
         plan.arguments = ["--grace", "1", "--", "/bin/bash", "-c", script]
         cluster = try Cluster(plan)

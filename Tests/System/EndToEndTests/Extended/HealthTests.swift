@@ -11,7 +11,7 @@ extension RealProcesses {
         /// Prepares peers whose commands run in the cluster's directory.
         private func cluster(of count: Int, _ arguments: String...) throws -> Cluster {
             var plan = ClusterPlan(raftd, peers: count)
-            plan.wrapper = ClusterPlan.inDirectory
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             plan.arguments = arguments
             return try Cluster(plan)
         }

@@ -8,7 +8,7 @@ import Testing
 extension Cluster {
     /// Sends SIGHUP to a peer, and waits until it has logged one more event of this kind.
     @discardableResult
-    func reload(_ id: NodeID, until event: String) throws -> PrintedLine {
+    func reload(_ id: NodeID, until event: String) throws -> JSONLogLine {
         let count = self[id].logged(event).count
         self[id].send(.hangUp)
         return try wait(for: "peer \(id) to log \(event)", upTo: .seconds(5)) { _ in
@@ -173,10 +173,10 @@ extension RealProcesses {
             }
             let plain = [NodeID(1), NodeID(2)]
             let signing = NodeID(3)
-            #expect(Set(cluster[signing].logged("peerUnsigned").map(\.other)) == Set(plain))
+            #expect(Set(cluster[signing].logged("peerUnsigned").map(\.otherPeer)) == Set(plain))
             #expect(cluster[signing].distrust.count == 2)
             for id in plain {
-                #expect(cluster[id].logged("peerSigned").map(\.other) == [signing])
+                #expect(cluster[id].logged("peerSigned").map(\.otherPeer) == [signing])
                 #expect(cluster[id].distrust.count == 1)
             }
         }

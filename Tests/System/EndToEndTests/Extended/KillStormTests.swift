@@ -65,7 +65,9 @@ private struct KillStorm {
             return !request.isPreVote
         }
         if isAsked { try serve(for: .microseconds(Int.random(in: 0...4_000))) }
-        for victim in cluster.running.shuffled().prefix(Int.random(in: 1...2)) { try kill(victim) }
+        for victim in cluster.runningIDs.shuffled().prefix(Int.random(in: 1...2)) {
+            try kill(victim)
+        }
         try serve(for: .milliseconds(Int.random(in: 0...30)))
         try cluster.startAll()
     }

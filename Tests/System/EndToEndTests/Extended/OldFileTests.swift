@@ -56,7 +56,7 @@ extension RealProcesses {
                 } ? true : nil
             }
             #expect(before)
-            for id in cluster.running { try cluster[id].kill() }
+            for id in cluster.runningIDs { try cluster[id].kill() }
             for id in three { try cluster.configure(id, peers: cluster.ids) }
             try cluster.startAll()
             try cluster.waitForLeader()

@@ -54,7 +54,7 @@ extension RealProcesses {
             arguments: [["drain"], ["transfer"]])
         func slowService(command: [String]) throws {
             var plan = ClusterPlan(raftd, peers: 3)
-            plan.wrapper = ClusterPlan.inDirectory
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             plan.arguments = [
                 "--", "/bin/bash", "-c",
                 "trap 'sleep 1.5; exit' TERM; echo $RAFT_TERM >ready; while true; do sleep 0.05; done",
@@ -112,14 +112,14 @@ extension RealProcesses {
             let leadership = try cluster.waitForLeader()
             let file = cluster.directory.read("cluster-1.json")
             func reload(_ text: String, until event: String = "configurationRead") throws
-                -> [PrintedLine]
+                -> [JSONLogLine]
             {
                 try cluster.ids.map { id in
                     try cluster.directory.write(text, to: "cluster-\(id).json")
                     return try cluster.reload(id, until: event)
                 }
             }
-            func expectLevel(_ level: String, _ lines: [PrintedLine], restart: String? = nil) {
+            func expectLevel(_ level: String, _ lines: [JSONLogLine], restart: String? = nil) {
                 #expect(lines.map { $0.text("logLevel") } == lines.map { _ in level })
                 #expect(lines.map { $0.text("restartKeys") } == lines.map { _ in restart })
             }
@@ -207,7 +207,7 @@ extension RealProcesses {
         @Test("--on-exit resign: two broken machines do not keep the healthy one from leading")
         func resign() throws {
             var plan = ClusterPlan(raftd, peers: 3)
-            plan.wrapper = ClusterPlan.inDirectory
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             let script =
                 "echo $RAFT_ID >>tries; [ $RAFT_ID = 3 ] || exit 1; echo $RAFT_TERM >>runs; "
                 + "exec sleep 1000"

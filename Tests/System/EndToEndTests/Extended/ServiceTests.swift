@@ -59,7 +59,7 @@ extension RealProcesses {
         @Test("With --on-exit exit, raftd hands over and exits with its command's status")
         func exitPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
-            plan.wrapper = ClusterPlan.inDirectory
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             let script = ClusterPlan.runUntilTold(exit: 7)
             plan.arguments = ["--on-exit", "exit", "--", "/bin/sh", "-c", script]
             let cluster = try Cluster(plan)
@@ -73,7 +73,7 @@ extension RealProcesses {
         @Test("With --on-exit resign, another peer leads after the command exits")
         func resignPolicy() throws {
             var plan = ClusterPlan(raftd, peers: 3)
-            plan.wrapper = ClusterPlan.inDirectory
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             let script = ClusterPlan.runUntilTold(exit: 1)
             plan.arguments = ["--on-exit", "resign", "--", "/bin/sh", "-c", script]
             let cluster = try Cluster(plan)
@@ -105,7 +105,7 @@ extension RealProcesses {
         @Test("On a clean stop, the --on-change hook is notified that there is no leader")
         func lastChange() throws {
             var plan = ClusterPlan(raftd, peers: 1)
-            plan.wrapper = ClusterPlan.inDirectory
+            plan.wrapper = ClusterPlan.clusterDirectoryWrapper
             plan.arguments = ["--on-change", "echo \"$RAFT_LEADER-$RAFT_REASON\" >>changes"]
             let cluster = try Cluster(plan)
             try cluster.startAll()

@@ -30,7 +30,7 @@ private final class StandbyStage {
 
     init(peers: Int = 3, warm: [UInt64], flags: [String] = ["--standby"]) throws {
         var plan = ClusterPlan(raftd, peers: peers)
-        plan.wrapper = ClusterPlan.inDirectory
+        plan.wrapper = ClusterPlan.clusterDirectoryWrapper
         plan.timing = Timing(electionTimeout: .seconds(1) ... .seconds(2))
         plan.arguments = flags + ["--", "/bin/sh", "./command.sh"]
         cluster = try Cluster(plan)

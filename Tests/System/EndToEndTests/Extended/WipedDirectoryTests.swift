@@ -44,7 +44,7 @@ extension RealProcesses {
             of wiped: NodeID, for leadership: LeaderAndTerm, _ cluster: Cluster
         ) {
             var record = TrafficChecker()
-            record.mayForgetTerms = [wiped]
+            record.peersWithWipedDisks = [wiped]
             for datagram in cluster.proxy?.captured ?? [] { record.record(datagram) }
             #expect(record.violations == [])
             #expect(record.vote(of: wiped, in: leadership.term) == leadership.leader)

@@ -3,7 +3,7 @@ package import Raft
 
 /// One parsed line of a peer's log, in the machine-readable format that `--log-format json`
 /// selects.
-package struct PrintedLine: Sendable, CustomStringConvertible {
+package struct JSONLogLine: Sendable, CustomStringConvertible {
     /// The complete line, as the peer printed it.
     package let description: String
 
@@ -28,7 +28,7 @@ package struct PrintedLine: Sendable, CustomStringConvertible {
     package var message: String { text("message") ?? "" }
 
     /// The other peer that the event concerns, or `nil` if the line names none.
-    package var other: NodeID? { number("other").map { NodeID($0) } }
+    package var otherPeer: NodeID? { number("other").map { NodeID($0) } }
 
     /// Returns the value of a string field, or `nil` if the field is missing or is not a string.
     package func text(_ name: String) -> String? { object[name]?.text }
